@@ -87,8 +87,8 @@ BEHAVIOR_CHANGES: dict[str, KeepLegacy] = {
     "broker_names": KeepLegacy.FOREVER,
     # A record that is older than the retention period and has no marker is applied with a warning.
     "dead_letter_old_records": KeepLegacy.FOREVER,
-    # The worker still starts with an auto-delete queue, a `headers_only` NATS consumer, a Kafka group without
-    # offsets, or one Kafka group for several topics.
+    # The worker still starts with an auto-delete queue, a `headers_only` NATS consumer, Kafka offsets that an
+    # earlier release left uncommitted, or one Kafka group for several topics.
     "broker_checks": KeepLegacy.FOREVER,
     # Kafka's `max.poll.interval.ms` defaults to a day, because existing handlers may rely on it.
     "kafka_poll_interval": KeepLegacy.FOREVER,

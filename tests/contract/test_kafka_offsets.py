@@ -152,21 +152,48 @@ def test_printed_offset_overrides_misleading_timestamps(deploy, source):
     service.assert_outcome(["first", "future", "third"])
 
 
-def test_existing_tree_starts_without_offsets_unless_the_topic_is_new(deploy, source):
-    service = deploy(overrides=json.dumps(KEYS["key"]), legacy=("broker_checks", "kafka_poll_interval"))
+@pytest.fixture
+def older_inbox(deploy):
+    return deploy(overrides=json.dumps(KEYS["key"]), legacy=("broker_checks", "kafka_poll_interval"))
+
+
+@pytest.mark.parametrize(("offset", "metadata"), [(1, ""), (0, "1")], ids=["later-record", "first-record"])
+def test_older_inbox_resumes_after_the_previous_release_crashed(older_inbox, source, offset, metadata):
+    """That release commits no topic id. It counts the first record that it takes in the metadata."""
+    service = older_inbox
     client_settings = import_module(f"{service.package}.kafka_settings").client_settings
     assert client_settings(source.url, "group", {})["max.poll.interval.ms"] == 86_400_000
-    consume_and_stop(service, ["first"])
-    service.publish(without_id("second"))
-    worker = service.start(broker_url=f"{source.url}&group.id={source.name}-new")
-    service.wait_for_effects("second")
-    worker.stop()
-    assert service.effects() == ["first", "second"]
+    consume_and_stop(service, ["first", "second"])
+    service.wait_until(lambda: source.is_balanced(0), "an empty group")
+    source.commit(offset, metadata)
+    service.publish(without_id("third"))
+    worker = service.start()
+    service.assert_outcome(["first", "second", "third"])
     assert "rereads partition 0" in worker.log()
 
+
+def test_older_inbox_rejects_a_recreated_topic_with_backdated_records(older_inbox, source):
+    service = older_inbox
+    consume_and_stop(service, ["old"] * 2)
     source.recreate()
-    service.publish(*[without_id("new")] * 3)
-    assert service.start(broker_url=f"{source.url}&group.id={source.name}-newer").wait() == 3
+    service.wait_until(lambda: source.committed()[0].offset < 0, "Kafka to delete the offsets")
+    for _ in range(3):
+        source.publish(without_id("backdated"), timestamp=an_hour_ago())
+    for expected in ("has no offset", "was reset"):
+        worker = service.start()
+        assert worker.wait() == 3
+        assert expected in worker.log()
+        source.commit(0)
+
+
+def test_older_inbox_does_not_take_a_long_rewind_for_a_crash(older_inbox, source):
+    service = older_inbox
+    consume_and_stop(service, ["old"] * 202)
+    service.wait_until(lambda: source.is_balanced(0), "an empty group")
+    source.commit(1)
+    worker = service.start()
+    assert worker.wait() == 3
+    assert "was reset" in worker.log()
 
 
 def test_replayed_dead_letter_keeps_its_epoch_and_position(keyed_service, source):
