@@ -103,3 +103,23 @@ def test_unwritable_health_file_is_a_usage_error(service, tmp_path):
     assert worker.wait() == 2
     assert "No such file" in worker.log()
     assert "Traceback" not in worker.log()
+
+
+def test_another_process_cannot_use_the_queue_for_another_consumer(deploy):
+    orders = deploy()
+    billing = deploy(inbox="billing")
+    billing.source = orders.source
+    # Instances of one consumer can share it, also while a rename is being deployed.
+    workers = [orders.start(), orders.start(variant=orders.variant._replace(consumer="booking"))]
+    for worker in workers:
+        orders.wait_until_healthy(worker)
+    workers[0].kill()
+    rejected = billing.start()
+    assert rejected.wait() == 3
+    assert f"orders.credit and billing.credit share queue {orders.source.name}" in rejected.log()
+
+    workers[1].stop()
+    orders.wait_until(lambda: not orders.source.node.queues(f"{orders.source.name}.owner"), "the queue to be free")
+    billing.publish(message("m"))
+    billing.start()
+    billing.assert_outcome(["m"])

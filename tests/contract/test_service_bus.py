@@ -30,6 +30,18 @@ def test_startup_errors_name_the_cause(service):
         assert "Traceback" not in worker.log() and "secret" not in worker.log()
 
 
+@both
+def test_entity_whose_metadata_names_another_consumer_is_rejected(service):
+    service.source.entity.user_metadata = "team=shop;inbox-owner=orders.email"
+    worker = service.start()
+    assert worker.wait() == 3
+    assert "orders.email and orders.credit share" in worker.log()
+    service.source.entity.user_metadata = "inbox-owner=orders.credit; team=shop"
+    service.publish(message("m"))
+    service.start()
+    service.assert_outcome(["m"])
+
+
 @pytest.mark.adapters("service-bus-sessions")
 def test_old_sdk_gets_one_warning(service, monkeypatch, caplog):
     module = import_module(f"{service.package}.service_bus_client")

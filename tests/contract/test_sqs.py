@@ -46,6 +46,16 @@ def test_name_and_url_of_one_queue_are_rejected(service):
         assert "share queue" in startup_error(service)
 
 
+@both
+def test_queue_that_is_tagged_for_another_consumer_is_rejected(service):
+    service.source.queue.tags = {"team": "shop", "inbox-owner": "orders.email"}
+    assert "orders.email and orders.credit share queue" in startup_error(service)
+    service.source.queue.tags["inbox-owner"] = "orders.credit"
+    service.publish(message("m"))
+    service.start()
+    service.assert_outcome(["m"])
+
+
 @standard
 def test_queue_of_another_account(service):
     source = service.source

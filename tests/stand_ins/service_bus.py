@@ -45,6 +45,7 @@ class Entity:
         self.requires_session = requires_session
         self.lock_seconds = 60
         self.max_deliveries = 100
+        self.user_metadata = None
         self.messages = []
         self.dead = []
         self.sessions = {}  # the link that has each locked session
@@ -121,7 +122,7 @@ class Link(StreamRequestHandler):
     def on_describe(self, path, policy):
         require(policy == "manage", "ServiceBusAuthorizationError")
         entity = self.server.model.entities[path.lower()]
-        return entity.max_deliveries, entity.lock_seconds
+        return entity.max_deliveries, entity.lock_seconds, entity.user_metadata
 
     def on_attach(self, path, wants_session, wait):
         self.entity = self.server.model.entities.get(path.lower())

@@ -131,11 +131,12 @@ class AsyncLink(Link):
 def _describe(client, *names):
     policy = getattr(client._credential, "policy", None)
     with closing(Connection(client.fully_qualified_namespace, 60)) as connection:
-        limit, lock_seconds = connection.call("describe", "/subscriptions/".join(names), policy)
+        limit, lock_seconds, user_metadata = connection.call("describe", "/subscriptions/".join(names), policy)
     return SimpleNamespace(
         max_delivery_count=limit,
         default_message_time_to_live=timedelta(days=4),
         lock_duration=timedelta(seconds=lock_seconds),
+        user_metadata=user_metadata,
     )
 
 

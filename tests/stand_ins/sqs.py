@@ -76,6 +76,7 @@ class Queue:
         self.dead = dead
         self.is_fifo = name.endswith(".fifo")
         self.max_receives = 100
+        self.tags = {}
         self.messages = []
         self.calls = Counter()
         self.long_polls = 0  # that are waiting now
@@ -177,6 +178,7 @@ class Sqs:
         operations = {
             "GetQueueUrl": lambda: {"QueueUrl": queue.url},
             "GetQueueAttributes": lambda: {"Attributes": queue.attributes()},
+            "ListQueueTags": lambda: {"Tags": queue.tags} if queue.tags else {},
             "SendMessage": lambda: queue.send(request),
             "ReceiveMessage": lambda: queue.receive(request, connection),
             "DeleteMessageBatch": lambda: _batch(queue.delete, request["Entries"]),

@@ -73,6 +73,15 @@ class Node:
             ])""")
         return int(total)
 
+    def queues(self, prefix):
+        """Count the queues whose names start with `prefix`."""
+        total = self.evaluate(f"""
+            length([
+                Name || {{resource, _, queue, Name}} <- rabbit_amqqueue:list_names(),
+                string:prefix(Name, "{prefix}") =/= nomatch
+            ])""")
+        return int(total)
+
     def add_user(self, *, write, read):
         """Return the URL of a new user who has no configure permission."""
         name = uuid4().hex

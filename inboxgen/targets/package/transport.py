@@ -25,6 +25,7 @@ _KAFKA_MODULES = (
     "kafka_settings",
     "kafka_topics",
 )
+_RABBITMQ_MODULES = ("__init__", "amqp", "checks", "consumer", "conversion", "ownership", "publisher", "topology")
 _WORKER_MODULES = (
     "__init__",
     "backlog",
@@ -140,7 +141,7 @@ class RabbitTransportContext(RabbitContext, TransportContext):
 
 
 def _rabbitmq_modules(context: RabbitContext) -> dict[str, SharedContext]:
-    names = ["__init__", "amqp", "checks", "consumer", "conversion", "publisher", "topology", context.amqp_client]
+    names = [*_RABBITMQ_MODULES, context.amqp_client]
     if context.client.name != "pika":
         names.append("codec")
     modules: dict[str, SharedContext] = {f"rabbitmq/{name}": context for name in names}
