@@ -1,6 +1,7 @@
 """The handlers that run in the workers. Each inserts a row into `effects`, then follows the message's `behavior`.
 
 - `block`: wait until the test releases the message.
+- `block, then fail`: wait until the test releases this call, and raise.
 - `fail`: raise until the test releases the message.
 - `fail once`: raise in the first call.
 - `time out`: exceed the statement timeout until the test releases the message.
@@ -90,6 +91,10 @@ def _steps(message):
         case "block":
             while not controls.is_released(message_id, call):
                 yield 0.02
+        case "block, then fail":
+            while not controls.is_released(message_id, call):
+                yield 0.02
+            raise ValueError(ERROR_TEXT)
         case "fail":
             raise ValueError(ERROR_TEXT)
         case "fail once" if call == 1:

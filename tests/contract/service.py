@@ -186,6 +186,16 @@ class Service:
     def wait_for_effects(self, *message_ids):
         self.wait_until(lambda: set(message_ids) <= set(self.effects()), f"the effects of {message_ids}")
 
+    def restart_until_dead_lettered(self, message_id, **options):
+        """Start a worker whenever the last one has crashed, until the message is a dead letter."""
+
+        def restart():
+            if not self.workers or self.workers[-1].exit_code() is not None:
+                self.start(**options).may_exit = True
+            return message_id in self.dead_ids()
+
+        self.wait_until(restart, f"the dead letter of {message_id}")
+
     def wait_until_healthy(self, worker):
         now = time.time()
         self.wait_until(lambda: worker.last_healthy() > now, "a fresh health file")

@@ -86,13 +86,7 @@ def test_poison_message_in_a_batch_takes_no_other_with_it(deploy):
     service = deploy(batch=True)
     good = [message(f"m{number}") for number in range(30)]
     service.publish(*good[:20], message("poison", "crash"), *good[20:])
-
-    def restart_until_dead_lettered():
-        if not service.workers or service.workers[-1].exit_code() is not None:
-            service.start().may_exit = True
-        return service.dead_letters()
-
-    service.wait_until(restart_until_dead_lettered, "the dead letter")
+    service.restart_until_dead_lettered("poison")
     service.assert_outcome([sent.id for sent in good], dead=["poison"])
     assert service.dead_letters()[0].reason.startswith("PoisonMessage")
 

@@ -85,11 +85,5 @@ def test_poison_message_among_prefetched_good_ones(any_service):
     service = any_service
     good = [message(f"good-{number}", "slow", group=number % 2) for number in range(4)]
     service.publish(good[0], message("poison", "crash"), *good[1:])
-
-    def restart_until_dead_lettered():
-        if not service.workers or service.workers[-1].exit_code() is not None:
-            service.start(concurrency=3).may_exit = True
-        return "poison" in service.dead_ids()
-
-    service.wait_until(restart_until_dead_lettered, "the poison message's dead letter")
+    service.restart_until_dead_lettered("poison", concurrency=3)
     service.assert_outcome([sent.id for sent in good], dead=["poison"])

@@ -144,6 +144,8 @@ def _rabbitmq_modules(context: RabbitContext) -> dict[str, SharedContext]:
     names = [*_RABBITMQ_MODULES, context.amqp_client]
     if context.client.name != "pika":
         names.append("codec")
+    if not context.inbox.letters:
+        names.append("crashes")
     modules: dict[str, SharedContext] = {f"rabbitmq/{name}": context for name in names}
     modules["transport"] = RabbitTransportContext(context.inbox, context.client)
     return modules
@@ -181,6 +183,8 @@ def transport_modules(inbox: Inbox) -> dict[str, SharedContext]:
         modules["dramatiq_redeliveries"] = worker
     if client.broker == "nats":
         modules |= dict.fromkeys(("nats_connection", "nats_headers", "nats_messages", "nats_setup"), worker)
+        if not inbox.letters:
+            modules["nats_failures"] = worker
     if client.broker == "redis":
         modules["redis_entries"] = worker
     if client.broker == "kafka":

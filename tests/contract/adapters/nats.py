@@ -48,6 +48,21 @@ class Stream(Source):
         response = self.client.request(subject or self.name, message.body, headers)
         assert "error" not in response and not response.get("duplicate"), response
 
+    def deliver_and_return(self, count, times):
+        """Raise the delivery count of the first messages, as workers do that prefetch them and then stop."""
+        if "error" in self.durable():
+            self.create_durable(ack_wait=Nats.lock_seconds * 10**9)
+
+        async def deliver():
+            async with await nats.connect(self.url) as client:
+                subscription = await client.jetstream().pull_subscribe_bind(DURABLE, self.name)
+                for _ in range(times):
+                    taken = [(await subscription.fetch(1, timeout=60))[0] for _ in range(count)]
+                    for message in taken:
+                        await client.request(message.reply, b"-NAK", timeout=60)
+
+        asyncio.run(deliver())
+
     def is_settled(self):
         info = self.durable()
         return info.get("num_pending") == 0 and info["num_ack_pending"] == 0
@@ -126,7 +141,7 @@ class Nats(Adapter):
     unsupported: ClassVar = {
         Feature.NULL_BODY: "a payload can be empty, but not null",
     }
-    # Every expiry counts as a failure, so leave room for a busy machine.
+    # Leave room for a busy machine to renew in time.
     lock_seconds = 2
     constants: ClassVar = {"nats_setup.ACK_WAIT_SECONDS": lock_seconds}
 

@@ -16,6 +16,7 @@ from tests.generated import Change
 from tests.transport.fault_proxy import fault_proxy
 from tests.transport.rabbitmq import WAITS
 from tests.transport.rabbitmq_node import MAX_BODY_SIZE, private_node
+from tests.transport.workers import wait_until
 
 _PUBLISH_COPY = "self._publisher.publish(message, queue, copy)"
 _CRASH = """
@@ -70,6 +71,13 @@ class Queue(Source):
         properties = pika.BasicProperties(message_id=message.id, headers=dict(message.headers), **properties)
         self.channel.basic_publish(self._exchange, "orders.paid", message.body, properties)
         assert self._confirms.get(timeout=60).method.NAME == "Basic.Ack"
+
+    def deliver_and_return(self, count, times):
+        """Raise the delivery count of the first messages, as workers do that prefetch them and then stop."""
+        for _ in range(times):
+            with closing(self._connection.channel()) as channel:
+                for _ in range(count):
+                    wait_until(lambda channel=channel: channel.basic_get(self.name)[0], "a message")
 
     def is_settled(self):
         # Read them twice, because a message may move between two readings.
