@@ -35,15 +35,15 @@ class Rejected(Exception):
     """An error in the application's own code."""
 
 
-class _AsyncBlock:
-    def __init__(self, block):
-        self.block = block
+class _AsyncContext:
+    def __init__(self, context):
+        self.context = context
 
     def __enter__(self):
-        return await_only(self.block.__aenter__())
+        return await_only(self.context.__aenter__())
 
     def __exit__(self, *error):
-        return await_only(self.block.__aexit__(*error))
+        return await_only(self.context.__aexit__(*error))
 
 
 class Application:
@@ -76,10 +76,14 @@ class Application:
         finally:
             session.bind.dispose()
 
+    def entered(self, context):
+        """Adapt a context manager of the application's API, sync or async, to a plain `with` statement."""
+        return _AsyncContext(context) if self.is_async else context
+
     def block(self, session, consumer="credit"):
         deduplicate = getattr(self.package, f"deduplicate_{consumer}")
         key = self.package.MessageKey(message_id=self.message)
-        return _AsyncBlock(deduplicate(async_session(session), key)) if self.is_async else deduplicate(session, key)
+        return self.entered(deduplicate(async_session(session) or session, key))
 
     def add(self, session, name):
         entry = Entry(message=self.message, name=name)

@@ -52,7 +52,8 @@ def caller_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
         "faults/__init__": shared,
     }
     modules |= {f"faults/{name}": FaultsContext(inbox) for name in shared.fault_modules}
-    modules |= {name: CallerContext(inbox, f"caller/{name}") for name in ("__init__", "consumers", "guards", "runtime")}
+    for name in ("__init__", "consumers", "guards", "lost_work", "runtime"):
+        modules[name] = CallerContext(inbox, f"caller/{name}")
     if models.custom_types:
         modules["column_types"] = models
     if inbox.retention or inbox.seed:
