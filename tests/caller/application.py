@@ -1,6 +1,7 @@
 """An application that owns its transactions. The same synchronous test code drives the sync and the async package."""
 
 import asyncio
+import re
 from contextlib import contextmanager
 from uuid import uuid4
 
@@ -12,6 +13,10 @@ from sqlalchemy.util import await_only, greenlet_spawn
 from tests.generated import SYNC, generated
 
 SPEC = SYNC + "transaction: caller\nretention: 30d\n"
+
+
+def with_one_dialect(spec, dialect):
+    return re.sub(r"dialects: .*", f"dialects: [{dialect}]", spec)
 
 
 class Base(DeclarativeBase):
@@ -54,7 +59,8 @@ class Application:
         self.database = observer.dialect.name
         self.url = observer.url.set(drivername=drivername)
         self.is_async = is_async
-        self.package = generated(SPEC + "api: async\n" if is_async else SPEC)
+        # A package for one dialect has simpler statements and guards, so each form gets half of the drivers.
+        self.package = generated(SPEC + "api: async\n" if is_async else with_one_dialect(SPEC, self.database))
         self.message = uuid4().hex
 
     def run(self, function):

@@ -6,11 +6,12 @@ import sys
 from collections import Counter
 
 import pytest
+from sqlalchemy import URL
 
 from inboxgen.cli import run
-from tests.caller.application import SPEC
+from tests.caller.application import SPEC, with_one_dialect
 from tests.examples.concurrency_test_runner import migrate, repository, run_concurrency_test, write_handler
-from tests.generated import package_sources
+from tests.generated import generated, package_sources
 from tests.spec.specs import findings
 from tests.trees import files, generate, inbox
 
@@ -63,6 +64,23 @@ def test_package_defines_nothing_that_it_does_not_use(spec):
     unused = {name for name in map("".join, defined) if words[name] == 1}
     registered_by_decorator = {"_normalize_reflected_id", "_compile_joined_delete", "_compile_insert_if_new"}
     assert unused <= {"__all__", "with_inbox", *registered_by_decorator}
+
+
+@pytest.mark.parametrize("dialect", ["postgresql", "sqlite", "mysql", "mariadb", "mssql"])
+def test_package_for_one_dialect_is_simpler_but_has_the_same_statements(dialect):
+    general = generated(SPEC.replace("sqlite", "sqlite, mssql"))
+    package = generated(with_one_dialect(SPEC, dialect))
+    assert not hasattr(package.faults, "__path__")
+    assert package.faults.Fault.RETRY.value == general.faults.Fault.RETRY.value
+    options = {"dialect": URL.create(dialect).get_dialect()(), "column_keys": ["message_id", "consumer"]}
+    for name in ("CLAIM", "FIND"):
+        statement = getattr(package.statements, name)
+        expected = getattr(general.statements, name)[dialect]
+        sql = str(statement.compile(**options))
+        assert sql == str(expected.compile(**options))
+        assert statement.get_execution_options() == expected.get_execution_options()
+        assert package.classifier._INBOX_STATEMENT.match(sql)
+        assert not package.classifier._INBOX_STATEMENT.match(sql.replace("inbox", "inbox_archive"))
 
 
 def test_autogenerate_needs_no_global_listener_on_postgresql(postgresql_url, tmp_path):

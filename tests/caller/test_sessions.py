@@ -52,6 +52,13 @@ def test_in_memory_database_survives_an_aborted_transaction(engine):
         assert is_new
 
 
+def test_in_memory_database_survives_although_its_connection_is_shared(engine):
+    with engine.connect(), Session(engine) as session, pytest.raises(generated(SPEC).AtomicityError), block(session):
+        session.connection().commit()
+    with Session(engine) as session, block(session) as is_new:
+        assert is_new
+
+
 @pytest.mark.parametrize("autobegin", [False, True])
 def test_session_that_cannot_begin_again_does_not_hide_the_blocks_error(engine, autobegin):
     with pytest.raises(Rejected), Session(engine, autobegin=autobegin) as session, session.begin(), block(session):

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from inboxgen.dialects import databases_of
 from inboxgen.model import Dialect, Inbox
-from inboxgen.targets.package.faults import fixed_schema
+from inboxgen.targets.package.faults import fixed_schema, has_faults_package
 
 
 @dataclass(frozen=True)
@@ -14,6 +14,11 @@ class ClassifierContext:
     """The facts that distinguish the inbox's statements from a handler's."""
 
     inbox: Inbox
+
+    @property
+    def has_faults_package(self) -> bool:
+        """Whether each database's codes are in a submodule of `faults`."""
+        return has_faults_package(self.inbox)
 
     @property
     def fixed_schema(self) -> str | None:

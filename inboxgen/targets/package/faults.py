@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 
+from inboxgen.dialects import DATABASES
 from inboxgen.model import Inbox
 from inboxgen.model.partitions import partition_prefix
 
@@ -29,11 +30,21 @@ def fixed_schema(inbox: Inbox) -> str | None:
     return None if inbox.table.per_tenant else inbox.table.schema
 
 
+def has_faults_package(inbox: Inbox) -> bool:
+    """Return whether `faults` is a package. With `transaction: caller`, one database's codes are in `faults.py`."""
+    return not inbox.caller_transaction or len({DATABASES[dialect].fault_module for dialect in inbox.dialects}) > 1
+
+
 @dataclass(frozen=True)
 class FaultsContext:
     """How the spec's drivers report errors, and how each database names the deduplication key in them."""
 
     inbox: Inbox
+
+    @property
+    def has_faults_package(self) -> bool:
+        """Whether `Fault` is defined in another module."""
+        return has_faults_package(self.inbox)
 
     @property
     def fixed_schema(self) -> str | None:
