@@ -4,8 +4,9 @@ from contextlib import contextmanager, suppress
 
 import pytest
 from sqlalchemy import exc
-from sqlalchemy.ext.asyncio import AsyncSession, async_session, async_sessionmaker
-from sqlalchemy.orm import Session, sessionmaker
+from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session, async_session, async_sessionmaker
+from sqlalchemy.orm import Session, scoped_session, sessionmaker
+from sqlalchemy.util import await_only
 
 from tests.caller.application import Rejected
 
@@ -162,3 +163,26 @@ def test_connection_can_commit_between_the_blocks_of_one_session(app):
         with app.block(own, "email"):
             pass
     assert app.committed() == {"credit", "effect", "email"}
+
+
+def test_commit_fails_after_a_block_removed_the_scoped_session(app):
+    def current():
+        return scoped().sync_session if app.is_async else scoped()
+
+    def remove():
+        return await_only(scoped.remove()) if app.is_async else scoped.remove()
+
+    with app.session() as session:
+        if app.is_async:
+            scoped = async_scoped_session(async_sessionmaker(async_session(session).bind), lambda: "request")
+        else:
+            scoped = scoped_session(sessionmaker(session.bind))
+        assert app.deliver(current())
+        block = app.package.deduplicate_email(scoped, app.package.MessageKey(message_id=app.message))
+        with pytest.raises(app.package.AtomicityError), app.entered(block):
+            remove()
+            app.insert(current(), "without a marker")
+        with pytest.raises(exc.InvalidRequestError, match="rolled back"):
+            current().commit()
+        remove()
+        assert_redelivery_succeeds(app, session, session_begin)
