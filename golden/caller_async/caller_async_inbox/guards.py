@@ -4,7 +4,7 @@
 import re
 from collections.abc import Callable
 from contextlib import ExitStack
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NoReturn
 from weakref import WeakSet, ref
 
 from sqlalchemy import Connection, Dialect, ExceptionContext, event, exc
@@ -97,7 +97,7 @@ class Guard:
 
     def _before_statement(self, statement: str, **_: object) -> None:
         self.has_rolled_back = False
-        if command := _forbidden_command(statement, self.connection.dialect.name):
+        if command := _forbidden_command(statement):
             self._reject(
                 f"{command} ends or outlasts the transaction. Run it outside the block."
             )
@@ -164,43 +164,28 @@ def _check_engine(driver_name: str, dbapi_connection: object) -> None:
         )
 
 
-class _Syntax(NamedTuple):
-    """The patterns that find forbidden statements in one SQL dialect."""
-
-    # A quick filter: every forbidden statement contains one of these words.
-    keywords: str
-    # Text in which a keyword is not a statement: literals, quoted names, comments and
-    # the bodies of routines.
-    ignored: str
-    # Statements that end the transaction, or that switch the schema or the role for
-    # longer than the transaction. Group 1 is the command.
-    forbidden: str
-
-
-# A statement can start after a semicolon, the end of a nested comment or a byte order
-# mark. ROLLBACK TO a savepoint is allowed, and so is the END of a routine's body.
-# The last line of `ignored` matches PostgreSQL's E'...' and dollar-quoted strings.
-_STANDARD_SYNTAX = _Syntax(
-    keywords="COMMIT|END|ABORT|PREPARE|ROLLBACK|SET",
-    ignored=r"""(?isx)
+# A quick filter: every forbidden statement contains one of these words.
+_KEYWORDS = "COMMIT|END|ABORT|PREPARE|ROLLBACK|SET"
+# Text in which a keyword is not a statement: literals, quoted names, comments and the
+# bodies of routines.
+_IGNORED = r"""(?isx)
     \A\s*CREATE(?:\s+\w+){0,3}\s+(?:FUNCTION|PROCEDURE|TRIGGER)\b.*?\bBEGIN\b.*\bEND\b
     | '(?:[^']|'')*' | "(?:[^"]|"")*" | --[^\r\n]* | /\*.*?(?:\*/|\Z)
-    | \be'(?:[^'\\]|''|\\.)*' | (?<![\w$])\$((?:[^\W\d]\w*)?)\$.*?(?:\$\1\$|\Z)""",
-    forbidden=r"""(?ix)
+    | \be'(?:[^'\\]|''|\\.)*' | (?<![\w$])\$((?:[^\W\d]\w*)?)\$.*?(?:\$\1\$|\Z)"""
+# Statements that end the transaction, or that switch the schema or the role for longer
+# than the transaction. Group 1 is the command.
+# A statement can start after a semicolon, the end of a nested comment or a byte order
+# mark. ROLLBACK TO a savepoint is allowed, and so is the END of a routine's body.
+# The last line of `_IGNORED` matches PostgreSQL's E'...' and dollar-quoted strings.
+_FORBIDDEN = r"""(?ix)
     (?:^|;|\*/)[\s\ufeff]*(COMMIT|END|ABORT|PREPARE\s+TRANSACTION
     |ROLLBACK(?!\s+((WORK|TRANSACTION)\s+)?TO\b)
-    |(?:RE)?SET\s+(?:SESSION\s+)?(?:ALL|SEARCH_PATH|SCHEMA|ROLE|AUTHORIZATION))\b""",
-)
-_SYNTAX = {
-    "postgresql": _STANDARD_SYNTAX,
-    "sqlite": _STANDARD_SYNTAX,
-}
+    |(?:RE)?SET\s+(?:SESSION\s+)?(?:ALL|SEARCH_PATH|SCHEMA|ROLE|AUTHORIZATION))\b"""
 
 
-def _forbidden_command(sql: str, dialect: str) -> str | None:
-    """Return the first command in `sql` that a handler must not execute, if any."""
-    syntax = _SYNTAX[dialect]
-    if not re.search(syntax.keywords, sql.upper()):
+def _forbidden_command(sql: str) -> str | None:
+    """Return the first command in `sql` that a block must not execute, if any."""
+    if not re.search(_KEYWORDS, sql.upper()):
         return None
-    match = re.search(syntax.forbidden, re.sub(syntax.ignored, " ", sql))
+    match = re.search(_FORBIDDEN, re.sub(_IGNORED, " ", sql))
     return match[1] if match else None

@@ -8,14 +8,15 @@ its INSERT. The claim and the block share a savepoint, so both are kept or neith
 from contextlib import closing, suppress
 from typing import Any, NoReturn, cast
 
-from sqlalchemy import Connection, exc
+from sqlalchemy import exc
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, SessionTransaction
 
 from .classifier import diagnose
 from .faults import Fault
 from .guards import AtomicityError, Guard, require_transaction
 from .key import MessageKey
+from .lost_work import fail_connection_commit, fail_session_commit, restore_as_failed
 from .statements import BIND, CLAIM, FIND, WRITE_WAL, has_synchronous_standby
 
 AnySession = AsyncSession | async_scoped_session[Any]
@@ -41,16 +42,19 @@ class Deduplication:
     """
 
     _block: "_Block"
+    _scoped: async_scoped_session[Any] | None = None
 
     def __init__(self, session: AnySession, consumer: str, key: MessageKey) -> None:
+        current = cast("object", session)
         # A listener on a scoped session would apply to every session of its factory.
-        self._session: AsyncSession = (
-            session() if isinstance(session, async_scoped_session) else session
-        )
-        if not isinstance(cast("object", self._session), AsyncSession):
+        if isinstance(session, async_scoped_session):
+            self._scoped = session
+            current = session()
+        if not isinstance(current, AsyncSession):
             raise TypeError(f"session must be of type AsyncSession, got {session!r}")
         if not isinstance(cast("object", key), MessageKey):
             raise TypeError(f"key must be of type MessageKey, got {key!r}")
+        self._session = current
         self._marker = {**key.columns(), "consumer": consumer}
 
     def __bool__(self) -> NoReturn:
@@ -64,7 +68,13 @@ class Deduplication:
     async def __aexit__(
         self, kind: object, error: BaseException | None, traceback: object
     ) -> None:
-        await self._session.run_sync(lambda _: self._block.exit(error))
+        try:
+            await self._session.run_sync(lambda _: self._block.exit(error))
+        finally:
+            # After remove() in the block, the caller's commit would use a new session.
+            if self._scoped is not None and self._scoped() is not self._session:
+                await self._scoped.remove()
+                self._scoped.registry.set(self._session)
 
 
 class _Block:
@@ -75,15 +85,17 @@ class _Block:
         self._marker = marker
         # session.connection() would send a pending savepoint before the check.
         if root := session.get_transaction():
-            self._connection = root.connection(BIND["mapper"], clause=BIND["clause"])
+            connection = root.connection(BIND["mapper"], clause=BIND["clause"])
         else:
-            self._connection = session.connection(bind_arguments=dict(BIND))
-        require_transaction(self._connection)
-        self._dialect = self._connection.dialect
-        self._transaction = self._connection.get_transaction()
-        # This flushes the caller's earlier changes, which stay outside the savepoint.
+            connection = session.connection(bind_arguments=dict(BIND))
+        self._connection = connection
+        self._dialect = connection.dialect
+        self._root = cast("SessionTransaction", session.get_transaction())
+        self._transaction = connection.get_transaction() or connection.begin()
+        require_transaction(connection)
+        self._flush_earlier_changes()
         self._savepoint = session.begin_nested()
-        self._guard = Guard(self._savepoint, self._connection)
+        self._guard = Guard(self._savepoint, connection)
 
     def enter(self) -> bool:
         """Claim the message, and return whether it is new."""
@@ -109,6 +121,17 @@ class _Block:
                 raise
             self._release()
 
+    def _flush_earlier_changes(self) -> None:
+        """Flush outside the savepoint, where a failure also undoes earlier blocks."""
+        try:
+            self._session.flush()
+        except BaseException:
+            fail_session_commit(self._session.get_nested_transaction() or self._root)
+            is_callers_connection = self._session.get_bind(**BIND) is self._connection
+            if is_callers_connection and not self._transaction.is_active:
+                fail_connection_commit(self._transaction)
+            raise
+
     def _claim(self) -> bool:
         self._session.connection(bind_arguments=dict(BIND))  # sends the SAVEPOINT
         # Rolling back the session's own savepoint could expire the caller's objects.
@@ -126,9 +149,8 @@ class _Block:
         )
 
     def _insert_marker(self) -> bool:
-        claim = CLAIM[self._dialect.name]
         try:
-            result = self._connection.execute(claim, self._marker)
+            result = self._connection.execute(CLAIM[self._dialect.name], self._marker)
         except Exception as error:  # a handle_error listener can replace the DBAPIError
             if diagnose(error) in (Fault.UNIQUE_OURS, Fault.UNIQUE_OTHER):
                 return False
@@ -142,19 +164,11 @@ class _Block:
             self._connection.execute(WRITE_WAL)
         return row is not None
 
-    def _in_same_transaction(self) -> bool:
-        connection = self._connection
-        return (
-            connection.in_transaction()
-            and connection.get_transaction() is self._transaction
-        )
-
     def _is_intact(self) -> bool:
         """Return False if the savepoint is already known to be unusable."""
-        # On these databases, any error can have aborted the transaction.
-        if self._guard.errors and self._dialect.name in ("postgresql", "mssql"):
-            return False
-        return self._savepoint.is_active and self._in_same_transaction()
+        if self._dialect.name == "postgresql" and self._guard.errors:
+            return False  # on this database, any error can have aborted the transaction
+        return self._savepoint.is_active and self._transaction.is_active
 
     def _release(self) -> None:
         """Release the savepoint, which fails if the server ended the transaction."""
@@ -177,7 +191,7 @@ class _Block:
     def _undo(self, error: BaseException) -> None:
         """Roll back to the savepoint, or abort the transaction if that fails."""
         original = self._guard.original_error()
-        can_recover = self._in_same_transaction()
+        can_recover = self._transaction.is_active
         if self._dialect.name == "postgresql" and len(self._guard.errors) > 1:
             can_recover = False  # the block swallowed the first error and continued
         is_undone = False
@@ -196,29 +210,12 @@ class _Block:
 
     def _abort(self) -> None:
         """Discard the transaction, so that commit() fails until the next rollback()."""
-        session = self._session
-        if not self._connection.closed:
-            _invalidate_transaction(self._connection)
-        if session.get_nested_transaction() is self._savepoint:
+        if self._session.get_transaction() is not self._root:
+            restore_as_failed(self._root)
+        fail_session_commit(self._root)
+        fail_connection_commit(self._transaction)
+        if self._session.get_nested_transaction() is self._savepoint:
             if self._connection.get_nested_transaction():
                 self._savepoint.rollback()
             else:
                 self._savepoint.close()
-        else:
-            # The block rolled back. A commit would now succeed without the earlier
-            # blocks' work, or store later writes without their marker.
-            with suppress(Exception):  # it must not hide the block's error
-                _invalidate_transaction(session.connection(bind_arguments=dict(BIND)))
-
-
-def _invalidate_transaction(connection: Connection) -> None:
-    """Roll back on the server, and make SQLAlchemy raise PendingRollbackError."""
-    transaction = connection.get_transaction()
-    if transaction is None or connection.invalidated:
-        return
-    if connection.dialect.name == "sqlite":
-        # Closing the connection would delete an in-memory database.
-        transaction.is_active = False
-        connection.connection.rollback()
-        return
-    connection.invalidate()

@@ -24,13 +24,14 @@ class Checkpoint(NamedTuple):
     topic_id: str | None = None  # None if another client committed the offset
     epoch: str = EPOCH
     owner: str | None = None  # the inbox and consumer that committed the offset
+    has_other_metadata: bool = False  # from another client, or an earlier release
 
     @classmethod
     def parse(cls, committed: TopicPartition) -> "Checkpoint":
         """Read a committed offset, ignoring the metadata of other clients."""
         match = _METADATA.fullmatch(committed.metadata or "")
         if match is None:
-            return cls(committed.offset)
+            return cls(committed.offset, has_other_metadata=bool(committed.metadata))
         failures, in_flight_end, topic_id, owner, epoch = match.groups()
         return cls(
             committed.offset,

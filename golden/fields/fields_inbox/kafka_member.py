@@ -8,12 +8,11 @@ from typing import Any
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, TopicPartition
 
-from .deliveries import Unusable
 from .kafka_checkpoints import Checkpoint
 from .kafka_partitions import Partition
 from .kafka_settings import TIMEOUT_SECONDS
 from .kafka_topics import Topic
-from .worker.protocol import Message, Rejected
+from .worker.protocol import Message, Rejected, SharedSource
 
 # poll() does not report an unreachable broker, so ask for metadata at this interval.
 _PROBE_SECONDS = 5
@@ -70,12 +69,13 @@ class Member:
             return
         self._owner_check_at = monotonic() + _PROBE_SECONDS
         for checkpoint in self.checkpoints(self.topic.partitions).values():
-            if checkpoint.owner not in (None, self._owner):
-                raise Unusable(
-                    f"consumers {checkpoint.owner} and {self._owner} share the "
-                    f"group.id {self.group}, so each would miss the records that the "
-                    "other receives. Remove group.id from the client settings. To keep "
-                    "this group for one consumer, make it that consumer's broker_name"
+            if checkpoint.owner is not None and checkpoint.owner != self._owner:
+                fix = (
+                    "Remove group.id from the client settings. To keep this group for "
+                    "one consumer, make it that consumer's broker_name."
+                )
+                raise SharedSource(
+                    checkpoint.owner, self._owner, f"the group.id {self.group}", fix
                 )
 
     def receive(

@@ -24,12 +24,6 @@ from .kafka_topics import Topic
 from .worker.protocol import Message, Receiver, Subscription
 from .worker.supervisor import supervise
 
-# Each commit names its consumer, in a form that survives a rename.
-_OWNERS = {
-    "ledger": "fields.ledger",
-    "search": "fields.search",
-}
-
 
 class KafkaReceiver(Receiver):
     """One member of a consumer's group."""
@@ -121,9 +115,7 @@ class KafkaReceiver(Receiver):
             topic.name, subscription.consumer, settings
         )
         self._clients.callback(self._dead_letters.close)
-        self._member = Member(
-            topic, settings, self.prefetch, _OWNERS[subscription.consumer]
-        )
+        self._member = Member(topic, settings, self.prefetch, subscription.owner)
         self._clients.callback(self._member.close)
         self._member.check_group_access()
         self._check_owner()

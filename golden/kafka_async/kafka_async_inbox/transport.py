@@ -26,12 +26,6 @@ from .operations.offsets import check_markers, last_markers, unverified_partitio
 from .worker.protocol import Message, Receiver, Subscription
 from .worker.supervisor import supervise
 
-# Each commit names its consumer, in a form that survives a rename.
-_OWNERS = {
-    "credit": "kafka_async.credit",
-    "email": "kafka_async.email",
-}
-
 
 class KafkaReceiver(Receiver):
     """One member of a consumer's group."""
@@ -126,9 +120,7 @@ class KafkaReceiver(Receiver):
             topic.name, subscription.consumer, settings
         )
         self._clients.callback(self._dead_letters.close)
-        self._member = Member(
-            topic, settings, self.prefetch, _OWNERS[subscription.consumer]
-        )
+        self._member = Member(topic, settings, self.prefetch, subscription.owner)
         self._clients.callback(self._member.close)
         self._member.check_group_access()
         self._check_owner()

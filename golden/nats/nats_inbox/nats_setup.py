@@ -35,7 +35,7 @@ async def prepare(connection: Connection, subscription: Subscription) -> Durable
     stream_info = await _prepare_stream(
         connection, stream, filters, subscription.declare
     )
-    consumer_info = await _find(connection, f"CONSUMER.INFO.{stream}.{name}")
+    consumer_info = await find(connection, f"CONSUMER.INFO.{stream}.{name}")
     if consumer_info is None:
         consumer_info = await _create_consumer(connection, stream, name, filters)
     config = consumer_info["config"]
@@ -60,7 +60,7 @@ async def prepare_dead_letters(connection: Connection, durable: Durable) -> None
     """Create the dead-letter stream if it is missing."""
     name = dead_letter_stream(durable.stream, durable.name)
     try:
-        info = await _find(connection, f"STREAM.INFO.{name}")
+        info = await find(connection, f"STREAM.INFO.{name}")
     except Denied:
         _log.warning("no permission to check stream %s", name)
         return
@@ -81,6 +81,16 @@ async def prepare_dead_letters(connection: Connection, durable: Durable) -> None
         )
 
 
+async def find(connection: Connection, endpoint: str) -> dict[str, Any] | None:
+    """Return the information about a stream or consumer, or None if it is missing."""
+    try:
+        return await connection.call(endpoint)
+    except JetStreamError as error:
+        if error.code not in _NOT_FOUND:
+            raise
+        return None
+
+
 def _parse_source(source: str) -> tuple[str, list[str]]:
     """Return the stream and the subject filters. A stream name contains no slash."""
     if not _SOURCE.fullmatch(source):
@@ -92,21 +102,12 @@ def _parse_source(source: str) -> tuple[str, list[str]]:
     return stream, sorted(set(subjects.split(",")) - {""})
 
 
-async def _find(connection: Connection, endpoint: str) -> dict[str, Any] | None:
-    try:
-        return await connection.call(endpoint)
-    except JetStreamError as error:
-        if error.code not in _NOT_FOUND:
-            raise
-        return None
-
-
 async def _prepare_stream(
     connection: Connection, stream: str, filters: list[str], declare: bool
 ) -> dict[str, Any]:
     """Return the stream's information, which is empty if the user may not read it."""
     try:
-        info = await _find(connection, f"STREAM.INFO.{stream}")
+        info = await find(connection, f"STREAM.INFO.{stream}")
     except Denied:
         _log.warning("no permission to check stream %s", stream)
         return {}

@@ -2,8 +2,8 @@
 """Receives messages from NATS JetStream: `pip install "nats-py>=2.14,<3"`.
 
 Each consumer is a durable pull consumer. Its source is STREAM, or STREAM/SUBJECT to
-receive only some subjects. The delivery count serves as the failure count, so the
-worker holds a message whose error must not be counted.
+receive only some subjects. Returning a message raises its delivery count, so the worker
+holds a message whose error must not be counted.
 """
 
 import json
@@ -14,8 +14,9 @@ from functools import partial
 from nats.aio.msg import Msg
 from nats.errors import NoRespondersError
 
-from .deliveries import Action, Decision
+from .deliveries import Action, Decision, failures_of
 from .nats_connection import NANOSECONDS, Connection, JetStreamError
+from .nats_failures import FailureCounts
 from .nats_headers import RawHeaders
 from .nats_messages import (
     copy_headers,
@@ -39,6 +40,7 @@ class NatsReceiver(Receiver):
     default_prefetch = 50  # safe, because a consumer with a delivery limit is rejected
     held_actions = (Action.BACK_OFF,)
     _durable: Durable
+    _failures: FailureCounts  # usable if `records_attempts` is true
 
     def __init__(self, subscription: Subscription) -> None:
         super().__init__(subscription)
@@ -54,6 +56,8 @@ class NatsReceiver(Receiver):
         await self._connection.open(self.subscription.url, self.user_settings())
         self._durable = await prepare(self._connection, self.subscription)
         self.renew_seconds = self._durable.ack_wait / 3
+        self._failures = FailureCounts(self._connection, self._durable)
+        self.records_attempts = await self._failures.prepare()
 
     async def receive(self, limit: int, timeout: float) -> list[Message]:
         """Wait for one message, and add the waiting ones unless it is a redelivery."""
@@ -64,6 +68,10 @@ class NatsReceiver(Receiver):
             count = min(limit - 1, messages[0].raw.metadata.num_pending)
             if count:
                 messages += await self._pull(count, 0)
+        for message in messages:
+            if message.is_suspect and self.records_attempts:
+                failures = await self._failures.load(message.raw)
+                message.delivery = message.delivery._replace(lost=failures)
         return messages
 
     async def acknowledge(self, messages: Sequence[Message]) -> None:
@@ -72,6 +80,7 @@ class NatsReceiver(Receiver):
 
     async def retry(self, message: Message, decision: Decision) -> None:
         """Send a negative acknowledgement with the delay."""
+        await self._store_failures(message, decision)
         options = json.dumps({"delay": int(decision.delay * NANOSECONDS)})
         await self._reply([message], Msg.Ack.Nak + b" " + options.encode())
 
@@ -88,9 +97,24 @@ class NatsReceiver(Receiver):
         """Restart the acknowledgement timers."""
         await self._reply(messages, Msg.Ack.Progress)
 
+    async def record_attempt(self, message: Message) -> None:
+        """Store a failure in advance, which stays if the message crashes the worker."""
+        if self.records_attempts:
+            await self._failures.store(message.raw, failures_of(message.delivery) + 1)
+
+    async def finish_attempt(self, message: Message, decision: Decision) -> None:
+        """Correct the count of a message that is held. retry() does so for others."""
+        if decision.action in self.held_actions:
+            await self._store_failures(message, decision)
+
     async def close(self) -> None:
         """Disconnect."""
         await self._connection.close()
+
+    async def _store_failures(self, message: Message, decision: Decision) -> None:
+        if self.records_attempts:
+            retried = message.delivery.retried(decision.headers)
+            await self._failures.store(message.raw, failures_of(retried))
 
     async def _pull(self, count: int, timeout: float) -> list[Message]:
         durable = self._durable

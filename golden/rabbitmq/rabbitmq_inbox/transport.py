@@ -17,6 +17,8 @@ from .rabbitmq import checks, topology
 from .rabbitmq.amqp import Content
 from .rabbitmq.consumer import Consumer
 from .rabbitmq.conversion import copy_of, origin_headers, read_message
+from .rabbitmq.crashes import CrashCounter
+from .rabbitmq.ownership import claim_queue
 from .rabbitmq.pika_client import Client, header_size
 from .rabbitmq.publisher import Publisher
 from .rabbitmq.topology import WAITS as WAITS
@@ -31,6 +33,8 @@ _BATCH_LINGER_SECONDS = 0.02
 _SLOW_HANDLER_SECONDS = 5
 # After this many deliveries, a message that is released unprocessed gets a new count.
 _MAX_RELEASES = 4
+# Every restart redelivers the prefetched messages, which need no counter yet.
+_UNCOUNTED_DELIVERIES = 2
 _HEADER_RESERVE = 2048  # bytes, for the headers that RabbitMQ adds to a copy
 _log = logging.getLogger(__package__)
 
@@ -46,6 +50,8 @@ class RabbitReceiver(Receiver):
         self._client = Client()
         self._consumer = Consumer(self._client, self._queue, subscription.name)
         self._publisher = Publisher(subscription, self.user_settings)
+        self._crashes = CrashCounter(self._client, self._publisher, self._queue)
+        self._may_drop = True  # whether RabbitMQ might drop a message at its limit
         self._is_counted = True
         self._received_at = 0.0
 
@@ -65,6 +71,7 @@ class RabbitReceiver(Receiver):
         source = topology.prepare_source(
             self._client, self._queue, declare=subscription.declare
         )
+        claim_queue(self._client, self._queue, subscription.owner)
         dead_letters = topology.prepare_destinations(self._client, self._queue)
         self._is_counted = not source.is_classic
         self._consumer.stays_subscribed = source.may_auto_delete
@@ -75,6 +82,7 @@ class RabbitReceiver(Receiver):
         is_safe = checks.check_delivery_limit(
             source, has_default_limit=has_default_limit, prefetch=subscription.prefetch
         )
+        self._may_drop = not is_safe and self.prefetch == 1
         # Restarting a single active consumer would hand the queue to another worker.
         may_restart = source.is_complete and not source.arguments.get(
             "x-single-active-consumer"
@@ -126,6 +134,27 @@ class RabbitReceiver(Receiver):
             and monotonic() > self._received_at + _SLOW_HANDLER_SECONDS
         ):
             self.release([])
+
+    def record_attempt(self, message: Message) -> None:
+        """Count a crash in advance, and replace RabbitMQ's count with the exact one."""
+        if self._may_drop:
+            return  # the worker must give up before RabbitMQ does, by the same count
+        delivery = message.delivery
+        is_early = (
+            self._is_counted
+            and delivery.envelope.delivery_count <= _UNCOUNTED_DELIVERIES
+        )
+        if is_early and not delivery.lost:
+            return
+        crashes = self._crashes.add(delivery)
+        if crashes is not None:
+            message.delivery = delivery._replace(lost=crashes)
+            message.has_exact_count = True
+
+    def finish_attempt(self, message: Message, decision: Decision) -> None:
+        """Delete the message's crash counter."""
+        if message.has_exact_count:
+            self._crashes.clear(message.delivery)
 
     def stop_receiving(self) -> None:
         """Keep the last acknowledgements from causing further deliveries."""

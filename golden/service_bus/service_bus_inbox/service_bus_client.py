@@ -13,11 +13,13 @@ from azure.servicebus.management import ServiceBusAdministrationClient
 
 from .deliveries import Unusable
 from .queue_limits import Limits, check_limits, report_unchecked
+from .worker.protocol import SharedSource
 
 TIMEOUT_SECONDS = 15
 _SUBSCRIPTION = re.compile(
     r"(?P<topic>.+)/subscriptions/(?P<name>[^/]+)", re.IGNORECASE
 )
+_OWNER = re.compile(r"(?:^|;)\s*inbox-owner=(?P<name>[^;]*)")  # in the user metadata
 # Management requests are throttled, so each process makes only one per entity.
 _checked_entities: set[str] = set()
 _log = logging.getLogger(__package__)
@@ -66,7 +68,9 @@ def open_link(
     return link.__enter__()
 
 
-def check_entity(url: str, user_settings: dict[str, Any], entity: str) -> None:
+def check_entity(
+    url: str, user_settings: dict[str, Any], entity: str, owner: str
+) -> None:
     """Compare the entity's settings with the spec, if the worker may read them."""
     if entity in _checked_entities:
         return
@@ -82,6 +86,7 @@ def check_entity(url: str, user_settings: dict[str, Any], entity: str) -> None:
         needs = "the Manage right"
         report_unchecked(entity, f"{type(error).__name__} (this needs {needs})")
         return
+    _check_owner(entity, properties.user_metadata or "", owner)
     time_to_live = properties.default_message_time_to_live or timedelta.max
     lock_duration = properties.lock_duration or timedelta()
     limits = Limits(
@@ -90,6 +95,14 @@ def check_entity(url: str, user_settings: dict[str, Any], entity: str) -> None:
         lock_duration.total_seconds(),
     )
     check_limits(entity, limits)
+
+
+def _check_owner(entity: str, user_metadata: str, owner: str) -> None:
+    """Raise SharedSource if the entity is reserved for another consumer."""
+    reserved = _OWNER.search(user_metadata)
+    if reserved and reserved["name"].strip() != owner:
+        fix = "Give each its own, or correct inbox-owner in its user metadata."
+        raise SharedSource(reserved["name"], owner, f"the entity {entity}", fix)
 
 
 def _administration_client(

@@ -52,7 +52,12 @@ class BaseReceiver(Receiver):
         settings = self.user_settings()
         self._client = connect(self.subscription.url, settings)
         self._attach()
-        check_entity(self.subscription.url, settings, self.subscription.source)
+        check_entity(
+            self.subscription.url,
+            settings,
+            self.subscription.source,
+            self.subscription.owner,
+        )
 
     def retry(self, message: Message, decision: Decision) -> None:
         """Return a message at once. The worker holds those that need a delay."""

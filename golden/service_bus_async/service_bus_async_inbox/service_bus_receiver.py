@@ -52,7 +52,12 @@ class BaseReceiver(Receiver):
         settings = self.user_settings()
         self._client = connect(self.subscription.url, settings)
         await self._attach()
-        await check_entity(self.subscription.url, settings, self.subscription.source)
+        await check_entity(
+            self.subscription.url,
+            settings,
+            self.subscription.source,
+            self.subscription.owner,
+        )
 
     async def retry(self, message: Message, decision: Decision) -> None:
         """Return a message at once. The worker holds those that need a delay."""

@@ -8,8 +8,10 @@ from typing import Any, NamedTuple
 from .deliveries import Unusable
 from .queue_limits import Limits
 from .sqs_client import error_code
+from .worker.protocol import SharedSource
 
 _QUEUE_URL = re.compile(r"https?://[^/@]+(/[\w.-]+){2,}/?")
+_OWNER_TAG = "inbox-owner"
 
 
 class Queue(NamedTuple):
@@ -44,6 +46,18 @@ async def find_queue(sqs: Any, source: str) -> Queue:
             f"there is no queue {source} in {sqs.meta.region_name}. "
             "Check the name and the region. For another account's queue, pass its URL."
         ) from None
+
+
+async def check_owner(sqs: Any, queue: Queue, owner: str) -> None:
+    """Raise SharedSource if a tag reserves the queue for another consumer."""
+    try:
+        response = await sqs.list_queue_tags(QueueUrl=queue.url)
+    except sqs.exceptions.ClientError:
+        return  # the permission is optional, and never applies to another account
+    tagged = response.get("Tags", {}).get(_OWNER_TAG, owner)
+    if tagged != owner:
+        fix = f"Give each its own, or correct the queue's tag {_OWNER_TAG}."
+        raise SharedSource(tagged, owner, f"queue {queue.name}", fix)
 
 
 async def _url_of(sqs: Any, source: str) -> str:

@@ -19,7 +19,7 @@ from .deliveries import Action, Decision
 from .queue_limits import check_limits, has_spare_deliveries
 from .sqs_client import LONG_POLL_SECONDS, connect, error_code
 from .sqs_messages import dead_letter_requests, read_message
-from .sqs_queues import Queue, find_queue
+from .sqs_queues import Queue, check_owner, find_queue
 from .worker.protocol import Message, Receiver, Rejected, Subscription
 from .worker.supervisor import supervise
 
@@ -52,6 +52,7 @@ class SqsReceiver(Receiver):
         self._sqs = await self._resources.enter_async_context(client)
         queue = await find_queue(self._sqs, self.subscription.source)
         self._queue = queue
+        await check_owner(self._sqs, queue, self.subscription.owner)
         if queue.is_fifo:
             # Returning a message would raise the receive count of its whole group.
             self.held_actions = (Action.RETRY, Action.BACK_OFF)

@@ -97,6 +97,8 @@ class Channel:
             self._check()
             was_suspect = message.is_suspect
             message.is_suspect = False
+            if was_suspect:
+                await self.receiver.finish_attempt(message, decision)
             if decision.action is Action.ACKNOWLEDGE:
                 self._finished.append(message)
                 self._forget([message])
@@ -161,9 +163,11 @@ class Channel:
     async def _prepare_for_crash(self, suspect: Message) -> None:
         """Make sure that a crash is counted against the suspect alone."""
         await self._acknowledge()
-        if self.receiver.records_attempts:
-            await self.receiver.record_attempt(suspect)
-            return
+        if not self.receiver.records_attempts:
+            await self._release_bystanders(suspect)
+        await self.receiver.record_attempt(suspect)
+
+    async def _release_bystanders(self, suspect: Message) -> None:
         # Its group stays here, because no other worker could receive it meanwhile.
         group = self.backlog.group_of(suspect)
         others = [message for message in self.backlog if message not in group]

@@ -13,9 +13,14 @@ from .health import STALL_SECONDS
 from .history import History
 from .isolation import Isolation
 from .loop import Handle, Loop
-from .protocol import Receiver, Subscription
+from .protocol import Receiver, SharedSource, Subscription
 
 BROKER_NAMES = {"ledger": "each-ledger", "receipts": "each-receipts"}
+# Identifies a consumer to other processes, in a form that survives a rename.
+_OWNERS = {
+    "ledger": "each.ledger",
+    "receipts": "each.receipts",
+}
 _REPORT_SECONDS = 0.25
 _CLOSE_SECONDS = 3
 
@@ -50,6 +55,7 @@ async def supervise(
             prefetch=prefetch,
             batch_size=BATCH if consumer in BATCHES else 1,
             sessions=sessions,
+            owner=_OWNERS[consumer],
         )
         return Channel(new_receiver(subscription), histories[consumer, source])
 
@@ -102,7 +108,4 @@ async def _open(loops: Sequence[Loop], stop: tasks.Event) -> None:
         resource = loop.channel.receiver.shared_resource
         other = consumers.setdefault(resource, consumer)
         if other != consumer:
-            raise Unusable(
-                f"consumers {other} and {consumer} share {resource}, so each would "
-                "miss the messages that the other receives. Give each its own."
-            )
+            raise SharedSource(other, consumer, resource)

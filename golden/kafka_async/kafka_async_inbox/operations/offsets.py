@@ -19,7 +19,7 @@ import sqlalchemy as sa
 from confluent_kafka import KafkaException
 
 from ..deliveries import Unusable
-from ..kafka_checkpoints import EPOCH
+from ..kafka_checkpoints import EPOCH, Checkpoint
 from ..kafka_member import Member
 from ..kafka_settings import client_settings
 from ..kafka_topics import Topic
@@ -90,7 +90,7 @@ def check_markers(member: Member, markers: dict[int, LastMarker]) -> None:
             raise Unusable(f"topic {topic.name} was recreated: its id changed. {_FIX}")
         _check_end(topic.name, member.end_offset(number), markers[number])
         if checkpoint.topic_id is None:
-            _check_rereading(member, checkpoint.offset, markers[number])
+            _check_rereading(member, checkpoint, markers[number])
         if checkpoint.epoch not in ("", EPOCH, *_FORMER_EPOCHS):
             raise Unusable(
                 f"group {member.group} has moved on to epoch {checkpoint.epoch!r}, but "
@@ -135,10 +135,12 @@ def _check_end(topic: str, end: int, marker: LastMarker) -> None:
         )
 
 
-def _check_rereading(member: Member, committed: int, marker: LastMarker) -> None:
+def _check_rereading(
+    member: Member, checkpoint: Checkpoint, marker: LastMarker
+) -> None:
     """Check a partition whose committed offset, if any, has no topic id."""
     if (
-        committed >= marker.resume_offset
+        checkpoint.offset >= marker.resume_offset
         or member.first_offset(marker.partition) > marker.offset
     ):
         return  # no record will be taken for a duplicate
@@ -149,7 +151,7 @@ def _check_rereading(member: Member, committed: int, marker: LastMarker) -> None
             member, marker, "has records newer than their markers"
         )
     # Producers choose the timestamps, so old ones do not prove anything.
-    state = "has no offset" if committed < 0 else "was reset"
+    state = "has no offset" if checkpoint.offset < 0 else "was reset"
     raise _possibly_recreated(member, marker, f"has markers, but the group {state}")
 
 

@@ -88,16 +88,30 @@ class Client:
         arguments: dict[str, Any] | None = None,
         *,
         passive: bool = False,
-    ) -> None:
-        """Declare a durable queue, or raise ChannelError."""
-        with self._temporary_channel() as channel:
-            channel.queue_declare(
+    ) -> int:
+        """Declare a durable queue and return its length, or raise ChannelError."""
+        with self._extra_channel() as channel, closing(channel):
+            reply = channel.queue_declare(
                 queue, passive=passive, durable=True, arguments=arguments
             )
+        return int(reply.method.message_count)
+
+    def delete(self, queue: str) -> None:
+        """Delete a queue, or raise ChannelError."""
+        with self._extra_channel() as channel, closing(channel):
+            channel.queue_delete(queue)
+
+    def hold(self, queue: str, arguments: dict[str, Any]) -> None:
+        """Keep an auto-delete queue while connected, or raise ChannelError."""
+        with self._extra_channel() as channel:
+            channel.queue_declare(
+                queue, durable=True, auto_delete=True, arguments=arguments
+            )
+            channel.basic_consume(queue, _ignore, auto_ack=True)
 
     def try_consumer(self, queue: str, arguments: dict[str, Any]) -> None:
         """Raise ChannelError if the queue rejects a consumer with these arguments."""
-        with self._temporary_channel() as channel:
+        with self._extra_channel() as channel, closing(channel):
             channel.basic_qos(prefetch_count=1)
             channel.basic_consume(queue, _ignore, arguments=arguments)
 
@@ -157,7 +171,7 @@ class Client:
         self._channel.add_on_cancel_callback(self._on_cancel)
 
     @contextmanager
-    def _temporary_channel(self) -> Generator[Any]:
+    def _extra_channel(self) -> Generator[Any]:
         """Open a channel for a request whose rejection would close the main one."""
         channel = self._connection.channel()
 
@@ -171,8 +185,7 @@ class Client:
         logger = logging.getLogger("pika.channel")
         logger.addFilter(is_unexpected)
         try:
-            with closing(channel):
-                yield channel
+            yield channel
         except ChannelClosedByBroker as error:
             raise ChannelError(error.reply_text) from None
         finally:

@@ -199,7 +199,7 @@ class Loop:
         """Return the delivery, with only those crashes that count against it."""
         delivery = message.delivery
         receiver = self.channel.receiver
-        if not delivery.lost or receiver.records_attempts:
+        if not delivery.lost or receiver.records_attempts or message.has_exact_count:
             return delivery
         if self._isolation.loops == 1 and receiver.prefetch == 1:
             return delivery  # every attempt is isolated

@@ -7,12 +7,24 @@ from dataclasses import dataclass
 from typing import Any
 
 from ..decoding import Delivery
-from ..deliveries import Action, Decision
+from ..deliveries import Action, Decision, Unusable
 from ..runtime import Sessions
 
 
 class Rejected(Exception):
     """The broker rejected a settlement, but the connection is still usable."""
+
+
+class SharedSource(Unusable):
+    """Two consumers would divide the messages of one queue or group between them."""
+
+    def __init__(
+        self, first: str, second: str, resource: str, fix: str = "Give each its own."
+    ) -> None:
+        super().__init__(
+            f"consumers {first} and {second} share {resource}, so each would "
+            f"miss the messages that the other receives. {fix}"
+        )
 
 
 @dataclass(frozen=True)
@@ -27,6 +39,7 @@ class Subscription:
     prefetch: int | None = None  # None leaves the choice to the receiver
     batch_size: int = 1
     sessions: Sessions | None = None  # for checks that read the markers
+    owner: str = ""  # INBOX.CONSUMER, with the consumer's stored name
 
 
 @dataclass(eq=False)
@@ -38,6 +51,8 @@ class Message:
     is_suspect: bool = False  # an earlier delivery may have crashed its worker
     # The same in every delivery. With it, the worker remembers the retry counters.
     id: Hashable | None = None
+    # Whether `delivery.lost` includes only crashes during isolated attempts.
+    has_exact_count: bool = False
 
     @property
     def group(self) -> str | None:
@@ -56,7 +71,8 @@ class Receiver(ABC):
     renew_seconds: float | None = None  # the interval between calls of renew()
     # After these decisions, the worker keeps the message instead of calling retry().
     held_actions: tuple[Action, ...] = ()
-    # Whether `Delivery.lost` includes only the crashes that followed record_attempt().
+    # Whether the broker's own delivery count does not matter, because the receiver
+    # counts every attempt. Other messages can then wait here while a suspect runs.
     records_attempts: bool = False
     # Whether release() brings a message closer to the broker's delivery limit.
     counts_releases: bool = False
@@ -118,12 +134,17 @@ class Receiver(ABC):
         """Keep the broker from redelivering messages. Needed with `renew_seconds`."""
         raise NotImplementedError
 
-    def stop_receiving(self) -> None:  # noqa: B027 (overriding is optional)
+    def stop_receiving(self) -> None:
         """Stop a broker that pushes messages, before the last acknowledgements."""
+        return
 
     def record_attempt(self, message: Message) -> None:
-        """Count a crash in advance, at the broker. Needed with `records_attempts`."""
-        raise NotImplementedError
+        """Count a suspect's crash in advance, if the broker can store a counter."""
+        return
+
+    def finish_attempt(self, message: Message, decision: Decision) -> None:
+        """Undo record_attempt(), unless settling the message does that anyway."""
+        return
 
     def owns(self, message: Message) -> bool:
         """Return False if a rebalance or a lost lock has taken the message away."""

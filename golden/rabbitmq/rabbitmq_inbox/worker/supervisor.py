@@ -13,9 +13,14 @@ from .health import STALL_SECONDS
 from .history import History
 from .isolation import Isolation
 from .loop import Handle, Loop
-from .protocol import Receiver, Subscription
+from .protocol import Receiver, SharedSource, Subscription
 
 BROKER_NAMES = {"credit": "rabbitmq-credit", "email": "rabbitmq-email"}
+# Identifies a consumer to other processes, in a form that survives a rename.
+_OWNERS = {
+    "credit": "rabbitmq.credit",
+    "email": "rabbitmq.email",
+}
 _REPORT_SECONDS = 0.25
 _CLOSE_SECONDS = 3
 
@@ -49,6 +54,7 @@ def supervise(
             declare=declare,
             prefetch=prefetch,
             sessions=sessions,
+            owner=_OWNERS[consumer],
         )
         return Channel(new_receiver(subscription), histories[consumer, source])
 
@@ -101,7 +107,4 @@ def _open(loops: Sequence[Loop], stop: tasks.Event) -> None:
         resource = loop.channel.receiver.shared_resource
         other = consumers.setdefault(resource, consumer)
         if other != consumer:
-            raise Unusable(
-                f"consumers {other} and {consumer} share {resource}, so each would "
-                "miss the messages that the other receives. Give each its own."
-            )
+            raise SharedSource(other, consumer, resource)

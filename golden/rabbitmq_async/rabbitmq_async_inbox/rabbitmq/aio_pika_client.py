@@ -94,12 +94,26 @@ class Client:
         arguments: dict[str, Any] | None = None,
         *,
         passive: bool = False,
-    ) -> None:
-        """Declare a durable queue, or raise ChannelError."""
+    ) -> int:
+        """Declare a durable queue and return its length, or raise ChannelError."""
         async with self._temporary_channel() as channel:
-            await channel.queue_declare(
+            reply = await channel.queue_declare(
                 queue, passive=passive, durable=True, arguments=arguments
             )
+        return int(reply.message_count)
+
+    async def delete(self, queue: str) -> None:
+        """Delete a queue, or raise ChannelError."""
+        async with self._temporary_channel() as channel:
+            await channel.queue_delete(queue)
+
+    async def hold(self, queue: str, arguments: dict[str, Any]) -> None:
+        """Keep an auto-delete queue while connected, or raise ChannelError."""
+        async with self._extra_channel() as channel:
+            await channel.queue_declare(
+                queue, durable=True, auto_delete=True, arguments=arguments
+            )
+            await channel.basic_consume(queue, _ignore, no_ack=True)
 
     async def try_consumer(self, queue: str, arguments: dict[str, Any]) -> None:
         """Raise ChannelError if the queue rejects a consumer with these arguments."""
@@ -166,6 +180,12 @@ class Client:
 
     @asynccontextmanager
     async def _temporary_channel(self) -> AsyncGenerator[Any]:
+        async with self._extra_channel() as channel:
+            yield channel
+            await channel.close()
+
+    @asynccontextmanager
+    async def _extra_channel(self) -> AsyncGenerator[Any]:
         """Open a channel for a request whose rejection would close the main one."""
         async with _request():
             channel = await self._aiormq.channel(publisher_confirms=False)
@@ -173,7 +193,6 @@ class Client:
                 yield channel
             except AMQPChannelError as error:
                 raise ChannelError(error.args[-1]) from None
-            await channel.close()
 
     async def _on_delivery(self, message: Any) -> None:
         method = message.delivery
