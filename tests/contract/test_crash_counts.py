@@ -20,7 +20,8 @@ def test_deliveries_that_reached_no_handler_are_not_counted(service):
     assert reasons["poison"].startswith(f"PoisonMessage: {MAX_FAILURES} deliveries")
 
 
-def test_restarts_during_a_database_outage_are_not_counted(service):
+@pytest.mark.adapters("rabbitmq4*", "nats")
+def test_restarts_between_uncounted_failures_are_not_counted(service):
     service.publish(message("m", "time out"))
     service.source.deliver_and_return(1, times=MANY)
     for _ in range(MAX_FAILURES + 1):
