@@ -315,3 +315,25 @@ def test_repeated_releases_do_not_count_as_crashes(rabbit):
         (message,) = rabbit.receive(receiver)
         assert message.delivery.lost == 0
         rabbit.run(receiver.release([message]))
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("kind", ["classic", "quorum"])
+def test_crashes_are_counted_for_the_longest_queue_name(rabbit, kind):
+    """RabbitMQ truncates the replies that show a queue's type, and a counter's name needs room for a hash."""
+    target = rabbit.queue(CLASSIC)
+    target.delete()
+    target.name = target.name.ljust(245, "x")
+    arguments = {"x-queue-type": kind, "x-dead-letter-exchange": "failed"}
+    target.connection.channel().queue_declare(target.name, durable=True, arguments=arguments)
+    target.send({"id": "m"})
+    requeue(target, "", 2)
+    for crashes in range(3):
+        receiver = rabbit.open(target.name, prefetch=2)
+        (message,) = rabbit.receive(receiver)
+        rabbit.run(receiver.record_attempt(message))
+        assert (message.delivery.lost, message.has_exact_count) == (crashes, True)
+        if crashes == 2:
+            rabbit.run(receiver.finish_attempt(message, rabbit.decision()))
+        rabbit.run(receiver.close())
+    assert "at most 245 bytes" in rabbit.startup_error(target.name + "x", declare=True)
