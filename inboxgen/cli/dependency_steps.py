@@ -5,12 +5,14 @@ from __future__ import annotations
 import re
 
 from inboxgen.brokers import client_of
+from inboxgen.dialects.drivers import SQLALCHEMY_FOR_ALL_DRIVERS, minimum_sqlalchemy
 from inboxgen.model import Inbox
 from inboxgen.repository.decisions import Action
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.project import dependencies, project_folders
 
-_SQLALCHEMY = "SQLAlchemy>=2.0.40"
+# The distributions of the synchronous drivers that do not work with the oldest supported SQLAlchemy.
+_NEED_NEWER_SQLALCHEMY = {"psycopg", "pg8000", "mysqlclient", "mysql-connector-python", "mariadb"}
 _VERSION = r"(\d+(?:\.\d+)*)"
 
 
@@ -21,7 +23,9 @@ def dependency_steps(inbox: Inbox, plan: Plan) -> list[str]:
     changes = []
     # An undeclared SQLAlchemy is not reported, because libraries such as SQLModel install it.
     if plan.before is None and "sqlalchemy" in declared:
-        changes += _changes(_SQLALCHEMY, declared)
+        needs_newer = declared.keys() & _NEED_NEWER_SQLALCHEMY
+        version = SQLALCHEMY_FOR_ALL_DRIVERS if needs_newer else minimum_sqlalchemy(inbox)
+        changes += _changes(f"SQLAlchemy>={version}", declared)
     client = client_of(inbox)
     created = {step.path for step in plan.changes if step.action is Action.CREATE}
     if declared and client and client.requires and f"{inbox.package}/transport.py" in created:

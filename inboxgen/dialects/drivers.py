@@ -10,7 +10,13 @@ from dataclasses import dataclass
 from enum import Enum
 from types import MappingProxyType
 
-from inboxgen.model import Api, Dialect
+from inboxgen.model import Api, Dialect, Inbox
+
+# Every driver works with this version of SQLAlchemy.
+SQLALCHEMY_FOR_ALL_DRIVERS = "2.0.40"
+# These drivers also work with older versions, which read an INSERT's row count only after closing the cursor.
+OLDEST_SQLALCHEMY = "2.0.23"
+DRIVERS_FOR_OLDEST_SQLALCHEMY = ("psycopg2", "sqlite3", "pymysql")
 
 
 class TransactionCheck(Enum):
@@ -88,6 +94,14 @@ DRIVERS: Mapping[str, Driver] = MappingProxyType(
         )
     }
 )
+
+
+def minimum_sqlalchemy(inbox: Inbox) -> str:
+    """Return the oldest version of SQLAlchemy with which the package has a working driver for each dialect."""
+    drivers = [name for name in inbox.drivers if name in DRIVERS_FOR_OLDEST_SQLALCHEMY]
+    if inbox.caller_transaction or not all(drivers_for(dialect, drivers) for dialect in inbox.dialects):
+        return SQLALCHEMY_FOR_ALL_DRIVERS
+    return OLDEST_SQLALCHEMY
 
 
 def drivers_checked_by(check: TransactionCheck, names: Iterable[str]) -> tuple[str, ...]:

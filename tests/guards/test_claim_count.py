@@ -16,6 +16,7 @@ import pytest
 import sqlalchemy
 from sqlalchemy import create_engine, make_url
 
+from inboxgen.dialects.drivers import DRIVERS_FOR_OLDEST_SQLALCHEMY, OLDEST_SQLALCHEMY
 from tests.conftest import missing
 from tests.generated import ROOT, environment, generated
 from tests.guards.claim_counts import DRIVERS, MODULES, expected, measured
@@ -76,14 +77,31 @@ def other_sqlalchemy(config: pytest.Config) -> Path:
     """Provide a directory with SQLAlchemy 2.0: INBOXGEN_TEST_SQLALCHEMY20, or a cached pip installation."""
     if given := os.environ.get("INBOXGEN_TEST_SQLALCHEMY20"):
         return Path(given)
+    return installed_sqlalchemy(config, "2.0", "sqlalchemy>=2.0.40,<2.1")
+
+
+def installed_sqlalchemy(config: pytest.Config, version: str, requirement: str) -> Path:
+    """Install `requirement` in a cached directory that is named after `version`."""
     assert config.cache
-    folder = config.cache.mkdir("sqlalchemy-2.0")
+    folder = config.cache.mkdir(f"sqlalchemy-{version}")
     if not (folder / "sqlalchemy" / "__init__.py").exists():
         pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(folder)]
-        done = subprocess.run([*pip, "sqlalchemy>=2.0.40,<2.1"], capture_output=True, text=True)
+        done = subprocess.run([*pip, requirement], capture_output=True, text=True)
         if done.returncode:
-            missing(f"no SQLAlchemy 2.0: {done.stderr.strip()}")
+            missing(f"no SQLAlchemy {version}: {done.stderr.strip()}")
     return folder
+
+
+def measure_with(folder: Path, asked: dict[str, tuple[str, str, bool]]) -> subprocess.CompletedProcess[str]:
+    """Measure the drivers in a process that imports SQLAlchemy from `folder`."""
+    return subprocess.run(
+        [sys.executable, "-m", "tests.guards.claim_counts"],
+        input=json.dumps(asked),
+        capture_output=True,
+        text=True,
+        cwd=ROOT,
+        env=environment(folder),
+    )
 
 
 @pytest.mark.skipif(sqlalchemy.__version__.startswith("2.0."), reason="is what the other tests run on")
@@ -92,16 +110,22 @@ def test_claim_counts_on_sqlalchemy_20(pytestconfig: pytest.Config, isolated_on:
     installed = [name for name in DRIVERS if find_spec(MODULES.get(name, name).split(".")[0])]
     if len(installed) < len(DRIVERS) and os.environ.get("INBOXGEN_TEST_REQUIRE_ALL") == "1":
         missing(f"not installed: {sorted(set(DRIVERS) - set(installed))}")
-    asked = {name: arguments(name, isolated_on) for name in installed}
-    done = subprocess.run(
-        [sys.executable, "-m", "tests.guards.claim_counts"],
-        input=json.dumps(asked),
-        capture_output=True,
-        text=True,
-        cwd=ROOT,
-        env=environment(folder),
-    )
+    done = measure_with(folder, {name: arguments(name, isolated_on) for name in installed})
     assert done.returncode == 0, done.stderr
     answer = json.loads(done.stdout)
     assert answer["sqlalchemy"].startswith("2.0.")
     assert answer["counts"] == {name: expected(DRIVERS[name][0]) for name in installed}
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.version_info >= (3, 13), reason="this SQLAlchemy predates Python 3.13")
+def test_claim_counts_on_the_oldest_sqlalchemy(
+    pytestconfig: pytest.Config, isolated_on: Callable[..., Counter]
+) -> None:
+    folder = installed_sqlalchemy(pytestconfig, OLDEST_SQLALCHEMY, f"sqlalchemy=={OLDEST_SQLALCHEMY}")
+    done = measure_with(folder, {name: arguments(name, isolated_on) for name in DRIVERS_FOR_OLDEST_SQLALCHEMY})
+    assert done.returncode == 0, done.stderr
+    counts = {name: expected(DRIVERS[name][0]) for name in DRIVERS_FOR_OLDEST_SQLALCHEMY}
+    assert json.loads(done.stdout) == {"sqlalchemy": OLDEST_SQLALCHEMY, "counts": counts}
+    done = measure_with(folder, {"psycopg": arguments("psycopg", isolated_on)})
+    assert "AtomicityError: the driver psycopg requires SQLAlchemy 2.0.40 or later" in done.stderr

@@ -68,7 +68,9 @@ def test_metadata_that_is_passed_as_an_argument(tmp_path):
 @pytest.mark.parametrize(
     ("requirements", "expected"),
     [
-        ("SQLAlchemy==2.0.9", ["upgrade SQLAlchemy from 2.0.9 to 2.0.40 or later and add flask>=3.1"]),
+        ("SQLAlchemy==2.0.9", ["upgrade SQLAlchemy from 2.0.9 to 2.0.23 or later and add flask>=3.1"]),
+        ("SQLAlchemy==2.0.23\nFlask\npsycopg2-binary", []),
+        ("SQLAlchemy==2.0.23\nFlask\npsycopg[binary]", ["upgrade SQLAlchemy from 2.0.23 to 2.0.40 or later"]),
         ("Flask==3.0.0", ["upgrade flask from 3.0.0 to 3.1 or later"]),
         ("SQLAlchemy==2.0.40\nFlask>=2", []),
     ],

@@ -5,6 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from inboxgen.dialects import DATABASES, databases_of
+from inboxgen.dialects.drivers import (
+    DRIVERS,
+    DRIVERS_FOR_OLDEST_SQLALCHEMY,
+    OLDEST_SQLALCHEMY,
+    SQLALCHEMY_FOR_ALL_DRIVERS,
+    minimum_sqlalchemy,
+)
 from inboxgen.model import MYSQL_DIALECTS, Api, Consumer, Dialect, Effect, Inbox, Table
 from inboxgen.model.partitions import table_prefix
 
@@ -66,6 +73,23 @@ class SharedContext:
     def drivers(self) -> set[str]:
         """The drivers, as the spec names them."""
         return set(self.inbox.drivers)
+
+    @property
+    def minimum_sqlalchemy(self) -> str:
+        """The oldest version of SQLAlchemy with which the package can be imported."""
+        return minimum_sqlalchemy(self.inbox)
+
+    @property
+    def sqlalchemy_for_all_drivers(self) -> str:
+        """The oldest version of SQLAlchemy that every driver works with."""
+        return SQLALCHEMY_FOR_ALL_DRIVERS
+
+    @property
+    def old_sqlalchemy_drivers(self) -> tuple[str, ...]:
+        """The values of `dialect.driver` that work with an older version. Empty if the import rejects that version."""
+        if self.minimum_sqlalchemy != OLDEST_SQLALCHEMY:
+            return ()
+        return tuple(DRIVERS[name].sqlalchemy for name in self.inbox.drivers if name in DRIVERS_FOR_OLDEST_SQLALCHEMY)
 
     @property
     def mysql_dialects(self) -> tuple[str, ...]:
