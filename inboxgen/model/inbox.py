@@ -117,6 +117,7 @@ class App:
     sessions: str = ""
     session_class: str = ""
     context: str = ""
+    flask: str = ""
 
     @property
     def session_module(self) -> str:

@@ -57,4 +57,4 @@ def _flask_settings(extensions: list[str], applications: list[str]) -> dict[str,
     entry_points = [name for name in applications if "." not in name] or applications
     if len(extensions) != 1 or len(entry_points) != 1:
         return {}
-    return {"sessions": f"{extensions[0]}.session", "context": f"{entry_points[0]}.app_context"}
+    return {"sessions": f"{extensions[0]}.session", "flask": entry_points[0]}

@@ -368,7 +368,10 @@ class App(Section):
     session_class: AppObject | None = None
     """The class of the session that handlers receive, such as `sqlmodel:Session`."""
     context: AppObject | None = None
-    """A function that returns a context manager to enter around each delivery, such as Flask's `app.app_context`."""
+    """A function that returns a context manager to enter around each delivery, for example to set the tenant."""
+    flask: AppObject | None = None
+    """Your Flask application. Each delivery gets a new application context: of the current application if there is
+    one, as in a test, and otherwise of this one."""
 
 
 class Mssql(Section):

@@ -131,3 +131,39 @@ def test_lambda_handler_checks_and_uses_the_application(shop):
     shop.handle(publish)
     assert handler(event, None) == {"batchItemFailures": []}
     assert shop.committed() == (["a", "b"], 2)
+
+
+NAMED_APPLICATION = flask_shop.SPEC.replace(
+    "context: tests.applications.flask_shop:context", "flask: tests.applications.flask_shop:app"
+)
+
+
+@on_postgresql
+def test_the_named_application_serves_a_worker_and_a_request(shop):
+    shop.package = generated(NAMED_APPLICATION)
+    shop.handle(publish)
+    module(shop.package, "wiring").check_wiring(consumers=["publish"])
+    assert shop.deliver(title="worker") == "PROCESSED"
+    with flask_shop.app.app_context():
+        db.session.add(Post(title="never committed"))
+        assert shop.deliver(title="view") == "PROCESSED"
+    assert shop.committed() == (["view", "worker"], 2)
+
+
+@on_postgresql
+def test_a_test_application_replaces_the_named_one(shop, tmp_path):
+    shop.package = generated(NAMED_APPLICATION)
+    shop.handle(publish)
+    with flask_shop.create_app(f"sqlite:///{tmp_path}/test.db").app_context():
+        db.create_all()
+        shop.package.Marker.metadata.create_all(db.engine)
+        assert [shop.deliver(), shop.deliver(db.session)] == ["PROCESSED", "DUPLICATE"]
+        assert db.session.scalars(db.select(Post.title)).all() == ["hello"]
+        db.engine.dispose()
+    assert shop.committed() == ([], 0)
+
+
+def test_a_factory_is_not_an_application():
+    package = generated(NAMED_APPLICATION.replace("flask_shop:app", "flask_shop:create_app"))
+    with pytest.raises(package.AtomicityError, match="create_app must be a Flask application, got function"):
+        module(package, "wiring").check_wiring()

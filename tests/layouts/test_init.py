@@ -56,7 +56,7 @@ def test_another_inbox_is_not_mistaken_for_the_application(tmp_path):
     [
         ("from sqlmodel import *\nengine = create_engine(URL)", ["shop:engine", "sqlmodel:Session"]),
         ("engine = create_engine(URL)\nLocal = orm.sessionmaker(engine)", ["shop:Local"]),
-        ("db = SQLAlchemy()", ["shop:db.session", "wsgi:app.app_context"]),
+        ("db = SQLAlchemy()", ["shop:db.session", "wsgi:app"]),
         ("main = sessionmaker(one)\nreplica = sessionmaker(two)", None),
         ("Unbound = sessionmaker()", None),
     ],
@@ -65,4 +65,4 @@ def test_sessions_are_detected_unless_ambiguous(tmp_path, source, expected):
     files = {"requirements.txt": "", "shop/__init__.py": source, "wsgi.py": "app = create_app()"}
     files["shop/jobs.py"] = "app = create_app()"
     app = init(repository(tmp_path, files)).app
-    assert (app and list(filter(None, (app.sessions, app.session_class, app.context)))) == expected
+    assert (app and list(filter(None, (app.sessions, app.session_class, app.flask, app.context)))) == expected

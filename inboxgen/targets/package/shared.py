@@ -48,8 +48,8 @@ class SharedContext:
 
     @property
     def has_context(self) -> bool:
-        """Whether the spec has `app.context`."""
-        return bool(self.inbox.app and self.inbox.app.context)
+        """Whether the spec has `app.context` or `app.flask`."""
+        return bool(self.inbox.app and (self.inbox.app.context or self.inbox.app.flask))
 
     @property
     def rejects_other_sessions(self) -> bool:
