@@ -78,3 +78,13 @@ def test_the_next_steps_omit_the_sessions_argument(tmp_path, capsys):
     settings = "app: {sessions: 'shop:engine'}\nbroker: {kind: webhook, client: fastapi}\nmigrations: none\n"
     assert new(tmp_path, SYNC + settings) == 0
     assert "webhooks(verify=verify)" in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_mypy_finds_no_unreachable_code_with_any_session_factory(tmp_path):
+    pytest.importorskip("mypy")
+    spec = "inbox: orders\ndialects: [postgresql]\nconsumers: [credit]\napi: async\napp: {}\nmigrations: none\n"
+    assert new(tmp_path, spec) == 0
+    command = [sys.executable, "-m", "mypy", "--strict", "--warn-unreachable", "orders_inbox"]
+    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert result.returncode == 0, result.stdout
