@@ -210,6 +210,10 @@ class TransactionSource(ABC):
     """A session factory that provides the transactions too. See testing.py."""
 
     @abstractmethod
+    def __call__(self) -> AppSession:
+        """Return a new session."""
+
+    @abstractmethod
     def transaction(self) -> AbstractAsyncContextManager[_Transaction]:
         """Begin a guarded transaction, and roll it back unless the caller commits."""
 
@@ -285,7 +289,8 @@ async def _roll_back(session: AsyncSession) -> None:
 
 def _check_session(session: AsyncSession) -> None:
     """Raise AtomicityError unless the session can run a transaction of its own."""
-    for owner in (session, session.get_bind(**BIND)):
+    bind = session.get_bind(**BIND)
+    for owner in (session, bind):
         if not isinstance(owner, Engine) and owner.in_transaction():
             raise AtomicityError(
                 "the session or its connection is already in a transaction. Pass a "

@@ -59,7 +59,7 @@ def session_error(error: Exception) -> AtomicityError:
     return AtomicityError(
         f"cannot open a session: {type(error).__name__}: {reason}. The factory must "
         "return an instance of Session. If it needs an application context, name "
-        "that in `app.context` in the spec.",
+        "that in `app.context` in the spec, or the application in `app.flask`.",
         misconfigured=True,
     )
 

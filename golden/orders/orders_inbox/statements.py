@@ -9,9 +9,8 @@ from sqlalchemy.ext.compiler import compiles
 
 from .models import Base, Marker
 
-# Old versions do not report the row count of a claim on PostgreSQL.
-_VERSION = tuple(int(number) for number in re.findall(r"\d+", sa.__version__)[:3])
-if _VERSION < (2, 0, 40):
+SQLALCHEMY_VERSION = tuple(map(int, re.findall(r"\d+", sa.__version__)[:3]))
+if SQLALCHEMY_VERSION < (2, 0, 40):
     raise ImportError(f"SQLAlchemy 2.0.40 or later is required, found {sa.__version__}")
 
 inbox = Base.metadata.tables["inbox"]

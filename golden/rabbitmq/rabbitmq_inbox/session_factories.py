@@ -5,12 +5,12 @@ from collections.abc import Generator
 from contextlib import contextmanager
 from typing import Any, cast
 
-from sqlalchemy import Connection, Engine
+from sqlalchemy import Connection, Dialect, Engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from .app_imports import import_setting
 from .guards import AtomicityError
-from .statements import BIND
+from .statements import BIND, SQLALCHEMY_VERSION
 
 Sessions = sessionmaker[Session]
 
@@ -57,6 +57,21 @@ def engine_of(sessions: Sessions) -> Engine:
     """Return the engine of the inbox's database, without connecting."""
     with open_session(sessions) as session:
         return session.get_bind(**BIND).engine
+
+
+def check_driver(dialect: Dialect) -> None:
+    """Raise AtomicityError if the driver needs a newer version of SQLAlchemy.
+
+    Old versions read a claim's row count after closing the cursor, which resets the
+    count in drivers such as psycopg.
+    """
+    is_old = SQLALCHEMY_VERSION < (2, 0, 40)
+    if is_old and dialect.driver not in ("psycopg2", "pysqlite"):
+        raise AtomicityError(
+            f"the driver {dialect.driver} requires SQLAlchemy 2.0.40 or later. "
+            "Upgrade SQLAlchemy.",
+            misconfigured=True,
+        )
 
 
 class Rebound:

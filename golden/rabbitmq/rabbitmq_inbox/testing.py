@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session, scoped_session
 from .guards import COMMIT_BY_HANDLER, TRANSACTION_ENDED, AtomicityError, Guard
 from .models import Base
 from .runtime import TransactionSource
-from .session_factories import Rebound, Sessions, sessions_for
+from .session_factories import Rebound, Sessions, check_driver, sessions_for
 from .statements import BIND
 
 _SAVEPOINT_ENDS = ("release_savepoint", "rollback_savepoint")
@@ -61,6 +61,7 @@ class _Savepoints(Rebound, TransactionSource):
         self, sessions: Sessions, connection: Connection, test_session: Session | None
     ) -> None:
         super().__init__(sessions, connection)
+        check_driver(connection.dialect)
         self._connection = connection
         self._test_session = test_session
 

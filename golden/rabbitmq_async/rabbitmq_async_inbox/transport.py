@@ -139,14 +139,11 @@ class RabbitReceiver(Receiver):
 
     async def record_attempt(self, message: Message) -> None:
         """Count a crash in advance, and replace RabbitMQ's count with the exact one."""
-        if self._may_drop:
-            return  # the worker must give up before RabbitMQ does, by the same count
         delivery = message.delivery
-        is_early = (
-            self._is_counted
-            and delivery.envelope.delivery_count <= _UNCOUNTED_DELIVERIES
-        )
-        if is_early and not delivery.lost:
+        count = delivery.envelope.delivery_count  # always 1 on a classic queue
+        if count > 1 and self._may_drop:
+            return  # the worker must give up before RabbitMQ does, by the same count
+        if 1 < count <= _UNCOUNTED_DELIVERIES and not delivery.lost:
             return
         crashes = await self._crashes.add(delivery)
         if crashes is not None:

@@ -4,6 +4,7 @@
 from typing import Any, NamedTuple
 
 TIMEOUT_SECONDS = 10  # for each request to the broker
+MAX_NAME_BYTES = 255  # of a queue
 PROPERTIES = (
     "content_type",
     "content_encoding",

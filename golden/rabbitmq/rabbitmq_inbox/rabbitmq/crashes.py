@@ -12,7 +12,7 @@ from hashlib import sha256
 
 from ..decoding import Delivery
 from ..worker.protocol import Rejected
-from .amqp import ChannelError, Content
+from .amqp import MAX_NAME_BYTES, ChannelError, Content
 from .pika_client import Client
 from .publisher import Publisher
 
@@ -60,5 +60,9 @@ class CrashCounter:
             sorted(headers.items()),
             sorted(delivery.envelope.properties.items()),
         )
-        digest = sha256(ascii(metadata).encode() + delivery.body).hexdigest()
-        return f"{self._queue}.crashes-{digest[:16]}"
+        digest = sha256(
+            ascii((self._queue, metadata)).encode() + delivery.body
+        ).hexdigest()
+        suffix = f".crashes-{digest[:16]}"
+        prefix = self._queue.encode()[: MAX_NAME_BYTES - len(suffix)]
+        return prefix.decode(errors="ignore") + suffix

@@ -13,7 +13,7 @@ from hashlib import sha256
 from ..decoding import Delivery
 from ..worker.protocol import Rejected
 from .aio_pika_client import Client
-from .amqp import ChannelError, Content
+from .amqp import MAX_NAME_BYTES, ChannelError, Content
 from .publisher import Publisher
 
 _EXPIRY_MILLISECONDS = 24 * 3600 * 1000  # for the counter of a message that is gone
@@ -60,5 +60,9 @@ class CrashCounter:
             sorted(headers.items()),
             sorted(delivery.envelope.properties.items()),
         )
-        digest = sha256(ascii(metadata).encode() + delivery.body).hexdigest()
-        return f"{self._queue}.crashes-{digest[:16]}"
+        digest = sha256(
+            ascii((self._queue, metadata)).encode() + delivery.body
+        ).hexdigest()
+        suffix = f".crashes-{digest[:16]}"
+        prefix = self._queue.encode()[: MAX_NAME_BYTES - len(suffix)]
+        return prefix.decode(errors="ignore") + suffix

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from ..deliveries import Unusable
 from .aio_pika_client import Client
-from .amqp import ChannelError
+from .amqp import MAX_NAME_BYTES, ChannelError
 
 # Each delay has its own queue, because messages only expire at the head of a queue.
 WAITS = (1, 5, 30, 300)
@@ -20,6 +20,7 @@ UNLIMITED = -1
 DEFAULT_LIMIT = 20  # the delivery limit of a quorum queue, from RabbitMQ 4 on
 # The worker's failure limit, plus the returns that other messages' crashes can cause.
 MIN_LIMIT = 13
+_MAX_SOURCE_BYTES = MAX_NAME_BYTES - len(".wait-300s")
 _FIRST_VERSION_WITH_LIMIT = 4
 _MISMATCH = re.compile(
     r"inequivalent arg '(?P<name>[\w-]+)' .* but current is "
@@ -75,6 +76,11 @@ def source_arguments(queue: str) -> dict[str, Any]:
 
 async def prepare_source(client: Client, name: str, *, declare: bool) -> Queue:
     """Check the consumer's queue. With `declare`, create it if it is missing."""
+    if len(name.encode()) > _MAX_SOURCE_BYTES:
+        raise Unusable(
+            f"the name of queue {name} leaves no room for the suffixes of its delay "
+            f"queues. Use a name of at most {_MAX_SOURCE_BYTES} bytes."
+        )
     # A misspelled queue would stay empty forever, so it is only created on request.
     if not declare and not await _exists(client, name):
         raise Unusable(f"queue {name} does not exist. Create it, or pass --declare.")

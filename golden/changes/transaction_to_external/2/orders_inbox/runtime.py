@@ -282,6 +282,10 @@ class TransactionSource(ABC):
     """A session factory that provides the transactions too. See testing.py."""
 
     @abstractmethod
+    def __call__(self) -> Session:
+        """Return a new session."""
+
+    @abstractmethod
     def transaction(self) -> AbstractContextManager[_Transaction]:
         """Begin a guarded transaction, and roll it back unless the caller commits."""
 
@@ -344,7 +348,8 @@ def _roll_back(session: Session) -> None:
 
 def _check_session(session: Session) -> None:
     """Raise AtomicityError unless the session can run a transaction of its own."""
-    for owner in (session, session.get_bind(**BIND)):
+    bind = session.get_bind(**BIND)
+    for owner in (session, bind):
         if not isinstance(owner, Engine) and owner.in_transaction():
             raise AtomicityError(
                 "the session or its connection is already in a transaction. Pass a "
