@@ -2,8 +2,8 @@
 """Counts the crashes that happen while a suspect is the only message being processed.
 
 RabbitMQ's delivery count also rises when a message was merely prefetched. A message
-cannot be changed while it is in its queue, so its counter is a queue of its own. That
-gets an empty message before each isolated attempt, and is deleted if the attempt ends.
+cannot be changed while it is in its queue, so its counter is a queue of its own. The
+worker adds an entry before each isolated attempt, and deletes the queue if it survives.
 """
 
 import logging

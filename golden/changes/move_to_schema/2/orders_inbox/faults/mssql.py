@@ -6,7 +6,6 @@ https://learn.microsoft.com/azure/azure-sql/database/troubleshoot-common-errors-
 """
 
 import re
-from typing import cast
 
 from . import Fault
 
@@ -158,7 +157,7 @@ def _parse_pymssql(error: BaseException) -> tuple[int, str]:
     """Return the error's number and text, which may be nested in its first argument."""
     parts: tuple[object, ...] = error.args
     if parts and isinstance(parts[0], tuple):
-        parts = cast("tuple[object, ...]", parts[0])
+        parts = error.args[0]
     number = next((part for part in parts if isinstance(part, int)), 0)
     text = next((part for part in parts if isinstance(part, str | bytes)), "")
     if isinstance(text, bytes):
