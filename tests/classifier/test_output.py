@@ -79,7 +79,7 @@ def test_classifier_has_no_code_for_other_dialects(dialect: str) -> None:
         ("postgresql", "asyncpg", ("asyncpg", "server_source_function", "TargetServer")),
         ("mysql", "mysql-connector", ('"mysql"', "-1:")),
         ("mysql", "mysqlclient", ("MySQLdb",)),
-        ("mssql", "pymssql", ("pymssql", "20009", "cast")),
+        ("mssql", "pymssql", ("pymssql", "20009", "parts = error.args[0]")),
         ("mssql", "mssql-python", ("mssql_python", "_DRIVER_ERRORS", "_NOT_UNIQUE")),
     ],
 )
