@@ -196,6 +196,14 @@ class Service:
 
         self.wait_until(restart, f"the dead letter of {message_id}")
 
+    def stop_after_each_attempt(self, message_id, workers):
+        """Start workers in turn, and stop each gracefully once its handler has received the message."""
+        for _ in range(workers):
+            calls = self.controls.calls(message_id)
+            worker = self.start()
+            self.wait_for_call(message_id, calls + 1)
+            assert worker.stop() == 0
+
     def wait_until_healthy(self, worker):
         now = time.time()
         self.wait_until(lambda: worker.last_healthy() > now, "a fresh health file")

@@ -24,11 +24,7 @@ def test_deliveries_that_reached_no_handler_are_not_counted(service):
 def test_restarts_between_uncounted_failures_are_not_counted(service):
     service.publish(message("m", "time out"))
     service.source.deliver_and_return(1, times=MANY)
-    for _ in range(MAX_FAILURES + 1):
-        calls = service.controls.calls("m")
-        worker = service.start()
-        service.wait_for_call("m", calls + 1)
-        assert worker.stop() == 0
+    service.stop_after_each_attempt("m", workers=MAX_FAILURES + 1)
     service.controls.release("m")
     service.start()
     service.assert_outcome(["m"])

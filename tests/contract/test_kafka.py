@@ -110,11 +110,7 @@ def test_other_clients_metadata_is_not_a_crash_count(service, source, metadata):
 
 def test_restarts_during_a_retry_are_not_crashes(service):
     service.publish(message("m", "time out"))
-    for _ in range(MAX_FAILURES + 1):
-        calls = service.controls.calls("m")
-        worker = service.start()
-        service.wait_for_call("m", calls + 1)
-        assert worker.stop() == 0
+    service.stop_after_each_attempt("m", workers=MAX_FAILURES + 1)
     service.controls.release("m")
     service.start()
     service.assert_outcome(["m"])
