@@ -27,9 +27,12 @@ SUBMODULE_NAMES = {
     "errors.postgresql": ["read"],
     "external": ["Claim", "LeaseLost", "NotApplied"],
     "faults": ["Fault"],
-    "models": ["AppliedVersion", "Base", "DeadLetter", "Marker"],
+    "models": ["AppliedVersion", "Base", "DeadLetter", "Marker", "with_inbox"],
     "payloads": ["load"],
-    "transport": ["add_actors", "add_tasks", "webhooks"],
+    "testing": ["include_in_create_all", "sessions_in"],
+    "transport": ["add_actors", "add_tasks", "sqs_handler", "webhooks"],
+    "webhook.settings": ["required_setting"],
+    "wiring": ["check_wiring"],
 }
 
 
@@ -79,14 +82,24 @@ def of_package(package):
     if "messages" in modules:
         public |= {f"messages.{name}": value for name, value in _defined_in(package.messages, package).items()}
     for path, names in SUBMODULE_NAMES.items():
-        if path.partition(".")[0] in modules:
-            module = importlib.import_module(f"{package.__name__}.{path}")
+        if module := _submodule(package, path):
             public |= {f"{path}.{name}": getattr(module, name) for name in names if hasattr(module, name)}
     for name, value in public.items():
         interface |= _of_class(name, value) if inspect.isclass(value) else {name: parameters(value)}
     if "__main__" in modules and (parser := _parser_of(package)):
         interface |= _of_parser(parser, "python -m")
     return interface
+
+
+def _submodule(package, path):
+    """Import a module of the package. Return None if this spec does not generate it."""
+    name = f"{package.__name__}.{path}"
+    try:
+        return importlib.import_module(name)
+    except ModuleNotFoundError as error:
+        if f"{name}.".startswith(f"{error.name}."):
+            return None
+        raise
 
 
 def _defined_in(module, package):

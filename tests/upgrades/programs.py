@@ -43,6 +43,57 @@ def deliver(inbox, sessions, *message_ids):
     return [message["id"] for message in calls]
 
 
+def deliver_in_own_transaction(inbox, sessions, *message_ids):
+    """Deduplicate messages in one transaction of the caller, and return the ids of the new ones."""
+    new_ids = []
+    with sessions.begin() as session:
+        with suppress(ValueError), inbox.deduplicate_credit(session, _key(inbox, "failing")) as is_new:
+            assert is_new
+            raise ValueError("failed")
+        for message_id in message_ids:
+            with inbox.deduplicate_credit(session, _key(inbox, message_id)) as is_new:
+                if is_new:
+                    new_ids.append(message_id)
+    assert inbox.purge(sessions).rows == 0
+    return new_ids
+
+
+def post(inbox, sessions, events, failing=()):
+    """Post a batch to the webhook. Return the status, and the events that were applied."""
+    import flask
+
+    handler = importlib.import_module("orders_inbox.handlers.credit")
+    handler.CALLS = _FailingCalls(failing)
+    app = flask.Flask(__name__)
+    app.register_blueprint(importlib.import_module("orders_inbox.transport").webhooks(sessions))
+    return app.test_client().post("/credit", json={"events": events}).status_code, list(handler.CALLS)
+
+
+class _FailingCalls(list):
+    """Makes a recorded handler, which appends each message to a list, fail for some messages."""
+
+    def __init__(self, failing):
+        self.failing = failing
+
+    def append(self, message):
+        if message in self.failing:
+            raise ValueError("failed")
+        super().append(message)
+
+
+def replay_all(inbox, sessions):
+    """Replay the dead letters. Return the exit code, and the messages that were applied."""
+    code = _command(sessions, "dead-letters", "replay", "--all")
+    return code, importlib.import_module("orders_inbox.handlers.credit").CALLS
+
+
+def stored_letters(inbox, sessions):
+    """List the state and the body of each row in the dead-letter table."""
+    with sessions() as session:
+        rows = session.scalars(sa.select(inbox.models.DeadLetter).order_by(inbox.models.DeadLetter.id))
+        return [(row.state, json.loads(row.body)) for row in rows]
+
+
 def store_rows(inbox, sessions, name):
     """Store a result, a version, a failing and a dead letter, and an open claim. Return its idempotency key."""
     key = _key(inbox, name)

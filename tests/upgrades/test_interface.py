@@ -13,10 +13,16 @@ LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 RELEASES = {path.parent.name: yaml.load(path.read_text(), LOADER) for path in sorted(RELEASED.glob("*/interface.yaml"))}
 PACKAGES = [(release, example) for release, recorded in RELEASES.items() for example in recorded["packages"]]
 CLIENTS = {
+    "app_async": "dramatiq",
+    "app_sessions": "celery",
     "celery": "celery",
     "dramatiq": "dramatiq",
+    "each": "faststream",
+    "fields": "confluent_kafka",
+    "github_flask": "flask",
     "kafka": "confluent_kafka",
     "kafka_worker": "confluent_kafka",
+    "sqs_lambda": "boto3",
     "webhook": "fastapi",
 }
 

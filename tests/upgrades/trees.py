@@ -11,6 +11,11 @@ ALL_TABLES = "5a4c5879/all_tables"
 TABLE_RENAME = "5a4c5879/table_rename"
 COLUMN_RENAME = "8748de0/column_rename"
 KEY_CHANGE = "8748de0/key_change"
+ALL_TABLES_0_3 = "ba4d4249/all_tables"
+KEY_CHANGE_0_3 = "ba4d4249/key_change"
+CALLER = "ba4d4249/caller"
+WEBHOOK_EACH = "ba4d4249/webhook_each"
+WEBHOOK_OWN_DECODER = "ba4d4249/webhook_own_decoder"
 
 
 class Tree(Repository):

@@ -1,0 +1,28 @@
+-- Downgrade: drops the inbox and all its markers. Messages that are redelivered afterwards are processed again.
+--
+-- Stop the consumers first, and wait until their messages can no longer be redelivered.
+--
+-- This script does not update Alembic's version. Afterwards, run `alembic stamp base`.
+
+-- An error makes this session read-only. Reconnect before you run the script again.
+SET @inbox_script = 1;
+
+SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);
+LOCK TABLES `inbox` WRITE;
+
+SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);
+-- Abort if this query returns a row. inbox holds a marker. If the table is dropped, redelivered messages are processed twice. Marker count:
+SET @inbox_check = (SELECT 1 FROM (SELECT 1 UNION ALL SELECT 2) AS twice WHERE EXISTS (
+SELECT total FROM (
+SELECT COUNT(*) AS total
+FROM `inbox`
+) AS counted WHERE total > 0
+));
+
+SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);
+DROP TABLE `inbox`;
+
+SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);
+UNLOCK TABLES;
+
+SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);
