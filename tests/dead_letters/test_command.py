@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+from collections import namedtuple
 from collections.abc import Callable
 from datetime import timedelta
 
@@ -10,6 +12,8 @@ from sqlalchemy import update
 
 from tests.dead_letters.harness import Harness, fail
 from tests.operations.command_line import Call, CommandResult
+
+Number = namedtuple("Number", "text")
 
 
 @pytest.fixture
@@ -37,6 +41,31 @@ def test_body_is_shown_only_on_request(harness: Harness, letters: Callable[..., 
     (shown,) = letters("show", id_, "--body", "--redact", "name", "--json").data
     assert shown["body"]["person"] == {"name": "(redacted)", "town": "Ulm"}
     assert (shown["state"], shown["attempts"], shown["error_class"]) == ("dead", 3, "builtins.LookupError")
+
+
+@pytest.mark.parametrize("options", [[], ["--json"], ["--json", "--redact", "name"]])
+def test_numbers_are_shown_with_their_digits(harness, letters, options):
+    numbers = ["1.123456789012345678", "1.10", "1e400", "-0", "9" * 30]
+    harness.body = (
+        json.dumps(
+            {
+                "numbers": "NUMBERS",
+                "name": "Ann",
+                "empty": [{}, []],
+                "inner": '{"name": 1, "rate": 0.10000000000000000001}',
+            }
+        )
+        .replace('"NUMBERS"', f"[{', '.join(numbers)}]")
+        .encode()
+    )
+    shown = letters("show", kill(harness), "--body", *options).out
+    assert "0.10000000000000000001" in shown
+    if options:
+        (row,) = json.loads(shown, parse_float=Number, parse_int=Number)
+        assert row["body"]["numbers"] == [Number(number) for number in numbers]
+        assert (row["body"]["empty"], row["attempts"]) == ([{}, []], Number("3"))
+    else:
+        assert f"[{', '.join(numbers)}]" in shown
 
 
 def test_why_reports_the_dead_letter(harness: Harness, call: Call) -> None:

@@ -69,7 +69,7 @@ def operation_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
     if inbox.claim_columns:
         names.append("claims")
     if inbox.letters:
-        names += ["redaction", "replay"]
+        names += ["exact_json", "redaction", "replay"]
     if inbox.telemetry:
         names.append("prometheus")
     if Dialect.POSTGRESQL in inbox.dialects:
