@@ -17,6 +17,7 @@ import sqlalchemy
 from sqlalchemy import create_engine, make_url
 
 from inboxgen.dialects.drivers import DRIVERS_FOR_OLDEST_SQLALCHEMY, OLDEST_SQLALCHEMY
+from tests import other_versions
 from tests.conftest import missing
 from tests.generated import ROOT, environment, generated
 from tests.guards.claim_counts import DRIVERS, MODULES, expected, measured
@@ -77,19 +78,7 @@ def other_sqlalchemy(config: pytest.Config) -> Path:
     """Provide a directory with SQLAlchemy 2.0: INBOXGEN_TEST_SQLALCHEMY20, or a cached pip installation."""
     if given := os.environ.get("INBOXGEN_TEST_SQLALCHEMY20"):
         return Path(given)
-    return installed_sqlalchemy(config, "2.0", "sqlalchemy>=2.0.40,<2.1")
-
-
-def installed_sqlalchemy(config: pytest.Config, version: str, requirement: str) -> Path:
-    """Install `requirement` in a cached directory that is named after `version`."""
-    assert config.cache
-    folder = config.cache.mkdir(f"sqlalchemy-{version}")
-    if not (folder / "sqlalchemy" / "__init__.py").exists():
-        pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(folder)]
-        done = subprocess.run([*pip, requirement], capture_output=True, text=True)
-        if done.returncode:
-            missing(f"no SQLAlchemy {version}: {done.stderr.strip()}")
-    return folder
+    return other_versions.installed(config, "sqlalchemy-2.0", "sqlalchemy>=2.0.40,<2.1")
 
 
 def measure_with(folder: Path, asked: dict[str, tuple[str, str, bool]]) -> subprocess.CompletedProcess[str]:
@@ -122,7 +111,9 @@ def test_claim_counts_on_sqlalchemy_20(pytestconfig: pytest.Config, isolated_on:
 def test_claim_counts_on_the_oldest_sqlalchemy(
     pytestconfig: pytest.Config, isolated_on: Callable[..., Counter]
 ) -> None:
-    folder = installed_sqlalchemy(pytestconfig, OLDEST_SQLALCHEMY, f"sqlalchemy=={OLDEST_SQLALCHEMY}")
+    folder = other_versions.installed(
+        pytestconfig, f"sqlalchemy-{OLDEST_SQLALCHEMY}", f"sqlalchemy=={OLDEST_SQLALCHEMY}"
+    )
     done = measure_with(folder, {name: arguments(name, isolated_on) for name in DRIVERS_FOR_OLDEST_SQLALCHEMY})
     assert done.returncode == 0, done.stderr
     counts = {name: expected(DRIVERS[name][0]) for name in DRIVERS_FOR_OLDEST_SQLALCHEMY}

@@ -101,7 +101,8 @@ def run_ruff(text: str, python: tuple[int, int], first_party: tuple[str, ...]) -
 @cache
 def ruff_executable() -> str:
     """Return the path of the Ruff that is installed with inboxgen."""
-    from ruff import find_ruff_bin  # type: ignore[import-untyped, unused-ignore]
+    # Before 0.15.3, the package itself does not export this function.
+    from ruff.__main__ import find_ruff_bin  # type: ignore[import-untyped, attr-defined, unused-ignore]
 
     return str(find_ruff_bin())
 
