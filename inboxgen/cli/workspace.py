@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 import click
 
+from inboxgen import __version__
 from inboxgen.diagnostics import Diagnostic, DiagnosticError, Location, RepositoryError, SpecError
 from inboxgen.repository.fingerprint import sha256
 from inboxgen.repository.generator import generator_hash
@@ -141,6 +142,7 @@ def prepare(
         absent=tree.absent,
         features=tree.features,
         history=tree.history,
+        version=__version__,
     )
     metadata_problem = None
     if environment:

@@ -17,7 +17,7 @@ _CONFLICT = re.compile(r"(<{7}|\|{7}|={7}|>{7})( |$)")
 _SHA256 = re.compile(r"[0-9a-f]{64}")
 # The values of model.FileKind. Importing the model would slow down `check` on an up-to-date tree.
 _KINDS = frozenset({"derived", "frozen", "yours"})
-_SINGLE_KEYWORDS = ("generator", "head", "source")
+_SINGLE_KEYWORDS = ("generator", "head", "source", "version")
 _LIST_KEYWORDS = ("spec", "unsettled", "accepted", "upgraded", "current", "legacy", "history")
 
 
@@ -85,6 +85,7 @@ class Lock:
         absent: `<dialect> <schema hash>` for each dialect that was removed, with its schema at that time.
         features: The schema upgrades and behavior changes that apply.
         history: The lines that describe what earlier specs have left in the database.
+        version: The version of inboxgen that wrote the file, for its readers. Empty before 0.4.
     """
 
     spec: tuple[str, ...] = ()
@@ -100,6 +101,7 @@ class Lock:
     absent: tuple[str, ...] = ()
     features: Features = NO_FEATURES
     history: tuple[str, ...] = ()
+    version: str = ""
     _by_path: dict[str, Entry] = field(init=False, repr=False, compare=False, default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -158,6 +160,7 @@ def parse_lock(text: str, path: str) -> Lock:
         spec=tuple(value for keyword, value in records if keyword == "spec"),
         source=single.get("source", ""),
         generator=single.get("generator", ""),
+        version=single.get("version", ""),
         head=single.get("head", ""),
         entries=tuple(sorted(_parse_entry(f"{keyword} {value}") for keyword, value in records if keyword in _KINDS)),
         pending=tuple(sorted(_parse_entry(value) for value in pending if not value.startswith("head "))),
@@ -222,7 +225,7 @@ def _is_valid_line(line: str) -> bool:
     if keyword == "earlier":
         inner, _, rest = value.partition(" ")
         return inner in ("head", "spec", "unsettled", "upgraded") and bool(rest)
-    return bool(value) and (keyword in ("head", *_LIST_KEYWORDS) or _is_file_entry(line))
+    return bool(value) and (keyword in ("head", "version", *_LIST_KEYWORDS) or _is_file_entry(line))
 
 
 def _is_file_entry(record: str) -> bool:

@@ -111,6 +111,7 @@ class Plan:
         comparable = replace(self.after, source=self.before.source, generator=self.before.generator)
         # Likewise, upgrades, behavior changes and history that affect no file can be recorded by a later run.
         comparable = replace(comparable, features=self.before.features, history=self.before.history)
+        comparable = replace(comparable, version=self.before.version)
         if not found and _without_comment_hashes(comparable) != _without_comment_hashes(self.before):
             found.append(staleness("S306", lock_path, self.spec))
         found += self.mismatches

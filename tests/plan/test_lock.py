@@ -35,6 +35,7 @@ locks = st.builds(
     source=digests | st.just(""),
     generator=digests | st.just(""),
     head=words | st.just(""),
+    version=words | st.just(""),
     entries=entries,
     pending=entries,
     pending_revisions=revisions.map(lambda found: tuple(sorted(found))),
