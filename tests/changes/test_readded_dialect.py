@@ -1,4 +1,4 @@
-"""A dialect that release 8748de0 removed from a spec can be added again."""
+"""A dialect that release 0.1 removed from a spec can be added again."""
 
 import pytest
 
@@ -8,7 +8,7 @@ SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nmigrations: none
 SERVERS = ("postgresql", "mssql", "mysql", "mariadb")
 READDED = SPEC.replace("sqlite", ", ".join(("sqlite", *SERVERS)))
 
-# The lock entries that 8748de0 writes when READDED becomes SPEC.
+# The lock entries that 0.1 writes when READDED becomes SPEC.
 REMOVED = """\
 absent mariadb 2bea60189b323e374ab4b8d83a035fc45912295e0b6554bba1816b7fb6059296
 absent mssql b0443ae07604f812f0a56cb117917ae89b68eb072b8f72bd110d814a1408760e

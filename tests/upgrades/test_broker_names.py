@@ -1,6 +1,6 @@
 """Consumers keep their names on the broker across upgrades and renames.
 
-`broker_trees/` has the specs, lock files and immutable files that release 5a4c5879 generated.
+`broker_trees/` has the specs, lock files and immutable files that release 0.2 generated.
 """
 
 import shutil

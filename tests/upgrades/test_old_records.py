@@ -1,4 +1,4 @@
-"""A tree from release 5a4c5879 still processes records that are older than the retention period."""
+"""A tree from release 0.2 still processes records that are older than the retention period."""
 
 import subprocess
 import sys
