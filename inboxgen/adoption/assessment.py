@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
+from inboxgen.adoption.column_names import holds_document
 from inboxgen.adoption.live import RowStatistics
 from inboxgen.adoption.roles import Roles
 from inboxgen.adoption.table import Column, Table, UniqueKey
@@ -32,6 +33,8 @@ def find_hazards(table: Table, roles: Roles, rows: RowStatistics) -> Iterator[st
     elif not any(key.is_plain for key in keys):
         yield f"The unique key on ({names}) has a filter, expression, prefix or option: check which rows it rejects."
     for column in roles.key:
+        if column.is_generated and not column.is_computed:
+            yield f"Generated key column {column.name}: a value that the database chose matches no redelivery."
         if collation := _insensitive_collation(table, column):
             yield (
                 f"Case-insensitive collation on {column.name} ({collation}): different ids can count as one message. "
@@ -61,12 +64,23 @@ def find_obstacles(table: Table, roles: Roles, rows: RowStatistics) -> Iterator[
     for key in _deduplicating_keys(table, roles):
         if len(key.columns) < len(roles.dedup_columns) or not key.is_plain:
             yield f"The unique key on ({', '.join(key.columns)}) could reject new markers"
-    if roles.status:
-        yield f"{roles.status.name} suggests that a row can stand for an unprocessed message"
+    yield from find_signs_of_unprocessed_rows(roles, rows)
     if rows.unprocessed:
         yield f"The time of processing is NULL in {rows.unprocessed:,} of its rows"
     if rows.duplicated_keys:
         yield "It has duplicate rows"
+
+
+def find_signs_of_unprocessed_rows(roles: Roles, rows: RowStatistics) -> Iterator[str]:
+    """Yield the reasons why a row that has a time of processing might not stand for a processed message."""
+    for column in roles.statuses:
+        yield f"{column.name} suggests that a row can stand for an unprocessed message"
+    time = roles.processed_at
+    if time and time.has_placeholder_default:
+        default = time.default.partition("::")[0].strip()
+        yield f"{time.name} has the default {default}, which may stand for an unprocessed message"
+    elif time and rows.placeholder_time is not None:
+        yield f"{time.name} is {rows.placeholder_time!r} in some rows, which may stand for unprocessed messages"
 
 
 def exact_key_type(table: Table, column: Column) -> KeyType | None:
@@ -83,7 +97,9 @@ def exact_key_type(table: Table, column: Column) -> KeyType | None:
 
 def _column_obstacles(table: Table, roles: Roles) -> Iterator[str]:
     for column in roles.key:
-        if exact_key_type(table, column) is None:
+        if holds_document(column):
+            yield f"The message id is only a part of {column.name}"
+        elif exact_key_type(table, column) is None:
             wanted = KeyType(Kind.BIGINT) if column.is_integer else KeyType(Kind.STRING, column.length or 255)
             yield f"{column.name} is {_full_type(table, column)}, not a type such as {_generated_type(table, wanted)}"
     if roles.consumer and not _holds_consumers(table, roles.consumer):
@@ -93,6 +109,8 @@ def _column_obstacles(table: Table, roles: Roles) -> Iterator[str]:
         if column.nullable:
             yield f"{column.name} allows NULL"
     for column in roles.dedup_columns:
+        if column.is_computed or column.is_identity:
+            yield f"The database computes {column.name}, so a marker could not set it"
         if column.domain:
             yield f"{column.name} has the domain {column.domain}, whose constraints could reject new markers"
     for column in filter(None, (roles.received_at, roles.processed_at)):
@@ -101,7 +119,7 @@ def _column_obstacles(table: Table, roles: Roles) -> Iterator[str]:
     for column in roles.others(table):
         if table.dialect is Dialect.SQLITE:
             yield f"{column.name} would be lost when a migration rebuilds the table"
-        elif not (column.nullable or column.has_default or column.is_identity or column.type == "rowversion"):
+        elif not (column.nullable or column.default or column.is_identity or column.type == "rowversion"):
             yield f"{column.name} is required and has no default"
 
 

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
+
 from inboxgen.adoption import AdoptionError
-from inboxgen.adoption.script import Clause, Item
+from inboxgen.adoption.script import Clause, flatten
 from inboxgen.adoption.table import Column, Table, UniqueKey, canonical_type
 from inboxgen.model import MYSQL_DIALECTS, Dialect
 
@@ -54,9 +56,10 @@ def add_definition(table: Table, clause: Clause) -> None:
             "Export the table's current definition, or use --url."
         )
     elif clause.accept("DEFAULT"):
+        expression = []
         while clause.has("FOR"):
-            clause.take()
-        existing_column(table, clause).has_default = True
+            expression.append(clause.take())
+        read_default(existing_column(table, clause), Clause(expression[:-1], clause.dialect, clause.line))
     elif table.dialect is Dialect.MSSQL and clause.accept("INDEX"):
         name = clause.name()
         if clause.accept("UNIQUE"):
@@ -66,21 +69,26 @@ def add_definition(table: Table, clause: Clause) -> None:
     elif not is_named and not clause.at("CHECK", "FOREIGN KEY", "EXCLUDE USING", "EXCLUDE (", "PERIOD FOR"):
         clause.accept("COLUMN")
         clause.accept("IF NOT EXISTS")
-        table.columns.append(read_column(table, clause.name(), clause))
+        name = clause.name()
+        if not any(column.name == name for column in table.columns):
+            table.columns.append(read_column(table, name, clause))
 
 
-def add_key(table: Table, key: UniqueKey, clause: Clause) -> None:
-    """Read a key's column list and options, and add it to the table."""
+def add_key(table: Table, key: UniqueKey, clause: Clause, *, if_not_exists: bool = False) -> None:
+    """Read a key's column list and options, and add it to the table in place of any key with the same name."""
+    others = [other for other in table.keys if not key.name or other.name != key.name]
+    if if_not_exists and others != table.keys:
+        return
     clause.skip_to("(")
     for part in clause.group():
-        key.columns += [column.name for item in _flatten(part.items) if (column := table.find(item.text))]
+        key.columns += [column.name for item in flatten(part.items) if (column := table.find(item.text))]
         part.take()
         part.accept("ASC", "DESC")
         key.is_plain &= not part.items
-    options = Clause(_flatten(clause.items), clause.dialect, clause.line)
+    options = Clause(flatten(clause.items), clause.dialect, clause.line)
     if options.has("WHERE", "INCLUDE", "DEFERRABLE", "IGNORE_DUP_KEY = ON", "ON CONFLICT") or not key.columns:
         key.is_plain = False
-    table.keys.append(key)
+    table.keys = [*others, key]
 
 
 def existing_column(table: Table, clause: Clause) -> Column:
@@ -98,19 +106,18 @@ def read_column(table: Table, name: str, clause: Clause) -> Column:
     has_no_type = clause.at(*_OPTIONS) or (table.dialect is Dialect.SQLITE and not clause.items)
     if not has_no_type:
         read_type(column, clause)
-    constraint_name = ""
     while clause.items:
+        constraint_name = clause.name() if clause.accept("CONSTRAINT") else ""
         if clause.accept("NOT NULL"):
             column.nullable = False
-        elif clause.accept("CONSTRAINT"):
-            constraint_name = clause.name()
         elif clause.accept("COLLATE"):
             column.collation = clause.name()
         elif kind := clause.accept("PRIMARY KEY", "KEY", "UNIQUE KEY", "UNIQUE"):
             table.keys.append(UniqueKey(constraint_name, [column.name], "UNIQUE" not in kind, is_constraint=True))
         elif clause.accept(*_IDENTITY):
             column.is_identity = True
-        elif clause.accept(*_DEFAULTS):
+        elif keyword := clause.accept(*_DEFAULTS):
+            column.is_computed = keyword != "DEFAULT"
             read_default(column, clause)
         elif clause.accept(*_SETTINGS):
             clause.skip_to("SET DEFAULT", *_OPTIONS)  # ON DELETE SET DEFAULT is not the column's default.
@@ -140,7 +147,7 @@ def read_type(column: Column, clause: Clause) -> None:
 
 def read_default(column: Column, clause: Clause) -> None:
     """Read the expression of a default or a generated column."""
-    column.has_default = not clause.at("NULL")
+    start = clause.copy()
     column.is_identity |= bool(clause.at("NEXTVAL"))
     if clause.at("CASE"):
         clause.skip_to("END")
@@ -148,7 +155,13 @@ def read_default(column: Column, clause: Clause) -> None:
     # Stop at the end of the line, so that a missing comma does not hide the next column.
     while clause.items and clause.items[0].line == line and not clause.at(*_OPTIONS):
         clause.take()
+    del start.items[len(start.items) - len(clause.items) :]
+    expression = [start.take()]
+    while start.items and not start.at("CHECK", "NULL", *_SETTINGS):
+        expression.append(start.take())
+    column.default = default_or_empty(Clause(expression, clause.dialect, line).text())
 
 
-def _flatten(items: list[Item]) -> list[Item]:
-    return [nested for item in items for nested in (item, *_flatten(item.children))]
+def default_or_empty(sql: str) -> str:
+    """Return the expression of a default, or an empty string if it is NULL."""
+    return "" if re.match(r"[(\s]*NULL\b", sql, re.IGNORECASE) else sql

@@ -10,10 +10,13 @@ import sqlalchemy as sa
 from sqlalchemy.dialects.postgresql import DOMAIN
 
 from inboxgen.adoption import AdoptionError
+from inboxgen.adoption.column_names import FAILURE_DETAILS, holds_document
 from inboxgen.adoption.ddl import read_table
+from inboxgen.adoption.definitions import default_or_empty
 from inboxgen.adoption.expressions import column_sql, consumer_sql
-from inboxgen.adoption.roles import FAILURE_DETAILS, Roles
+from inboxgen.adoption.roles import Roles
 from inboxgen.adoption.table import Column, Table, UniqueKey, canonical_type
+from inboxgen.adoption.table_names import quoted, readings
 from inboxgen.changes.existing_table import existing_table_checks
 from inboxgen.dialects import DATABASES
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
@@ -21,6 +24,9 @@ from inboxgen.spec.check import closest
 
 MAX_CONSUMERS = 200
 _MAX_STATUSES = 12
+# What programs store for "not yet": nothing, zero, a negative number, infinity, or a year before 2000 or after 8999.
+# SQL Server casts a datetime to text as "Jan  1 1900".
+_PLACEHOLDER_TIME = re.compile(r"(0(\.0*)?|-.*|infinity)?$|([a-z]{3} +\d+ )?[019]\d{3}[- ]", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
@@ -30,21 +36,14 @@ class RowStatistics:
     consumers: tuple[str, ...] = ()
     duplicated_keys: int = 0
     unprocessed: int = 0
+    placeholder_time: str | None = None
     statuses: tuple[str, ...] = ()
 
 
 def reflect_table(connection: sa.Connection, dialect: Dialect, qualified_name: str) -> Table:
     """Return the definition of the table `name` or `schema.name`."""
     inspector = sa.inspect(connection)
-    schema, _, name = qualified_name.rpartition(".")
-    if schema == inspector.default_schema_name:
-        schema = ""
-    names = inspector.get_table_names(schema or None)
-    if name not in names and name in inspector.get_view_names(schema or None):
-        raise AdoptionError(f"{qualified_name} is a view. Pass its table; you can then name the view in `seed.table`.")
-    if name not in names:
-        fix = closest(name, names) or "write SCHEMA.TABLE for a table in another schema."
-        raise AdoptionError(f"the table {qualified_name} does not exist, or this user has no privilege on it: {fix}")
+    schema, name = _find_table(inspector, qualified_name)
     table = Table(dialect, schema, name)
     # SQLAlchemy's reflection omits collations on SQLite, and inherited ones on MySQL.
     if dialect is Dialect.SQLITE:
@@ -54,8 +53,8 @@ def reflect_table(connection: sa.Connection, dialect: Dialect, qualified_name: s
         return read_table("\n;".join(connection.scalars(query, {"name": name})), dialect, None)
     if dialect in MYSQL_DIALECTS:
         connection.execute(sa.text("SET SESSION sql_mode = ''"))  # ANSI modes change the quotes and omit options.
-        quoted = connection.dialect.identifier_preparer.format_table(_source(table))
-        table = read_table(connection.exec_driver_sql(f"SHOW CREATE TABLE {quoted}").one()[1], dialect, None)
+        sql_name = connection.dialect.identifier_preparer.format_table(_source(table))
+        table = read_table(connection.exec_driver_sql(f"SHOW CREATE TABLE {sql_name}").one()[1], dialect, None)
         table.schema = schema
         return table
     with warnings.catch_warnings():
@@ -68,22 +67,49 @@ def reflect_table(connection: sa.Connection, dialect: Dialect, qualified_name: s
     return table
 
 
+def _find_table(inspector: sa.Inspector, text: str) -> tuple[str, str]:
+    """Return the schema, which is empty for the default one, and the name of the table that `--table` means."""
+    schemas = {schema.casefold() for schema in ("", *inspector.get_schema_names())}
+    candidates = [
+        ("" if schema == inspector.default_schema_name else schema, name)
+        for schema, name in readings(text)
+        if schema.casefold() in schemas
+    ]
+    found = [(schema, name) for schema, name in candidates if name in inspector.get_table_names(schema or None)]
+    if len(found) == 1:
+        return found[0]
+    if found:
+        choices = ", ".join(".".join(quoted(part) for part in parts if part) for parts in found)
+        raise AdoptionError(
+            f"{text} can mean several tables. Pass --table with one of these, with its quotes: {choices}"
+        )
+    if any(name in inspector.get_view_names(schema or None) for schema, name in candidates):
+        raise AdoptionError(f"{text} is a view. Pass its table; you can then name the view in `seed.table`.")
+    schema, name = candidates[-1]
+    fix = (
+        closest(name, inspector.get_table_names(schema or None)) or "write SCHEMA.TABLE for a table in another schema."
+    )
+    raise AdoptionError(f"the table {text} does not exist, or this user has no privilege on it: {fix}")
+
+
 def _reflect_columns(inspector: sa.Inspector, table: Table) -> None:
     for reflected in inspector.get_columns(table.name, table.schema or None):
         type_ = reflected["type"]
         domain = type_.name if isinstance(type_, DOMAIN) else ""
         collation = getattr(type_, "collation", None) or ""
+        default = reflected["computed"]["sqltext"] if "computed" in reflected else reflected.get("default") or ""
         while isinstance(type_, DOMAIN):
+            default = default or str(type_.default or "")
             type_ = type_.data_type
         sql = "unknown" if isinstance(type_, sa.types.NullType) else type_.compile(inspector.dialect)
-        default = reflected.get("default") or ""
         column = Column(
             name=reflected["name"],
             type=canonical_type(re.sub(r"\(.*?\)| COLLATE .*", "", sql), table.dialect),
             length=getattr(type_, "length", None) or 0,
             nullable=reflected["nullable"],
             collation=collation,
-            has_default=bool(default) or "computed" in reflected,
+            default=default_or_empty(default),
+            is_computed="computed" in reflected,
             is_identity="identity" in reflected or default.startswith("nextval("),
             domain=domain or "",
         )
@@ -113,13 +139,7 @@ def _reflect_keys(connection: sa.Connection, inspector: sa.Inspector, table: Tab
 def read_statistics(connection: sa.Connection, table: Table, roles: Roles) -> RowStatistics:
     """Count the rows that need attention, and list the consumers. Each query scans the table."""
     source = _source(table)
-    key = [sa.literal_column(column_sql(column, table.dialect), sa.String) for column in roles.dedup_columns]
-    groups = sa.select(*key).select_from(source).where(*(column.is_not(None) for column in key)).group_by(*key)
-    count = sa.select(sa.func.count())
-    duplicated_keys = connection.scalar(count.select_from(groups.having(sa.func.count() > 1).subquery()))
-    unprocessed = None
-    if roles.processed_at:
-        unprocessed = connection.scalar(count.select_from(source).where(sa.column(roles.processed_at.name).is_(None)))
+    unprocessed, placeholder_time = _read_times(connection, table, roles)
     consumers = []
     if roles.consumer:
         consumer = sa.literal_column(consumer_sql(roles.consumer, table.dialect), sa.String)
@@ -131,15 +151,39 @@ def read_statistics(connection: sa.Connection, table: Table, roles: Roles) -> Ro
                 "Pass another column as --consumer, or include this one in --key."
             )
     return RowStatistics(
-        tuple(consumers), duplicated_keys or 0, unprocessed or 0, _read_statuses(connection, table, roles)
+        consumers=tuple(consumers),
+        duplicated_keys=_count_duplicated_keys(connection, table, roles),
+        unprocessed=unprocessed,
+        placeholder_time=placeholder_time,
+        statuses=_read_statuses(connection, table, roles),
     )
 
 
+def _count_duplicated_keys(connection: sa.Connection, table: Table, roles: Roles) -> int:
+    if any(map(holds_document, roles.key)):
+        return 0
+    key = [sa.literal_column(column_sql(column, table.dialect), sa.String) for column in roles.dedup_columns]
+    groups = sa.select(*key).select_from(_source(table)).where(*(column.is_not(None) for column in key)).group_by(*key)
+    return connection.scalar(sa.select(sa.func.count()).select_from(groups.having(sa.func.count() > 1).subquery())) or 0
+
+
+def _read_times(connection: sa.Connection, table: Table, roles: Roles) -> tuple[int, str | None]:
+    """Return the number of rows without a time of processing, and a stored value that is not a real time, if any."""
+    if roles.processed_at is None:
+        return 0, None
+    time = sa.literal_column(column_sql(roles.processed_at, table.dialect), sa.String)
+    limits = [sa.cast(limit, sa.String(40)) for limit in (sa.func.min(time), sa.func.max(time))]
+    query = sa.select(sa.func.count() - sa.func.count(time), *limits).select_from(_source(table))
+    missing, *values = connection.execute(query).one()
+    return missing, next((value for value in values if value is not None and _PLACEHOLDER_TIME.match(value)), None)
+
+
 def _read_statuses(connection: sa.Connection, table: Table, roles: Roles) -> tuple[str, ...]:
-    """Return the values of the status column, unless it holds free text such as error messages."""
-    if roles.status is None or re.fullmatch(FAILURE_DETAILS, roles.status.name.lower()):
+    """Return the values of the likeliest status column, unless it holds times or free text such as error messages."""
+    column = next(iter(roles.statuses), None)
+    if column is None or column.is_time or re.fullmatch(FAILURE_DETAILS, column.name.lower()):
         return ()
-    status = sa.cast(sa.literal_column(column_sql(roles.status, table.dialect)), sa.String(40))
+    status = sa.cast(sa.literal_column(column_sql(column, table.dialect)), sa.String(40))
     query = sa.select(status).select_from(_source(table)).distinct().limit(_MAX_STATUSES + 1)
     values = sorted("NULL" if value is None else value for value in connection.scalars(query))
     return tuple(values) if len(values) <= _MAX_STATUSES else ()

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 import sqlalchemy as sa
 
-from inboxgen.adoption.assessment import find_hazards, find_obstacles
+from inboxgen.adoption.assessment import find_hazards, find_obstacles, find_signs_of_unprocessed_rows
 from inboxgen.adoption.expressions import column_sql, condition_problems
 from inboxgen.adoption.live import RowStatistics, failed_checks, read_statistics
 from inboxgen.adoption.roles import Roles, find_roles
@@ -18,6 +18,8 @@ from inboxgen.spec.check import check
 from inboxgen.spec.report import Report
 from inboxgen.spec.rules import build
 from inboxgen.spec.source import parse
+
+_EVERY_ROW = "1 = 1"
 
 
 @dataclass(frozen=True)
@@ -31,10 +33,11 @@ class Choices:
 
 @dataclass(frozen=True)
 class Proposal:
-    """A spec, the table's `hazards`, and the `edits` that the spec needs before it can be used."""
+    """A spec, the table's `hazards`, the `assumptions` to check, and the `edits` that the spec needs before use."""
 
     spec: str
     hazards: list[str]
+    assumptions: list[str]
     edits: list[str]
 
 
@@ -43,16 +46,17 @@ def propose(table: Table, choices: Choices, connection: sa.Connection | None = N
     roles = find_roles(table, choices.key, choices.consumer)
     rows = read_statistics(connection, table, roles) if connection else RowStatistics()
     name = simple_name(table.name, "inbox")
-    writer = SpecWriter("messages" if name == "inbox" else name, table, roles, rows.consumers, rows.statuses)
+    writer = SpecWriter("messages" if name == "inbox" else name, table, roles, rows)
     obstacles = list(find_obstacles(table, roles, rows))
     if not obstacles:
         inbox, obstacles = _validate(writer.in_place())
         if inbox and connection:
             obstacles = failed_checks(connection, inbox)
 
+    condition = _evident_condition(table, roles, rows) if obstacles else _EVERY_ROW
     if obstacles or choices.processed:
         header = comment(f"A new inbox, seeded from {table.qualified_name}, which is left unchanged.")
-        body = list(writer.seeded(choices.processed or _evident_condition(table, roles)))
+        body = list(writer.seeded(choices.processed or condition))
     else:
         header = comment(f"Adopts {table.qualified_name} in place. Every row must stand for a processed message.")
         body = list(writer.in_place())
@@ -61,6 +65,14 @@ def propose(table: Table, choices: Choices, connection: sa.Connection | None = N
     hazards = list(find_hazards(table, roles, rows))
     if hazards:
         header += ["#", "# Unsafe in the table as it is:", *bullets(hazards)]
+    assumptions = [roles.key_doubt] if roles.key_doubt else []
+    if condition and not choices.processed and not roles.shows_completion:
+        assumptions.append(
+            "A row counts as processed as soon as it is inserted. "
+            "If rows are committed before the message's effect, pass --processed."
+        )
+    if assumptions:
+        header += ["#", "# Assumed:", *bullets(assumptions)]
     if connection is None:
         header += ["#", "# The rows were not checked. Use --url to find duplicates and the consumers' names."]
 
@@ -69,16 +81,19 @@ def propose(table: Table, choices: Choices, connection: sa.Connection | None = N
         edits += condition_problems(choices.processed, table)
     if roles.consumer and not rows.consumers:
         edits.append(f"list the values of {roles.consumer.name} under `consumers`")
-    return Proposal("\n".join([*header, "", *body, ""]), hazards, edits)
+    return Proposal("\n".join([*header, "", *body, ""]), hazards, assumptions, edits)
 
 
-def _evident_condition(table: Table, roles: Roles) -> str:
+def _evident_condition(table: Table, roles: Roles, rows: RowStatistics) -> str:
     """Return the condition for a processed row only if the table leaves no doubt: a wrong one loses messages."""
-    if roles.status:
+    if any(find_signs_of_unprocessed_rows(roles, rows)):
         return ""
-    if roles.processed_at and roles.processed_at.nullable and not roles.processed_at.has_default:
+    # If the insert sets the time, any other column or a NULL in its place could mean that the work is unfinished.
+    if not roles.shows_completion and (roles.others(table) or rows.unprocessed):
+        return ""
+    if roles.processed_at and roles.processed_at.nullable:
         return f"{column_sql(roles.processed_at, table.dialect)} IS NOT NULL"
-    return "" if roles.others(table) else "1 = 1"
+    return _EVERY_ROW
 
 
 def _validate(lines: Iterable[str]) -> tuple[Inbox | None, list[str]]:

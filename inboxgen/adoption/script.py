@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import codecs
 import re
+from bisect import bisect_left
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
@@ -25,8 +26,31 @@ _CLIENT_TEXT = re.compile(
 )
 # A DO block and its body. EF Core's idempotent scripts put every statement in one.
 _DO_BLOCK = re.compile(r"^[ \t]*DO(\s+)(\$\w*\$)(.*?)\2", re.MULTILINE | re.DOTALL | re.IGNORECASE)
+# The half of a migration that undoes it, as goose, sql-migrate, dbmate and Play Evolutions mark it.
+_DIRECTION = r"^(?:--|\#)[ \t-]*(?:\+goose\ |\+migrate\ |migrate:|!)"
+_DOWN_SECTION = re.compile(
+    rf"{_DIRECTION}downs?\b.*?(?={_DIRECTION}ups?\b|\Z)", re.MULTILINE | re.DOTALL | re.IGNORECASE
+)
+# Variables of migration tools, SQL clients and template engines.
+PLACEHOLDER = re.compile(
+    r"[$#]?\{\{?[\w .:()-]{0,80}\}\}?|\$\(\w+\)|%\w+%|%\(\w+\)s|%[sI]\b|@\w+@|\$\w+\$|<\w+>"
+    r"""|(?<![:\w]):(\w+|"\w+")|(?<![\w$])\$[A-Za-z_]\w*"""
+)
 _MYSQLDUMP_IN_UTF8 = re.compile(rb"^/\*!\d+ SET NAMES utf8", re.MULTILINE)
 _BATCH_END = re.compile(r"^[ \t]*GO[ \t]*\d*[ \t]*;?[ \t]*(--.*)?$", re.MULTILINE | re.IGNORECASE)
+_STATEMENT_STARTS = (
+    ["CREATE"], ["EXEC"], ["EXECUTE"], ["ALTER", "TABLE"], ["ALTER", "INDEX"], ["DROP", "TABLE"], ["DROP", "INDEX"],
+)  # fmt: skip
+
+
+class PlaceholderError(AdoptionError):
+    """The script is a template."""
+
+    def __init__(self, placeholder: str, place: str) -> None:
+        super().__init__(
+            f"{place}: {placeholder} is a placeholder, which the tool that runs the script would fill in. "
+            "Replace it with its value, or use --url."
+        )
 
 
 class SqlSyntaxError(AdoptionError):
@@ -38,12 +62,17 @@ class SqlSyntaxError(AdoptionError):
 
 @dataclass
 class Item:
-    """A token, or a parenthesized group of `children`. `word` is the upper-case text, or empty if it was quoted."""
+    """A token, or a parenthesized group of `children`. `word` is the upper-case text, or empty if it was quoted.
+
+    `placeholder` is the template variable that the token is a part of, if any.
+    """
 
     text: str
     word: str
     line: int
     children: list[Item] = field(default_factory=list)
+    is_string: bool = False
+    placeholder: str = ""
 
 
 class Clause:
@@ -53,6 +82,14 @@ class Clause:
         self.items = list(items)
         self.dialect = dialect
         self.line = items[0].line if items else line
+
+    def copy(self) -> Clause:
+        """Return a clause that can be consumed without affecting this one."""
+        return Clause(self.items, self.dialect, self.line)
+
+    def text(self) -> str:
+        """Return the remaining items as SQL, with normalized spacing and without the quotes of names."""
+        return _text(self.items)
 
     def at(self, *phrases: str) -> str:
         """Return the first phrase that comes next, or an empty string."""
@@ -92,7 +129,7 @@ class Clause:
         """Consume a name, and return its schema, which may be empty, and its last part."""
         parts = ["", self._identifier()]
         while self.accept("."):
-            parts.append(self._identifier())
+            parts.append("" if self.at(".") else self._identifier())  # SQL Server's database..table
         return parts[-2], parts[-1]
 
     def group(self) -> list[Clause]:
@@ -112,17 +149,36 @@ class Clause:
                 parts[-1].append(item)
         return [Clause(part, self.dialect, self.line) for part in parts if part]
 
-    def error(self, expected: str) -> SqlSyntaxError:
+    def error(self, expected: str) -> AdoptionError:
         """Return the error for an unexpected item."""
         if not self.items:
             return SqlSyntaxError(self.line, f"expected {expected}")
+        if self.items[0].placeholder:
+            return PlaceholderError(self.items[0].placeholder, f"line {self.items[0].line}")
         return SqlSyntaxError(self.items[0].line, f"expected {expected}, found {self.items[0].text!r:.60}")
 
     def _identifier(self) -> str:
         if self.items and not re.fullmatch(r"[\w$]*", self.items[0].word):
             raise self.error("a name")
+        if self.items and self.items[0].placeholder:
+            raise self.error("a name")
         item = self.take()
         return item.text.lower() if item.word and self.dialect is Dialect.POSTGRESQL else item.text
+
+
+def flatten(items: list[Item]) -> list[Item]:
+    """Return the items together with everything inside their parentheses."""
+    return [nested for item in items for nested in (item, *flatten(item.children))]
+
+
+def _text(items: list[Item]) -> str:
+    parts = []
+    for item in items:
+        if item.word == "(":
+            parts.append(f"({_text(item.children)})")
+        else:
+            parts.append("'" + item.text.replace("'", "''") + "'" if item.is_string else item.text)
+    return " ".join(parts)
 
 
 def decode(data: bytes) -> str:
@@ -167,8 +223,8 @@ def statements(script: str, dialect: Dialect) -> Iterator[Clause]:
     start = 0
     for position, item in enumerate(items):
         next_words = [other.word for other in items[position : position + 2]]
-        starts_ddl = item.word == "CREATE" or next_words in (["ALTER", "TABLE"], ["DROP", "TABLE"])
-        starts_block = dialect is Dialect.POSTGRESQL and items[position - 1].word in ("BEGIN", "THEN")
+        starts_ddl = next_words[:1] in _STATEMENT_STARTS or next_words in _STATEMENT_STARTS
+        starts_block = dialect is Dialect.POSTGRESQL and items[position - 1].word in ("BEGIN", "THEN", "ELSE", "LOOP")
         if item.word == ";" or (starts_ddl and (starts_block or dialect is Dialect.MSSQL)):
             yield Clause(items[start:position], dialect, item.line)
             start = position if starts_ddl else position + 1
@@ -179,7 +235,8 @@ def _tokens(script: str, dialect: Dialect) -> Iterator[Item]:
     if "\x1b[" in script:
         line = script.partition("\x1b[")[0].count("\n") + 1
         raise AdoptionError(f"line {line}: found terminal color codes. Export only the schema, directly to a file.")
-    script = _CLIENT_TEXT.sub(lambda match: "\n" * match[0].count("\n"), script)
+    for ignored in (_CLIENT_TEXT, _DOWN_SECTION):
+        script = ignored.sub(lambda match: "\n" * match[0].count("\n"), script)
     if dialect is Dialect.POSTGRESQL:
         script = _DO_BLOCK.sub(r"\1\3", script)
     elif dialect is Dialect.MSSQL:
@@ -189,12 +246,28 @@ def _tokens(script: str, dialect: Dialect) -> Iterator[Item]:
         tokens = tokenizer.tokenize(script)
     except TokenError:
         line = tokenizer.tokens[-1].line if tokenizer.tokens else 1
+        unread = script[tokenizer.tokens[-1].end + 1 :] if tokenizer.tokens else script
+        if (placeholder := PLACEHOLDER.match(unread.lstrip())) and unread.lstrip()[placeholder.end() :][:1] == ".":
+            raise PlaceholderError(placeholder[0], f"line {line}") from None
         raise SqlSyntaxError(line, "a quote or comment is not closed") from None
+    placeholders = list(PLACEHOLDER.finditer(script))
     for token in tokens:
-        if token.token_type.name.endswith(("IDENTIFIER", "STRING")):
-            yield Item(token.text, "", token.line)
+        kind = token.token_type.name
+        is_quoted = kind.endswith(("IDENTIFIER", "STRING"))
+        # The text between quotes is not searched. `end` is the index of the token's last character.
+        placeholder_text = _overlapping(placeholders, token.start, token.start if is_quoted else token.end + 1)
+        if is_quoted:
+            yield Item(token.text, "", token.line, is_string=kind.endswith("STRING"), placeholder=placeholder_text)
         else:
-            yield from (Item(word, word.upper(), token.line) for word in token.text.split())
+            yield from (
+                Item(word, word.upper(), token.line, placeholder=placeholder_text) for word in token.text.split()
+            )
+
+
+def _overlapping(matches: list[re.Match[str]], first: int, last: int) -> str:
+    """Return the text of the first match that includes an index from `first` to `last`, or an empty string."""
+    index = bisect_left(matches, first + 1, key=re.Match.end)
+    return matches[index][0] if index < len(matches) and matches[index].start() <= last else ""
 
 
 def _tokenizer(dialect_name: str) -> sqlglot.Tokenizer:

@@ -11,8 +11,10 @@ from dataclasses import dataclass
 
 import yaml
 
-from inboxgen.adoption.assessment import exact_key_type
+from inboxgen.adoption.assessment import exact_key_type, find_signs_of_unprocessed_rows
+from inboxgen.adoption.column_names import holds_document
 from inboxgen.adoption.expressions import column_sql, consumer_sql, value_sql
+from inboxgen.adoption.live import RowStatistics
 from inboxgen.adoption.roles import Roles
 from inboxgen.adoption.table import Column, Table
 from inboxgen.model import Dialect
@@ -28,13 +30,12 @@ _DEFAULT_CONSUMER = "main"
 
 @dataclass(frozen=True)
 class SpecWriter:
-    """Writes a spec for `table`. `consumers` and `statuses` are the values found in its rows."""
+    """Writes a spec for `table`."""
 
     name: str
     table: Table
     roles: Roles
-    consumers: tuple[str, ...]
-    statuses: tuple[str, ...]
+    rows: RowStatistics
 
     def in_place(self) -> Iterator[str]:
         """Yield the lines of a spec that uses the table as the inbox."""
@@ -79,7 +80,11 @@ class SpecWriter:
         yield "  # SQL expressions over the columns of that table."
         yield "  key:"
         for field, column in self._fields.items():
-            yield f"    {_scalar(field)}: {_scalar(value_sql(column, dialect))}"
+            if holds_document(column):
+                yield from comment(f"Required. Extract the id from {column_sql(column, dialect)}.", "    # ")
+                yield f"    {_scalar(field)}:"
+            else:
+                yield f"    {_scalar(field)}: {_scalar(value_sql(column, dialect))}"
         consumer = consumer_sql(roles.consumer, dialect) if roles.consumer else f"'{_DEFAULT_CONSUMER}'"
         yield f"  consumer: {_scalar(consumer)}"
         if time := roles.processed_at or roles.received_at:
@@ -96,12 +101,16 @@ class SpecWriter:
 
     def _condition_hints(self) -> Iterator[str]:
         dialect = self.table.dialect
-        if self.roles.status:
-            yield f"Required. Test {column_sql(self.roles.status, dialect)} for the value that means success."
-            if self.statuses:
-                yield f"Its values are: {', '.join(self.statuses)}"
+        roles = self.roles
+        if any(find_signs_of_unprocessed_rows(roles, self.rows)) or self.rows.unprocessed:
+            candidates = [column_sql(column, dialect) for column in (*roles.statuses, roles.processed_at) if column]
+            yield f"Required. Test {candidates[0]} for the value that means success."
+            if self.rows.statuses:
+                yield f"Its values are: {', '.join(self.rows.statuses)}"
+            if candidates[1:]:
+                yield f"Other candidates: {', '.join(candidates[1:])}"
         else:
-            required = [f"{column_sql(column, dialect)} IS NOT NULL" for column in self.roles.key if column.nullable]
+            required = [f"{column_sql(column, dialect)} IS NOT NULL" for column in roles.key if column.nullable]
             yield "Required. If a row is committed only with the message's effect, write:"
             yield " AND ".join(required) or "1 = 1"
 
@@ -111,12 +120,12 @@ class SpecWriter:
         yield "# Check that this is the id that the producer sends, and that it is the same on redelivery."
         yield "key:"
         yield from (f"  {_scalar(field)}: {key_type}" for field, key_type in key_types.items())
-        if self.roles.consumer and not self.consumers:
+        if self.roles.consumer and not self.rows.consumers:
             column = self.roles.consumer.name
             yield from comment(f"List one consumer for each value of {column}, as `name: {{stored_as: VALUE}}`.")
         yield "consumers:"
         taken = [*DEVICES, *keyword.kwlist]
-        for stored_name in self.consumers or (_DEFAULT_CONSUMER,):
+        for stored_name in self.rows.consumers or (_DEFAULT_CONSUMER,):
             name = unused_name(simple_name(re.split(r"[./\\]", stored_name)[-1], "consumer"), taken)
             taken.append(name)
             yield f"  {_scalar(name)}: {{stored_as: {_scalar(stored_name, in_braces=True)}}}"
@@ -137,7 +146,7 @@ class SpecWriter:
     def _fields(self) -> dict[str, Column]:
         fields: dict[str, Column] = {}
         for column in self.roles.key:
-            name = simple_name(column.name, "id")
+            name = "id" if holds_document(column) else simple_name(column.name, "id")
             if name in (*BUILTIN_COLUMNS, *KEY_FIELDS):
                 name = f"message_{name}"
             fields[unused_name(name, fields)] = column
@@ -150,9 +159,13 @@ class SpecWriter:
             return "uuid  # if the bytes were reordered, as by .NET's Guid, restore their order in `seed.key`"
         if column.is_integer:
             return "bigint"
-        if column.is_binary:
+        if column.is_binary and not holds_document(column):
             return f"bytes({column.length or 255})"
-        if not column.length or sum(part.length for part in self.roles.key) > _MAX_KEY_CHARACTERS:
+        if (
+            holds_document(column)
+            or not column.length
+            or sum(part.length for part in self.roles.key) > _MAX_KEY_CHARACTERS
+        ):
             return "digest  # accepts ids of any length; string(255) would keep them readable"
         if column.length in (32, 36):
             return f"string({column.length})  # for UUIDs, use uuid, which accepts every spelling"

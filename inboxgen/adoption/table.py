@@ -7,11 +7,23 @@ from dataclasses import dataclass, field
 
 from inboxgen.model import Dialect
 
+# Strings, casts, numbers and booleans. An expression without any other word is a constant.
+_LITERALS = re.compile(
+    r"""\w*\s*'[^']*'|::\s*[\w\s."]+(\([\d\s,]+\)[\w\s]*)?|\b(\d\w*|true|false)\b""",
+    re.IGNORECASE,
+)
+_CURRENT_TIME = re.compile(
+    r"\bnow\b|current_(timestamp|date)|localtimestamp|(clock|statement|transaction|utc)_timestamp"
+    r"|(get|sys)(utc)?date|(unix_timestamp|unixepoch)\s*\(\s*\)",
+    re.IGNORECASE,
+)
+
 
 @dataclass
 class Column:
     """A column. `type` is in lower case and has no arguments. `length` is 0 if the type has no limit.
 
+    `default` is the SQL expression of its default, or of its value if it `is_computed`.
     If the column is declared with a `domain`, the other attributes include that domain's.
     """
 
@@ -20,7 +32,8 @@ class Column:
     length: int = 0
     nullable: bool = True
     collation: str = ""
-    has_default: bool = False
+    default: str = ""
+    is_computed: bool = False
     is_identity: bool = False
     domain: str = ""
 
@@ -48,6 +61,16 @@ class Column:
     def is_time(self) -> bool:
         """Whether the column has a date or timestamp type."""
         return bool(re.match("(small)?date|timestamp", self.type))
+
+    @property
+    def is_generated(self) -> bool:
+        """Whether the database can fill the column with a value that differs between rows."""
+        return self.is_identity or self.is_computed or bool(re.search(r"\w", _LITERALS.sub("", self.default)))
+
+    @property
+    def has_placeholder_default(self) -> bool:
+        """Whether a column of times has a default other than the current time, such as 0 for "not yet"."""
+        return bool(self.default) and not _CURRENT_TIME.search(self.default)
 
     @property
     def declared_type(self) -> str:
@@ -82,6 +105,11 @@ class Table:
     def qualified_name(self) -> str:
         """The unquoted name with its schema."""
         return f"{self.schema}.{self.name}" if self.schema else self.name
+
+    @property
+    def primary_key(self) -> list[str]:
+        """The names of the primary key's columns, if there is one."""
+        return next((key.columns for key in self.keys if key.is_primary), [])
 
     def find(self, name: str) -> Column | None:
         """Return the column with this name, ignoring case if none matches exactly."""

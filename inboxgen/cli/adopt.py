@@ -56,6 +56,8 @@ def adopt(
     print_result(proposal.spec)
     for hazard in proposal.hazards:
         print_message(f"warning: {hazard}\n")
+    for assumption in proposal.assumptions:
+        print_message(f"assumed: {assumption}\n")
     for edit in proposal.edits:
         print_message(f"to complete the spec: {edit}\n")
     print_message("Next: save and review the spec, then run `inboxgen new SPEC`\n")
@@ -64,7 +66,7 @@ def adopt(
 def _from_file(file: str, dialect: str, table: str | None, choices: Choices) -> Proposal:
     from inboxgen.adoption.ddl import read_table
     from inboxgen.adoption.proposal import propose
-    from inboxgen.adoption.script import decode
+    from inboxgen.adoption.script import PLACEHOLDER, PlaceholderError, decode
     from inboxgen.model import Dialect
 
     if "://" in file:  # It is not repeated, because it may contain a password.
@@ -76,7 +78,10 @@ def _from_file(file: str, dialect: str, table: str | None, choices: Choices) -> 
         raise AdoptionError(f"cannot read the file: {error.strerror}. Check the path and its permissions.") from None
     if len(data) > _MAX_FILE_BYTES:
         raise AdoptionError(f"the file exceeds {_MAX_FILE_BYTES:,} bytes. Export the schema without data.")
-    return propose(read_table(decode(data), Dialect(dialect), table), choices)
+    definition = read_table(decode(data), Dialect(dialect), table)
+    if placeholder := PLACEHOLDER.search(definition.qualified_name):  # between quotes, where it is valid SQL
+        raise PlaceholderError(placeholder[0], definition.qualified_name)
+    return propose(definition, choices)
 
 
 def _from_database(url: str, table: str, choices: Choices) -> Proposal:

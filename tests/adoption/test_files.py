@@ -125,7 +125,7 @@ def test_damaged_script_causes_no_internal_error(adopt):
 )
 def test_uncommon_column_definitions(dialect, definition):
     (column,) = read_table(f"CREATE TABLE t (a {definition} NOT NULL)", Dialect(dialect), None).columns
-    assert (column.nullable, column.has_default) == (False, False)
+    assert (column.nullable, column.default) == (False, "")
 
 
 def test_do_blocks_are_read_but_function_bodies_are_not():
