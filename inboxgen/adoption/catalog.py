@@ -10,6 +10,7 @@ from functools import partial
 from inboxgen.adoption import AdoptionError
 from inboxgen.adoption.alterations import alter_table, drop_key, reject_change, rename_key, rename_part
 from inboxgen.adoption.definitions import add_key
+from inboxgen.adoption.placeholders import PlaceholderError
 from inboxgen.adoption.script import Clause, flatten
 from inboxgen.adoption.table import Table, UniqueKey
 from inboxgen.adoption.table_names import quoted, readings, spelling
@@ -45,9 +46,41 @@ class Catalog:
         self._search_path = [self._default_schema]
         self._entries: dict[tuple[str, str], Entry] = {}
         self._removals: dict[str, int] = {}  # the line that dropped or renamed a table, by its name in lower case
+        self._templates: list[tuple[Clause, PlaceholderError]] = []
 
     def apply(self, clause: Clause) -> None:
-        """Record one statement."""
+        """Record one statement, without consuming it."""
+        try:
+            self._apply(clause.copy())
+        except PlaceholderError as error:  # It matters only if the statement could concern the chosen table.
+            self._templates.append((clause, error))
+
+    def choose(self, name: str | None) -> Entry:
+        """Return the table that `--table` names, or else the only one."""
+        entries = [entry for entry in self._entries.values() if entry.table.name != "sqlite_sequence"]
+        matches = entries if name is None else self._matches(name)
+        for clause, error in self._templates:
+            if name is None or not matches or any(_may_concern(clause, error, entry.table) for entry in matches):
+                raise error
+        if len(matches) == 1:
+            return matches[0]
+        removed = list(self._removals) if name is None else [table.casefold() for _, table in readings(name)]
+        lines = [self._removals[table] for table in removed if table in self._removals]
+        if lines and not matches:
+            raise AdoptionError(
+                f"line {max(lines)}: the script drops or renames {name or 'its table'}. "
+                "Remove any statements that undo a migration, export the table's current definition, or use --url."
+            )
+        if not entries:
+            raise AdoptionError("found no CREATE TABLE statement. Export the table's definition as SQL.")
+        problem = "found several tables" if matches else f"found no table {name}"
+        choices = [spelling(self._shown(entry.schema), entry.table.name) for entry in matches or entries]
+        if name in choices:  # It needs quotes to differ from a table with a dot in its name.
+            entry = matches[choices.index(name)]
+            choices[choices.index(name)] = f"{quoted(entry.schema)}.{quoted(entry.table.name)}"
+        raise AdoptionError(f"{problem}. Pass --table with one of: {', '.join(choices)}")
+
+    def _apply(self, clause: Clause) -> None:
         if create := clause.accept(*_CREATE_TABLE):
             self._create_table(create, clause)
         elif clause.accept("ALTER TABLE"):
@@ -71,36 +104,17 @@ class Catalog:
         elif clause.has("RENAME TO") and clause.accept("ALTER INDEX"):
             self._change_index(clause)
         elif self._dialect in MYSQL_DIALECTS and clause.accept("USE"):
-            self._search_path = [clause.name()]
+            database = clause.take()
+            self._search_path = [database.placeholder or database.text]
         elif clause.accept("SET SEARCH_PATH TO", "SET SEARCH_PATH ="):
-            schemas = [part.name() for part in clause.split() if not part.at("DEFAULT")]
+            schemas = [
+                part.name() for part in clause.split() if not part.at("DEFAULT") and not part.items[0].placeholder
+            ]
             self._search_path = [name for name in schemas if name not in ("", "$user")] or [self._default_schema]
         elif clause.has("SP_RENAME"):
             self._sp_rename(clause)
         elif clause.at("EXEC", "EXECUTE", "PREPARE", "SELECT", "SET"):
             self._note_dynamic_sql(clause)
-
-    def choose(self, name: str | None) -> Entry:
-        """Return the table that `--table` names, or else the only one."""
-        entries = [entry for entry in self._entries.values() if entry.table.name != "sqlite_sequence"]
-        matches = entries if name is None else self._matches(name)
-        if len(matches) == 1:
-            return matches[0]
-        removed = list(self._removals) if name is None else [table.casefold() for _, table in readings(name)]
-        lines = [self._removals[table] for table in removed if table in self._removals]
-        if lines and not matches:
-            raise AdoptionError(
-                f"line {max(lines)}: the script drops or renames {name or 'its table'}. "
-                "Remove any statements that undo a migration, export the table's current definition, or use --url."
-            )
-        if not entries:
-            raise AdoptionError("found no CREATE TABLE statement. Export the table's definition as SQL.")
-        problem = "found several tables" if matches else f"found no table {name}"
-        choices = [spelling(self._shown(entry.schema), entry.table.name) for entry in matches or entries]
-        if name in choices:  # It needs quotes to differ from a table with a dot in its name.
-            entry = matches[choices.index(name)]
-            choices[choices.index(name)] = f"{quoted(entry.schema)}.{quoted(entry.table.name)}"
-        raise AdoptionError(f"{problem}. Pass --table with one of: {', '.join(choices)}")
 
     def _matches(self, text: str) -> list[Entry]:
         """Return the tables with exactly this name, or else those that differ in case or have an unstated schema."""
@@ -231,3 +245,7 @@ class Catalog:
 
     def _shown(self, schema: str) -> str:
         return "" if schema == self._default_schema else schema
+
+
+def _may_concern(clause: Clause, error: PlaceholderError, table: Table) -> bool:
+    return error.may_mean(table.name) or any(item.text.casefold() == table.name.casefold() for item in clause.items)

@@ -15,7 +15,7 @@ def read_table(script: str, dialect: Dialect, name: str | None) -> Table:
     clauses = list(statements(script, dialect))
     catalog = Catalog(dialect)
     for clause in clauses:
-        catalog.apply(clause.copy())
+        catalog.apply(clause)
     entry = catalog.choose(name)
     table = entry.table
     for definition in entry.definition.group():

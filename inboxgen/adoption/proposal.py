@@ -69,7 +69,7 @@ def propose(table: Table, choices: Choices, connection: sa.Connection | None = N
     if condition and not choices.processed and not roles.shows_completion:
         assumptions.append(
             "A row counts as processed as soon as it is inserted. "
-            "If rows are committed before the message's effect, pass --processed."
+            "If it can be committed before the message's effect, pass --processed."
         )
     if assumptions:
         header += ["#", "# Assumed:", *bullets(assumptions)]

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import codecs
 import re
-from bisect import bisect_left
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
@@ -16,6 +15,7 @@ import sqlglot
 from sqlglot.errors import TokenError
 
 from inboxgen.adoption import AdoptionError
+from inboxgen.adoption.placeholders import PlaceholderError, Placeholders
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect
 
@@ -31,26 +31,12 @@ _DIRECTION = r"^(?:--|\#)[ \t-]*(?:\+goose\ |\+migrate\ |migrate:|!)"
 _DOWN_SECTION = re.compile(
     rf"{_DIRECTION}downs?\b.*?(?={_DIRECTION}ups?\b|\Z)", re.MULTILINE | re.DOTALL | re.IGNORECASE
 )
-# Variables of migration tools, SQL clients and template engines.
-PLACEHOLDER = re.compile(
-    r"[$#]?\{\{?[\w .:()-]{0,80}\}\}?|\$\(\w+\)|%\w+%|%\(\w+\)s|%[sI]\b|@\w+@|\$\w+\$|<\w+>"
-    r"""|(?<![:\w]):(\w+|"\w+")|(?<![\w$])\$[A-Za-z_]\w*"""
-)
 _MYSQLDUMP_IN_UTF8 = re.compile(rb"^/\*!\d+ SET NAMES utf8", re.MULTILINE)
 _BATCH_END = re.compile(r"^[ \t]*GO[ \t]*\d*[ \t]*;?[ \t]*(--.*)?$", re.MULTILINE | re.IGNORECASE)
+_MAX_NESTING = 300  # Groups are read recursively.
 _STATEMENT_STARTS = (
     ["CREATE"], ["EXEC"], ["EXECUTE"], ["ALTER", "TABLE"], ["ALTER", "INDEX"], ["DROP", "TABLE"], ["DROP", "INDEX"],
 )  # fmt: skip
-
-
-class PlaceholderError(AdoptionError):
-    """The script is a template."""
-
-    def __init__(self, placeholder: str, place: str) -> None:
-        super().__init__(
-            f"{place}: {placeholder} is a placeholder, which the tool that runs the script would fill in. "
-            "Replace it with its value, or use --url."
-        )
 
 
 class SqlSyntaxError(AdoptionError):
@@ -64,7 +50,7 @@ class SqlSyntaxError(AdoptionError):
 class Item:
     """A token, or a parenthesized group of `children`. `word` is the upper-case text, or empty if it was quoted.
 
-    `placeholder` is the template variable that the token is a part of, if any.
+    `placeholder` is the name that the token is a part of, if that name has a template variable in it.
     """
 
     text: str
@@ -154,13 +140,11 @@ class Clause:
         if not self.items:
             return SqlSyntaxError(self.line, f"expected {expected}")
         if self.items[0].placeholder:
-            return PlaceholderError(self.items[0].placeholder, f"line {self.items[0].line}")
+            return PlaceholderError(self.items[0].placeholder, self.items[0].line)
         return SqlSyntaxError(self.items[0].line, f"expected {expected}, found {self.items[0].text!r:.60}")
 
     def _identifier(self) -> str:
-        if self.items and not re.fullmatch(r"[\w$]*", self.items[0].word):
-            raise self.error("a name")
-        if self.items and self.items[0].placeholder:
+        if self.items and (self.items[0].placeholder or not re.fullmatch(r"[\w$]*", self.items[0].word)):
             raise self.error("a name")
         item = self.take()
         return item.text.lower() if item.word and self.dialect is Dialect.POSTGRESQL else item.text
@@ -211,6 +195,8 @@ def statements(script: str, dialect: Dialect) -> Iterator[Clause]:
         if item.word == "(":
             groups[-1].children.append(item)
             groups.append(item)
+            if len(groups) > _MAX_NESTING:
+                raise SqlSyntaxError(item.line, f"more than {_MAX_NESTING} nested parentheses")
         elif item.word == ")":
             if len(groups) == 1:
                 raise SqlSyntaxError(item.line, "unmatched )")
@@ -241,33 +227,26 @@ def _tokens(script: str, dialect: Dialect) -> Iterator[Item]:
         script = _DO_BLOCK.sub(r"\1\3", script)
     elif dialect is Dialect.MSSQL:
         script = _BATCH_END.sub(";", script)
+    placeholders = Placeholders(script)
     tokenizer = _tokenizer(DATABASES[dialect].sqlglot_dialect)
     try:
         tokens = tokenizer.tokenize(script)
     except TokenError:
         line = tokenizer.tokens[-1].line if tokenizer.tokens else 1
         unread = script[tokenizer.tokens[-1].end + 1 :] if tokenizer.tokens else script
-        if (placeholder := PLACEHOLDER.match(unread.lstrip())) and unread.lstrip()[placeholder.end() :][:1] == ".":
-            raise PlaceholderError(placeholder[0], f"line {line}") from None
+        start = len(script) - len(unread.lstrip())
+        name = placeholders.name_at(start, start)
+        if "." in name:  # PostgreSQL reads $schema$.inbox as the start of a string.
+            raise PlaceholderError(name, line) from None
         raise SqlSyntaxError(line, "a quote or comment is not closed") from None
-    placeholders = list(PLACEHOLDER.finditer(script))
     for token in tokens:
         kind = token.token_type.name
-        is_quoted = kind.endswith(("IDENTIFIER", "STRING"))
-        # The text between quotes is not searched. `end` is the index of the token's last character.
-        placeholder_text = _overlapping(placeholders, token.start, token.start if is_quoted else token.end + 1)
-        if is_quoted:
-            yield Item(token.text, "", token.line, is_string=kind.endswith("STRING"), placeholder=placeholder_text)
+        if kind.endswith(("IDENTIFIER", "STRING")):
+            name = placeholders.name_at(token.start, token.start)  # The text between the quotes is not searched.
+            yield Item(token.text, "", token.line, is_string=kind.endswith("STRING"), placeholder=name)
         else:
-            yield from (
-                Item(word, word.upper(), token.line, placeholder=placeholder_text) for word in token.text.split()
-            )
-
-
-def _overlapping(matches: list[re.Match[str]], first: int, last: int) -> str:
-    """Return the text of the first match that includes an index from `first` to `last`, or an empty string."""
-    index = bisect_left(matches, first + 1, key=re.Match.end)
-    return matches[index][0] if index < len(matches) and matches[index].start() <= last else ""
+            name = placeholders.name_at(token.start, token.end + 1)  # The token can be a prefix, as in inbox_${env}.
+            yield from (Item(word, word.upper(), token.line, placeholder=name) for word in token.text.split())
 
 
 def _tokenizer(dialect_name: str) -> sqlglot.Tokenizer:

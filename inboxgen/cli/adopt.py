@@ -65,8 +65,9 @@ def adopt(
 
 def _from_file(file: str, dialect: str, table: str | None, choices: Choices) -> Proposal:
     from inboxgen.adoption.ddl import read_table
+    from inboxgen.adoption.placeholders import PLACEHOLDER, PlaceholderError
     from inboxgen.adoption.proposal import propose
-    from inboxgen.adoption.script import PLACEHOLDER, PlaceholderError, decode
+    from inboxgen.adoption.script import decode
     from inboxgen.model import Dialect
 
     if "://" in file:  # It is not repeated, because it may contain a password.
@@ -79,8 +80,8 @@ def _from_file(file: str, dialect: str, table: str | None, choices: Choices) -> 
     if len(data) > _MAX_FILE_BYTES:
         raise AdoptionError(f"the file exceeds {_MAX_FILE_BYTES:,} bytes. Export the schema without data.")
     definition = read_table(decode(data), Dialect(dialect), table)
-    if placeholder := PLACEHOLDER.search(definition.qualified_name):  # between quotes, where it is valid SQL
-        raise PlaceholderError(placeholder[0], definition.qualified_name)
+    if PLACEHOLDER.search(definition.qualified_name):  # between quotes, where it is valid SQL
+        raise PlaceholderError(definition.qualified_name)
     return propose(definition, choices)
 
 

@@ -16,16 +16,6 @@ ALTERNATE_KEY = "ALTER TABLE [dbo].[Inbox] ADD  CONSTRAINT [AK_Inbox] UNIQUE NON
 INDEX = "CREATE UNIQUE NONCLUSTERED INDEX [IX_Inbox] ON [dbo].[Inbox]"
 
 
-@pytest.fixture
-def adopt(inboxgen, tmp_path):
-    def run(script, dialect, *arguments):
-        file = tmp_path / "table.sql"
-        file.write_bytes(script.encode() if isinstance(script, str) else script)
-        return inboxgen("adopt", str(file), "--dialect", dialect, *arguments)
-
-    return run
-
-
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "utf-8-sig", "cp1252"])
 @pytest.mark.parametrize(
     ("statement", "name", "uniqueness"),
@@ -81,6 +71,7 @@ def test_options_replace_the_guesses_and_names_stay_text(adopt, tmp_path):
         ("CREATE TABLE t (a int\n b int)", "line 2: cannot parse the SQL: expected a comma"),
         ("CREATE TABLE t (a int DEFAULT 0\n b int)", "line 2: cannot parse the SQL: expected a comma"),
         ("CREATE TABLE t (a text DEFAULT ')", "not closed"),
+        pytest.param("SELECT " + "(" * 2000 + ")" * 2000, "nested parentheses", id="nested"),
         ("CREATE TABLE [t] (a int)", "Check the file and --dialect"),
         ("CREATE TABLE t (a int); CREATE TABLE s.t (a int)", "--table with one of: t, s.t"),
         ("CREATE TABLE t (a int, b int)", "--key with one of: a, b"),
