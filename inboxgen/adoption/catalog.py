@@ -34,6 +34,7 @@ class Entry:
     table: Table
     schema: str
     definition: Clause
+    is_qualified: bool = False
     changes: list[Callable[[], None]] = field(default_factory=list)
 
 
@@ -141,8 +142,10 @@ class Catalog:
             earlier.changes.append(partial(reject_change, earlier.table, clause.line, "has a second definition of"))
 
     def _alter_table(self, clause: Clause) -> None:
+        name_clause = clause.copy()
         entry = self._read_name(clause)
         if entry is None:
+            self._note_unclear_schema(name_clause)
             return
         if clause.accept("SET SCHEMA"):
             self._rename(entry, clause.name(), entry.table.name, line=clause.line)
@@ -151,6 +154,16 @@ class Catalog:
             self._rename(entry, schema or entry.table.schema, name, line=clause.line)
         else:
             entry.changes.append(partial(alter_table, entry.table, clause))
+
+    def _note_unclear_schema(self, clause: Clause) -> None:
+        """Record a change that concerns a table if the script runs with another default schema."""
+        clause.accept("ONLY")
+        if clause.at("#", "IF EXISTS"):
+            return
+        schema, name = clause.qualified_name()
+        for entry in self._entries.values():
+            if entry.table.name.casefold() == name.casefold() and not (schema and entry.is_qualified):
+                entry.changes.append(partial(reject_change, entry.table, clause.line, "gives another schema for"))
 
     def _accept_bare_rename(self, clause: Clause) -> bool:
         """Consume the RENAME of MySQL's `ALTER TABLE a RENAME b`."""
@@ -227,6 +240,7 @@ class Catalog:
 
     def _add(self, entry: Entry, schema: str) -> None:
         entry.schema = schema or self._search_path[0]
+        entry.is_qualified = bool(schema) or self._search_path != [self._default_schema]
         # MySQL's current database is the one in the application's URL.
         entry.table.schema = schema if self._dialect in MYSQL_DIALECTS else self._shown(entry.schema)
         self._entries[self._identity(entry.schema, entry.table.name)] = entry

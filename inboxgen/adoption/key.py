@@ -82,7 +82,8 @@ def _is_unfit(column: Column) -> bool:
 
 def _undecided(table: Table, candidates: list[Key], unique: list[Key]) -> AdoptionError:
     facts = [
-        f"({', '.join(_names(key))}) {'is unique' if key in unique else 'is named like one'}" for key in candidates
+        f"({', '.join(_names(key))}) {'is unique' if key in unique else 'is named like a message id'}"
+        for key in candidates
     ]
     for column in table.columns:
         if column.is_generated and not column.is_time:

@@ -95,6 +95,8 @@ def test_only_the_current_key_remains(dialect, script):
         ("mssql", PRIMARY, "EXEC (@drop_key) ALTER TABLE seen ADD PRIMARY KEY (shop, event_id)"),
         ("mssql", PRIMARY, "EXEC sp_rename 'dbo.seen.shop', 'status', 'COLUMN'"),
         ("sqlite", PRIMARY, "DROP TABLE seen"),
+        ("mysql", NARROW, "ALTER TABLE shop.seen DROP INDEX narrow"),
+        ("postgresql", PRIMARY.replace("seen", "bus.seen"), "ALTER TABLE seen ADD status text"),
     ],
 )
 def test_uncertain_definition_is_rejected(adopt, dialect, first, second):
