@@ -15,6 +15,7 @@ import sqlglot
 from sqlglot.errors import TokenError
 
 from inboxgen.adoption import AdoptionError
+from inboxgen.adoption.placeholders import PlaceholderError, Placeholders
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect
 
@@ -25,8 +26,17 @@ _CLIENT_TEXT = re.compile(
 )
 # A DO block and its body. EF Core's idempotent scripts put every statement in one.
 _DO_BLOCK = re.compile(r"^[ \t]*DO(\s+)(\$\w*\$)(.*?)\2", re.MULTILINE | re.DOTALL | re.IGNORECASE)
+# The half of a migration that undoes it, as goose, sql-migrate, dbmate and Play Evolutions mark it.
+_DIRECTION = r"^(?:--|\#)[ \t-]*(?:\+goose\ |\+migrate\ |migrate:|!)"
+_DOWN_SECTION = re.compile(
+    rf"{_DIRECTION}downs?\b.*?(?={_DIRECTION}ups?\b|\Z)", re.MULTILINE | re.DOTALL | re.IGNORECASE
+)
 _MYSQLDUMP_IN_UTF8 = re.compile(rb"^/\*!\d+ SET NAMES utf8", re.MULTILINE)
 _BATCH_END = re.compile(r"^[ \t]*GO[ \t]*\d*[ \t]*;?[ \t]*(--.*)?$", re.MULTILINE | re.IGNORECASE)
+_MAX_NESTING = 300  # Groups are read recursively.
+_STATEMENT_STARTS = (
+    ["CREATE"], ["EXEC"], ["EXECUTE"], ["ALTER", "TABLE"], ["ALTER", "INDEX"], ["DROP", "TABLE"], ["DROP", "INDEX"],
+)  # fmt: skip
 
 
 class SqlSyntaxError(AdoptionError):
@@ -38,12 +48,17 @@ class SqlSyntaxError(AdoptionError):
 
 @dataclass
 class Item:
-    """A token, or a parenthesized group of `children`. `word` is the upper-case text, or empty if it was quoted."""
+    """A token, or a parenthesized group of `children`. `word` is the upper-case text, or empty if it was quoted.
+
+    `placeholder` is the name that the token is a part of, if that name has a template variable in it.
+    """
 
     text: str
     word: str
     line: int
     children: list[Item] = field(default_factory=list)
+    is_string: bool = False
+    placeholder: str = ""
 
 
 class Clause:
@@ -53,6 +68,14 @@ class Clause:
         self.items = list(items)
         self.dialect = dialect
         self.line = items[0].line if items else line
+
+    def copy(self) -> Clause:
+        """Return a clause that can be consumed without affecting this one."""
+        return Clause(self.items, self.dialect, self.line)
+
+    def text(self) -> str:
+        """Return the remaining items as SQL, with normalized spacing and without the quotes of names."""
+        return _text(self.items)
 
     def at(self, *phrases: str) -> str:
         """Return the first phrase that comes next, or an empty string."""
@@ -92,7 +115,7 @@ class Clause:
         """Consume a name, and return its schema, which may be empty, and its last part."""
         parts = ["", self._identifier()]
         while self.accept("."):
-            parts.append(self._identifier())
+            parts.append("" if self.at(".") else self._identifier())  # SQL Server's database..table
         return parts[-2], parts[-1]
 
     def group(self) -> list[Clause]:
@@ -112,17 +135,34 @@ class Clause:
                 parts[-1].append(item)
         return [Clause(part, self.dialect, self.line) for part in parts if part]
 
-    def error(self, expected: str) -> SqlSyntaxError:
+    def error(self, expected: str) -> AdoptionError:
         """Return the error for an unexpected item."""
         if not self.items:
             return SqlSyntaxError(self.line, f"expected {expected}")
+        if self.items[0].placeholder:
+            return PlaceholderError(self.items[0].placeholder, self.items[0].line)
         return SqlSyntaxError(self.items[0].line, f"expected {expected}, found {self.items[0].text!r:.60}")
 
     def _identifier(self) -> str:
-        if self.items and not re.fullmatch(r"[\w$]*", self.items[0].word):
+        if self.items and (self.items[0].placeholder or not re.fullmatch(r"[\w$]*", self.items[0].word)):
             raise self.error("a name")
         item = self.take()
         return item.text.lower() if item.word and self.dialect is Dialect.POSTGRESQL else item.text
+
+
+def flatten(items: list[Item]) -> list[Item]:
+    """Return the items together with everything inside their parentheses."""
+    return [nested for item in items for nested in (item, *flatten(item.children))]
+
+
+def _text(items: list[Item]) -> str:
+    parts = []
+    for item in items:
+        if item.word == "(":
+            parts.append(f"({_text(item.children)})")
+        else:
+            parts.append("'" + item.text.replace("'", "''") + "'" if item.is_string else item.text)
+    return " ".join(parts)
 
 
 def decode(data: bytes) -> str:
@@ -155,6 +195,8 @@ def statements(script: str, dialect: Dialect) -> Iterator[Clause]:
         if item.word == "(":
             groups[-1].children.append(item)
             groups.append(item)
+            if len(groups) > _MAX_NESTING:
+                raise SqlSyntaxError(item.line, f"more than {_MAX_NESTING} nested parentheses")
         elif item.word == ")":
             if len(groups) == 1:
                 raise SqlSyntaxError(item.line, "unmatched )")
@@ -167,8 +209,8 @@ def statements(script: str, dialect: Dialect) -> Iterator[Clause]:
     start = 0
     for position, item in enumerate(items):
         next_words = [other.word for other in items[position : position + 2]]
-        starts_ddl = item.word == "CREATE" or next_words in (["ALTER", "TABLE"], ["DROP", "TABLE"])
-        starts_block = dialect is Dialect.POSTGRESQL and items[position - 1].word in ("BEGIN", "THEN")
+        starts_ddl = next_words[:1] in _STATEMENT_STARTS or next_words in _STATEMENT_STARTS
+        starts_block = dialect is Dialect.POSTGRESQL and items[position - 1].word in ("BEGIN", "THEN", "ELSE", "LOOP")
         if item.word == ";" or (starts_ddl and (starts_block or dialect is Dialect.MSSQL)):
             yield Clause(items[start:position], dialect, item.line)
             start = position if starts_ddl else position + 1
@@ -179,22 +221,32 @@ def _tokens(script: str, dialect: Dialect) -> Iterator[Item]:
     if "\x1b[" in script:
         line = script.partition("\x1b[")[0].count("\n") + 1
         raise AdoptionError(f"line {line}: found terminal color codes. Export only the schema, directly to a file.")
-    script = _CLIENT_TEXT.sub(lambda match: "\n" * match[0].count("\n"), script)
+    for ignored in (_CLIENT_TEXT, _DOWN_SECTION):
+        script = ignored.sub(lambda match: "\n" * match[0].count("\n"), script)
     if dialect is Dialect.POSTGRESQL:
         script = _DO_BLOCK.sub(r"\1\3", script)
     elif dialect is Dialect.MSSQL:
         script = _BATCH_END.sub(";", script)
+    placeholders = Placeholders(script)
     tokenizer = _tokenizer(DATABASES[dialect].sqlglot_dialect)
     try:
         tokens = tokenizer.tokenize(script)
     except TokenError:
         line = tokenizer.tokens[-1].line if tokenizer.tokens else 1
+        unread = script[tokenizer.tokens[-1].end + 1 :] if tokenizer.tokens else script
+        start = len(script) - len(unread.lstrip())
+        name = placeholders.name_at(start, start)
+        if "." in name:  # PostgreSQL reads $schema$.inbox as the start of a string.
+            raise PlaceholderError(name, line) from None
         raise SqlSyntaxError(line, "a quote or comment is not closed") from None
     for token in tokens:
-        if token.token_type.name.endswith(("IDENTIFIER", "STRING")):
-            yield Item(token.text, "", token.line)
+        kind = token.token_type.name
+        if kind.endswith(("IDENTIFIER", "STRING")):
+            name = placeholders.name_at(token.start, token.start)  # The text between the quotes is not searched.
+            yield Item(token.text, "", token.line, is_string=kind.endswith("STRING"), placeholder=name)
         else:
-            yield from (Item(word, word.upper(), token.line) for word in token.text.split())
+            name = placeholders.name_at(token.start, token.end + 1)  # The token can be a prefix, as in inbox_${env}.
+            yield from (Item(word, word.upper(), token.line, placeholder=name) for word in token.text.split())
 
 
 def _tokenizer(dialect_name: str) -> sqlglot.Tokenizer:
