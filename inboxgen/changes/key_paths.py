@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from inboxgen.changes.columns import kept
 from inboxgen.model import Inbox
 from inboxgen.model.presets import CLOUDEVENTS, PRODUCER_PRESETS
-from inboxgen.model.producer import split_path
+from inboxgen.model.producer import leave_each, split_path
 
 
 def changed_key_paths(old: Inbox, new: Inbox) -> list[str]:
@@ -16,9 +18,30 @@ def changed_key_paths(old: Inbox, new: Inbox) -> list[str]:
     for before, after in kept(old, new):
         old_source = _source(old, before.field)
         new_source = _source(new, after.field)
-        if old_source != new_source:
+        if new_source not in (old_source, _source(_widened(old, new), before.field)):
             changes.append(f"{after.field} from {old_source} to {new_source}")
     return changes
+
+
+def _widened(old: Inbox, new: Inbox) -> Inbox:
+    """Return `old` with the indexes that the new `each` replaces with `*`, which leaves each item's key as it is."""
+    if old.producer is None or new.producer is None:
+        return old
+    old_each = old.producer.each.split(".")
+    new_each = new.producer.each.split(".")
+    if len(old_each) != len(new_each):
+        return old
+    pairs = zip(old_each, new_each, strict=True)
+    each = ["*" if step.isdecimal() and new_step == "*" else step for step, new_step in pairs]
+
+    def widen(path: str) -> str:
+        if split_path(path)[0] != "whole_body":
+            return path
+        depth, steps = leave_each(path, ".".join(old_each))
+        return ".".join(("whole_body", *each[1 : depth + 1], *steps))
+
+    key = tuple((field, widen(path)) for field, path in old.producer.key)
+    return replace(old, producer=replace(old.producer, each=".".join(each), key=key))
 
 
 def _source(inbox: Inbox, field: str) -> str:

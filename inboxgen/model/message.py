@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 # Increment this when the generated fingerprint.py or results.py changes how it serializes a value.
 _SERIALIZATION_VERSION = 1
-_ROOTS = ("body", "header", "key", "property")
+_ROOTS = ("body", "header", "key", "property", "whole_body")
 
 
 @dataclass(frozen=True, slots=True)

@@ -31,6 +31,17 @@ def split_path(path: str) -> tuple[str, tuple[str, ...]]:
     return root, tuple(rest.split(".")) if rest else ()
 
 
+def leave_each(path: str, each: str) -> tuple[int, tuple[str, ...]]:
+    """Return the number of steps that a `whole_body` path shares with `each`, and its remaining steps."""
+    steps = split_path(path)[1]
+    depth = 0
+    for step, each_step in zip(steps, split_path(each)[1], strict=False):
+        if step != each_step:
+            break
+        depth += 1
+    return depth, steps[depth:]
+
+
 @dataclass(frozen=True, slots=True)
 class Producer:
     """The spec's `producer`, with its preset expanded. Each location is a path such as `body.data.object`.
@@ -42,6 +53,7 @@ class Producer:
         content: The object that holds the message's fields.
         each: A list of messages, or empty. In the other paths, `body` is then one item of this list.
         case: How the producer spells field names: camel, pascal, or empty for the spelling in the spec.
+        each_optional: Whether a body or branch without the list has no messages, instead of being undecodable.
     """
 
     preset: str = ""
@@ -50,6 +62,7 @@ class Producer:
     content: str = "body"
     each: str = ""
     case: str = ""
+    each_optional: bool = False
 
     def settings_for(self, fields: Sequence[MessageField]) -> list[str]:
         """List what can give the fields other values than they have without a producer.

@@ -103,10 +103,11 @@ EPOCH = Format(
     "use at most 40 printable ASCII characters, without spaces or `/`",
 )
 PATH = Format(
-    r"^((body|key)(\.[^.\[\]\x00-\x1f]+)*|header\.[!-~]+|property\.[A-Za-z0-9_-]+)$",
+    r"^((body|whole_body|key)(\.[^.\[\]\x00-\x1f]+)*|header\.[!-~]+|property\.[A-Za-z0-9_-]+)$",
     "E214",
     "a valid path",
-    "use `body`, `body.FIELD.FIELD`, `header.NAME`, `property.NAME`, `key` or `key.FIELD`; a path cannot index a list",
+    "use `body`, `body.FIELD.FIELD`, `whole_body.FIELD`, `header.NAME`, `property.NAME`, `key` or `key.FIELD`;"
+    " write an index as in `body.lines.0`",
 )
 SIZE = Format(
     "^[1-9][0-9]{0,8} ?(B|[KMG]i?B)$",

@@ -113,7 +113,7 @@ def _check_source(spec: shape.Spec, report: Report, loc: Loc, field: MessageFiel
         report.value(loc, "E381", f"path `{field.source}` does not say which {field.source} to read", fix=fix)
     elif field.root == "key" and not report.is_invalid("broker") and not (spec.broker and spec.broker.kind == "kafka"):
         report.value(loc, "E381", f"path `{field.source}` reads the record key, which only Kafka has", fix=in_body)
-    elif field.root == "property":
+    elif field.root in ("property", "whole_body"):
         check_path(spec, report, loc, field.source)
 
 

@@ -6,7 +6,7 @@ import re
 
 from inboxgen.model import KeyColumn, Producer
 from inboxgen.model.presets import CLOUDEVENTS, Preset
-from inboxgen.model.producer import PROPERTIES, split_path
+from inboxgen.model.producer import PROPERTIES, leave_each, split_path
 from inboxgen.spec import shape
 from inboxgen.spec.check import closest
 from inboxgen.spec.keys import UNSTABLE_COLUMNS
@@ -40,8 +40,9 @@ def producer(spec: shape.Spec, report: Report, key: tuple[KeyColumn, ...]) -> Pr
         key=tuple(sorted(_key_paths(spec, report, key).items())),
         type=settings.type or defaults.type,
         content=settings.content or defaults.content,
-        each=settings.each or _default_each(spec),
+        each=_each(spec),
         case="" if settings.case == "exact" else settings.case or defaults.case,
+        each_optional=settings.each_optional,
     )
     if not report.is_invalid("producer") and not report.is_invalid("key"):
         _check_key_sources(spec, report, built)
@@ -50,7 +51,9 @@ def producer(spec: shape.Spec, report: Report, key: tuple[KeyColumn, ...]) -> Pr
 
 
 def check_path(spec: shape.Spec, report: Report, loc: Loc, path: str) -> None:
-    """Report a path to a record key or a property that the broker does not have."""
+    """Report a path to a record key or a property that the broker does not have, or to the other items of a list."""
+    if split_path(path)[0] == "whole_body" and _is_in_body(_each(spec)):
+        _check_outer_path(report, loc, path, _each(spec))
     if spec.broker is None:
         return
     kind = spec.broker.kind
@@ -65,7 +68,23 @@ def check_path(spec: shape.Spec, report: Report, loc: Loc, path: str) -> None:
         report.value(loc, "E371", f"`kind: {kind}` has no property `{name}`", why, fix)
 
 
-def _default_each(spec: shape.Spec) -> str:
+def _check_outer_path(report: Report, loc: Loc, path: str, each: str) -> None:
+    """Report a `whole_body` path that an item's dead letter could not answer without holding the other items."""
+    depth, steps = leave_each(path, each)
+    each_steps = split_path(each)[1]
+    if not steps or depth == len(each_steps):
+        what = f"`{path}` includes other items of `each: {each}`"
+        fix = "name a field outside the list, such as `whole_body.account`; `body` is the item itself"
+        report.value(loc, "E373", what, "an item is stored and replayed without the others", fix)
+    elif "*" in (steps[0], each_steps[depth]):
+        what = f"`{path}` has `{steps[0]}` where `each: {each}` has `{each_steps[depth]}`"
+        why = "in a `whole_body` path, `*` is the element that contains the item"
+        report.value(loc, "E373", what, why, f"write `{each_steps[depth]}` in both paths")
+
+
+def _each(spec: shape.Spec) -> str:
+    if spec.producer_settings.each:
+        return spec.producer_settings.each
     if spec.preset is None or (spec.broker and spec.broker.kind in spec.preset.unbatched_brokers):
         return ""
     return spec.preset.each
@@ -185,6 +204,9 @@ def _is_shared(path: str, built: Producer) -> bool:
 
 def _check_each(spec: shape.Spec, report: Report, built: Producer) -> None:
     if not built.each:
+        if built.each_optional:
+            what = "`each_optional` requires `each`"
+            report.key(("producer", "each_optional"), "E373", what, fix="set `each`, or remove `each_optional`")
         return
     loc = ("producer", "each")
     if built.preset == CLOUDEVENTS:

@@ -116,7 +116,7 @@ class MessageField(Section):
     """The field's type, the name of another message, or either in brackets for a list."""
     from_: Text | None = Field(default=None, alias="from")
     """Where the value is: a path in the message's content, such as `lines.data`, or a path that starts with `body`,
-    `header`, `property` or `key`. Defaults to the field's name."""
+    `whole_body`, `header`, `property` or `key`. Defaults to the field's name."""
     optional: bool = False
     """Whether the value can be missing or null. It has the effect of `?`, and also works for lists."""
 
@@ -284,7 +284,8 @@ class Consumer(Section):
 
 
 class Producer(Section):
-    """Where a delivery has its key, type and content. A path starts with `body`, `header`, `property` or `key`."""
+    """Where a delivery has its key, type and content. A path starts with `body`, `whole_body`, `header`, `property`
+    or `key`."""
 
     preset: Annotated[str, Choice(*PRODUCER_PRESETS)] | None = None
     """A well-known producer. It supplies defaults for the other settings, the top-level `key` and the retention."""
@@ -296,7 +297,10 @@ class Producer(Section):
     content: PathText | None = None
     """The path of the object that holds the message's fields. Defaults to `body`."""
     each: PathText | None = None
-    """The path of a list whose items are separate messages. In the other paths, `body` is then one item."""
+    """The path of a list whose items are separate messages. `*` stands for every element of an enclosing list. In the
+    other paths, `body` is then one item, and `whole_body` reaches the fields around it."""
+    each_optional: bool = False
+    """Whether the list of `each` can be missing or null. By default, such a body or branch is dead-lettered."""
     case: Annotated[str, Choice("exact", "camel", "pascal")] | None = None
     """How the producer spells a field such as `order_id`: `exact` (the default), `camel` for `orderId`, or `pascal`
     for `OrderId`. It does not apply to paths."""

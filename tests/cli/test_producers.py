@@ -18,6 +18,9 @@ broker: {kind: webhook, client: fastapi}
 consumers: [credit]
 """
 BODY_ID = "producer: {key: {message_id: body.id}}"
+NESTED = (
+    "producer: {{each: body.a.{0}.b, key: {{page: whole_body.a.{0}.id, id: body.id}}}}\nkey: {{page: uuid, id: uuid}}"
+)
 RENAMED = "key: {event_id: {type: uuid, was: message_id}}\n"
 
 
@@ -54,6 +57,9 @@ def test_unknown_producer_lists_the_presets_and_writes_nothing(tmp_path, inboxge
             "key: cloudevents\nproducer: {key: {source: header.source, event_id: header.id}}",
             True,
         ),
+        (NESTED.format(0), NESTED.format(1), True),
+        (NESTED.format("*"), NESTED.format(0), True),
+        (NESTED.format(0), NESTED.format("*"), False),
         ("", "producer: {content: body.data}", False),
         (BODY_ID, RENAMED + "producer: {key: {event_id: body.id}}", False),
         ("producer: github", "producer: {preset: github, key: {event_id: header.x-github-delivery}}", False),

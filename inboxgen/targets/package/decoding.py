@@ -9,11 +9,12 @@ from functools import cached_property
 from inboxgen.model import Consumer, Inbox, Kind, Message, Producer
 from inboxgen.model.message import with_nested
 from inboxgen.model.presets import PRODUCER_PRESETS
-from inboxgen.model.producer import PROPERTIES, split_path
+from inboxgen.model.producer import PROPERTIES, leave_each, split_path
 from inboxgen.targets.package.messages import Imported, function_suffix, own_parser
 from inboxgen.targets.package.readers import MessageReader, path_value
 from inboxgen.targets.rendering.render import python_literal
 
+_BODY_ROOTS = ("body", "whole_body")
 # The other converters that a converter calls.
 _CONVERTER_NEEDS = {"sized_int": {"int"}, "sized_decimal": {"decimal"}, "reference": {"text", "optional"}}
 _DATACLASS_CONVERTERS = {"text", "int", "float", "bool", "bytes", "decimal", "uuid", "date", "datetime"}
@@ -38,6 +39,8 @@ def decoding_modules(inbox: Inbox) -> dict[str, DecodingContext]:
         "keys": inbox.transport,
         "bodies": context.uses_paths or inbox.own_decoder,
         "metadata": context.uses_paths,
+        "lists": context.has_each,
+        "item_bodies": context.has_each and not context.indexes_items,
         "cloudevents": context.is_cloudevents,
         "own_classes": context.own_parsers,
         "routing": context.has_routing,
@@ -127,7 +130,7 @@ class DecodingContext:
                 continue
             name = "id" if self.is_cloudevents and column.field == "event_id" else column.field
             path = self._key_paths.get(column.field)
-            value = path_value(path) if path else f"attributes.at({python_literal(name)})"
+            value = path_value(self.inbox, path) if path else f"attributes.at({python_literal(name)})"
             converted = f"{_KEY_CONVERTERS.get(column.type.kind, '_as_string')}({value})"
             arguments[column.field] = f'"" if {value}.is_absent else {converted}' if self.has_fallback else converted
         return arguments
@@ -142,13 +145,13 @@ class DecodingContext:
     @property
     def key_is_in_body(self) -> bool:
         """Whether reading the key decodes the body."""
-        return any(split_path(path)[0] == "body" for path in self._key_paths.values())
+        return any(split_path(path)[0] in _BODY_ROOTS for path in self._key_paths.values())
 
     @property
     def runs_decoder_first(self) -> bool:
         """Whether the user's decoder can run before the key is known."""
         ignores = any(consumer.ignore for consumer in self.inbox.consumers)
-        ignores_by_body = ignores and split_path(self._producer.type)[0] == "body"
+        ignores_by_body = ignores and split_path(self._producer.type)[0] in _BODY_ROOTS
         return self.inbox.own_decoder and (self.key_is_in_body or ignores_by_body)
 
     @property
@@ -164,10 +167,13 @@ class DecodingContext:
         return "key_of_request" if self.webhook_key_fields else "key_of"
 
     @cached_property
-    def _paths(self) -> list[tuple[str, tuple[str, ...]]]:
+    def _path_texts(self) -> list[str]:
         paths = [*self._key_paths.values(), self._producer.type, self._producer.content]
-        paths += [field.source for message in self._messages for field in message.fields if field.root]
-        return [split_path(path) for path in paths]
+        return paths + [field.source for message in self._messages for field in message.fields if field.root]
+
+    @cached_property
+    def _paths(self) -> list[tuple[str, tuple[str, ...]]]:
+        return [split_path(path) for path in self._path_texts]
 
     @property
     def roots(self) -> set[str]:
@@ -206,19 +212,21 @@ class DecodingContext:
     def form_field(self) -> str:
         """The form field that stands for the whole body. Empty if there is none, or if a path opens it itself."""
         preset = PRODUCER_PRESETS.get(self._producer.preset)
-        if preset is None or any(root == "body" and steps[:1] == (preset.form_field,) for root, steps in self._paths):
+        if preset is None or any(
+            root in _BODY_ROOTS and steps[:1] == (preset.form_field,) for root, steps in self._paths
+        ):
             return ""
         return preset.form_field
 
     @property
     def content_value(self) -> str:
         """The expression for the object that holds a message's fields."""
-        return path_value(self._producer.content)
+        return path_value(self.inbox, self._producer.content)
 
     @property
     def type_value(self) -> str:
         """The expression for a message's type, or empty if messages have none."""
-        return self._producer.type and path_value(self._producer.type)
+        return self._producer.type and path_value(self.inbox, self._producer.type)
 
     @property
     def has_each(self) -> bool:
@@ -234,6 +242,15 @@ class DecodingContext:
     def each_steps(self) -> tuple[str, ...]:
         """The path of that list in the body."""
         return split_path(self._producer.each)[1]
+
+    @property
+    def outer_paths(self) -> dict[int, list[tuple[str, ...]]]:
+        """The steps that the `whole_body` paths take after leaving that path, by the number of steps before."""
+        paths = {path for path in self._path_texts if split_path(path)[0] == "whole_body"}
+        by_depth: dict[int, list[tuple[str, ...]]] = {}
+        for depth, steps in sorted(leave_each(path, self._producer.each) for path in paths):
+            by_depth.setdefault(depth, []).append(steps)
+        return by_depth
 
     @property
     def has_items(self) -> bool:

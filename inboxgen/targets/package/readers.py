@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from inboxgen.model import Inbox, Message, MessageField
 from inboxgen.model.message import with_nested
-from inboxgen.model.producer import split_path
+from inboxgen.model.producer import leave_each, split_path
 from inboxgen.targets.package.messages import function_suffix
 from inboxgen.targets.rendering.render import python_literal
 
@@ -16,13 +16,16 @@ _INTEGER_BITS = {"int": 32, "bigint": 64}
 _SHARED_CONVERTERS = {"string": "text", "bigint": "int"}
 
 
-def path_value(path: str) -> str:
+def path_value(inbox: Inbox, path: str) -> str:
     """Return the expression for the `Value` at an absolute path, given the variable `item`."""
     root, steps = split_path(path)
     if root in ("header", "property"):
         method = "header" if root == "header" else "broker_property"
         return f"item.{method}({python_literal('.'.join(steps))})"
-    return _follow("item.body()" if root == "body" else "item.record_key()", *steps)
+    if root == "whole_body" and inbox.producer and inbox.producer.each:
+        depth, steps = leave_each(path, inbox.producer.each)
+        return _follow(f"item.enclosing({depth})", *steps)
+    return _follow("item.record_key()" if root == "key" else "item.body()", *steps)
 
 
 def _follow(start: str, *steps: str) -> str:
@@ -83,7 +86,7 @@ class MessageReader:
 
     def _locate(self, field: MessageField) -> str:
         if field.root:
-            return path_value(field.source)
+            return path_value(self.inbox, field.source)
         case = self.inbox.producer.case if self.inbox.producer else ""
         return _follow("content", *(field.source or _wire_name(field.name, case)).split("."))
 
