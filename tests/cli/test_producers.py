@@ -18,9 +18,10 @@ broker: {kind: webhook, client: fastapi}
 consumers: [credit]
 """
 BODY_ID = "producer: {key: {message_id: body.id}}"
-NESTED = (
-    "producer: {{each: body.a.{0}.b, key: {{page: whole_body.a.{0}.id, id: body.id}}}}\nkey: {{page: uuid, id: uuid}}"
-)
+NESTED = """\
+key: {{page: uuid, event_id: uuid}}
+producer: {{each: body.pages.{0}.events, key: {{page: whole_body.pages.{0}.id, event_id: body.id}}}}
+"""
 RENAMED = "key: {event_id: {type: uuid, was: message_id}}\n"
 
 

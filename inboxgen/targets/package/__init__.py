@@ -106,6 +106,7 @@ def _generated_modules(inbox: Inbox) -> dict[str, Context]:
     if inbox.letters:
         modules |= dict.fromkeys(("dead_letters", "letter_headers", "letter_keys"), DeadLettersContext(inbox))
         modules["failures"] = DispatchContext(inbox)
+        modules["credentials"] = DeadLettersContext(inbox)
     if inbox.letters or inbox.transport:
         modules |= decoding_modules(inbox)
         modules["envelope"] = shared

@@ -1,4 +1,4 @@
-"""The context of `package/dead_letters.py.j2`, `letter_headers.py.j2` and `letter_keys.py.j2`."""
+"""The context of `package/dead_letters.py.j2`, `letter_headers.py.j2`, `letter_keys.py.j2` and `credentials.py.j2`."""
 
 from __future__ import annotations
 
