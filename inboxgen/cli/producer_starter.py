@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from textwrap import fill
 
 from inboxgen.brokers import CLIENTS
 from inboxgen.model import Api
@@ -47,6 +48,7 @@ api: {client.api}
 broker: {{kind: {client.broker}, client: {client.name}}}
 
 # The deduplication key is read from {key_paths}.
+{id_caveats}
 producer: {producer}
 
 # Store the messages that cannot be processed, so that you can replay them.
@@ -76,6 +78,7 @@ def producer_starter(name: str, producer: str, *, is_async: bool = False) -> str
         example=example,
         client=next((client for client in clients if client.api == api), clients[0]),
         key_paths=", ".join(f"`{part.path}`" for part in preset.key.values()),
+        id_caveats=fill(preset.id_caveats, 110, initial_indent="# ", subsequent_indent="# ", break_on_hyphens=False),
         fields="\n    ".join(example.fields),
         options="\n    ".join(_consumer_options(example)),
     )

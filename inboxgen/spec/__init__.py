@@ -27,7 +27,7 @@ def load(path: Path) -> Inbox:
 
 
 def load_tolerating(path: Path, codes: Collection[str]) -> tuple[Inbox, list[Diagnostic]]:
-    """Load a spec, and return the diagnostics with these codes instead of raising them."""
+    """Load a spec, and return its warnings and the diagnostics with these codes instead of raising them."""
     from inboxgen.spec.reading import read
     from inboxgen.spec.report import Report
 

@@ -25,7 +25,7 @@ class Report:
 
     `values` and `keys` map paths to source positions. `scalars` holds the scalar values, including invalid ones.
     `invalid_parts` lists the paths that were reported and removed from the data; rules use it to suppress follow-on
-    errors. Diagnostics with one of the `tolerated_codes` go to `tolerated`, and leave the spec valid.
+    errors. Warnings, and diagnostics with one of the `tolerated_codes`, go to `tolerated` and leave the spec valid.
     """
 
     path: str
@@ -55,6 +55,10 @@ class Report:
     def key(self, loc: Loc, code: str, what: str, why: str = "", fix: str = "") -> None:
         """Add a diagnostic at the key of `loc`, or at its value if it is a list item."""
         self.at(self.keys.get(loc) or self._nearest(self.values, loc), code, what, why, fix)
+
+    def warn(self, code: str, what: str, fix: str) -> None:
+        """Add a diagnostic that leaves the spec valid."""
+        self.tolerated.append(Diagnostic(Location(self.path), code, f"warning: {what}", fix=fix))
 
     def has(self, *loc: Step) -> bool:
         """Return whether the source has a value at `loc`, even an invalid one."""

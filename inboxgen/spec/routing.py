@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import re
+
 from inboxgen.model import Message, Route
+from inboxgen.model.producer import split_path
 from inboxgen.spec import shape
 from inboxgen.spec.ignore_older import entity_fields
 from inboxgen.spec.report import Loc, Report
@@ -28,6 +31,7 @@ def check_routing(
             fix = "list each type; several types can have the same message"
             report.key((*loc, "handles", type_), "E375", what, "only `ignore` accepts patterns", fix)
     _check_keyed_types(spec, report, loc, options)
+    _warn_about_unsent_types(spec, report, loc, options)
     _check_ignore(report, loc, options)
     _check_shared_fields(report, loc, options, [messages[name] for name in options.message_names if name in messages])
 
@@ -59,6 +63,20 @@ def _check_keyed_types(spec: shape.Spec, report: Report, loc: Loc, options: shap
                 f"it is unique only for {', '.join(preset.keyed_types)}; other events could be skipped as duplicates",
                 "declare `key` and `producer.key` with columns for the event's type and time",
             )
+
+
+def _warn_about_unsent_types(spec: shape.Spec, report: Report, loc: Loc, options: shape.Consumer) -> None:
+    """Warn about types that never match. The spec stays valid, because a compatible producer may send them."""
+    preset = spec.preset
+    if preset is None or not preset.unsent_types:
+        return
+    if split_path(spec.producer_settings.type or preset.type) != split_path(preset.type):
+        return
+    for setting, types in (("handles", options.routes), ("ignore", options.ignore or ())):
+        for type_ in types:
+            if re.search(preset.unsent_types, type_):
+                what = f"{preset.title} does not send the type `{type_}` in `{setting}` of `{loc[-1]}`"
+                report.warn("E375", what, preset.type_advice)
 
 
 def _check_ignore(report: Report, loc: Loc, options: shape.Consumer) -> None:

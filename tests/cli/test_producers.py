@@ -6,7 +6,7 @@ import pytest
 
 from inboxgen.changes.key_paths import changed_key_paths
 from inboxgen.model.presets import PRODUCER_PRESETS, KeyPart
-from inboxgen.spec import load
+from inboxgen.spec import load, load_tolerating
 from tests.spec.specs import load_text
 
 SPEC = """\
@@ -36,6 +36,54 @@ def test_starter_is_valid(preset, tmp_path, inboxgen):
     for inbox in (load(path), load_text(tmp_path, path.read_text().replace("# ignore:", "ignore:"))):
         assert (inbox.name, inbox.producer.preset) == ("billing", preset)
         assert bool(inbox.consumers[0].routes) == bool(inbox.producer.type)
+
+
+@pytest.mark.parametrize("preset", PRODUCER_PRESETS)
+def test_starter_states_the_caveats_of_the_id_and_causes_no_warning(preset, tmp_path, inboxgen):
+    path = tmp_path / "billing.yaml"
+    inboxgen("init", str(path), "--producer", preset)
+    comments = " ".join(line.removeprefix("# ") for line in path.read_text().splitlines() if line.startswith("#"))
+    assert f". {PRODUCER_PRESETS[preset].id_caveats} Store" in comments
+    assert load_tolerating(path, ())[1] == []
+
+
+def routed(producer, handled, ignored="*"):
+    consumer = f"{{credit: {{handles: {{'{handled}': Paid}}, ignore: ['{ignored}']}}}}"
+    return SPEC.replace("[credit]", consumer) + f"messages: {{Paid: {{id: string}}}}\nproducer: {producer}\n"
+
+
+@pytest.mark.parametrize(
+    ("producer", "wrong", "right"),
+    [
+        ("s3", "s3:ObjectCreated:Put", "ObjectCreated:Put"),
+        ("s3", "ObjectRemoved", "ObjectRemoved:Delete"),
+        ("github", "pull_request.opened", "pull_request"),
+        ("stripe", "invoice_paid", "v2.core.account[configuration.customer].updated"),
+        ("shopify", "ORDERS_PAID", "customer.tags_added"),
+        ("slack", "message.channels", "message"),
+        ("masstransit", "Shop.OrderPaid", "urn:message:Shop:OrderPaid"),
+    ],
+)
+def test_type_that_the_producer_cannot_send_is_noted(producer, wrong, right, tmp_path):
+    def notes(text):
+        (tmp_path / "orders.yaml").write_text(text)
+        return [note.what for note in load_tolerating(tmp_path / "orders.yaml", ())[1]]
+
+    (note,) = notes(routed(producer, wrong))
+    assert f"`{wrong}`" in note
+    assert len(notes(routed(producer, right, ignored=wrong))) == 1
+    assert notes(routed(producer, right)) == []
+    assert notes(routed(f"{{preset: {producer}, type: body.action}}", wrong)) == []
+
+
+def test_new_warns_about_such_a_type_and_still_generates(tmp_path, inboxgen):
+    path = tmp_path / "orders.yaml"
+    path.write_text(routed("github", "pull_request.opened"))
+    answer = inboxgen("new", str(path))
+    assert answer.code == 0
+    assert "warning: GitHub does not send the type `pull_request.opened` in `handles` of `credit`" in answer.err
+    assert "`action`" in answer.err
+    assert inboxgen("check", str(path)).code == 0
 
 
 def test_unknown_producer_lists_the_presets_and_writes_nothing(tmp_path, inboxgen):
