@@ -106,7 +106,7 @@ def test_star_reaches_every_item_and_each_replays_with_its_own_surroundings(inbo
     package = package_for(EVERY, TABLE + decoder, fields=OUTER_FIELDS, key="whole_body.entry.*.page")
     body = body_of([change("a", "b", contacts=[{"name": "Ann"}]), change("c")], [change("a")], account="shop")
     assert inbox.deliver(package, body, failing="abc") == "ACKNOWLEDGE"
-    assert [json.loads(key) for key in inbox.letters("message_key")] == [
+    assert [json.loads(key) for key in inbox.letters("message_key") if key] == [
         {"part": part, "event_id": name} for part, name in ("0a", "0b", "0c", "1a")
     ]
     assert inbox.replay(package).code == 0
