@@ -5,10 +5,42 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import replace
 
-from inboxgen.dialects.catalog import COLLIDING, Probe
+from inboxgen.dialects.catalog import Probe
 from inboxgen.dialects.database import Database
-from inboxgen.dialects.literals import text
-from inboxgen.model import LETTER_TYPES, Inbox, Kind, Uniqueness
+from inboxgen.dialects.probe_tables import RepeatedProbe, format_probe
+from inboxgen.model import LETTER_TYPES, Inbox
+
+# The sentence that describes a row of each check. {0} is the row's first value, and {row} is all of them. The rows
+# of the other checks start with a sentence.
+DESCRIPTIONS = {
+    "version": "the server has version {0}",
+    "replication": "the server reports {row}",
+    "galera": "the server reports {row}",
+    "key": "table {0} needs a unique key on ({1}), but {2}",
+    "key-name": "the unique key of table {0} is named {1} instead of {2}",
+    "collation": "the collation of {0} treats different values as equal",
+    "other-key": "table {0} has the unique key {1}, which is not in the spec",
+    "diversion": "table {0} has the {1} {2}",
+    "trigger": "table {0} has the trigger {1}, which changes or deletes the inbox's rows",
+    "constraint": "table {0} has {1}, which is not in the spec",
+    "default": "column {0}.{1} does not default to '{2}'",
+    "inheritance": "table {0} has the child table {1}",
+    "unlogged": "table {0} is not durable",
+    "engine": "table {0} uses {1} instead of plain InnoDB",
+    "sequence": "the id sequence of table {0} {1}, {2}",
+    "row-security": "table {0} has row-level security that applies to this user",
+    "sql-mode": "sql_mode is '{0}', which is not strict",
+    "durability": "{0} is {1}",
+    "waiting": "{0} is {1}",
+    "partition": "table {0} lacks a hash partition, and has only these: {1}",
+    "citus": "table {0} is not in the Citus metadata",
+    "colocation": "table {0} is not co-located with {1}",
+    "old-markers": "the oldest marker was received at {0}",
+    "purge-script": "an installed purge script is outdated ({row})",
+    "unfinished": "consumer {0} has expired leases, {1} in all",
+    "unprocessed": "consumer {0} has unprocessed rows, {1} in all",
+    "no-receipt-time": "consumer {0} has undated rows, {1} in all",
+}
 
 # The consequence of each failed check. The names and texts appear in the output of `probe --json`.
 CONSEQUENCES = {
@@ -18,14 +50,19 @@ CONSEQUENCES = {
     "galera": "Two nodes can run a message's handler at once, but only one commits",
     "pooler": "In transaction mode, clients can share settings and prepared statements",
     "schema": "A migration has not run, so messages fail",
-    "key": "Uniqueness is not enforced, so redeliveries are processed again",
+    "key": "Uniqueness is not enforced, so messages fail or are processed again",
+    "key-name": "It works, but migrations and `classify` identify it by name",
     "collation": "Different ids compare as equal, so the second message is lost",
     "other-key": "Another unique key can reject new messages",
-    "diversion": "It can discard a marker, so that its message is always rejected",
-    "unlogged": "A crash empties the table, so redeliveries are processed again",
-    "engine": "A marker survives a rollback, so its message is lost",
-    "sequence": "It generates ids that already exist, so new messages are rejected",
-    "row-security": "Markers hidden from this user cause messages to be rejected",
+    "diversion": "It can discard a row, so that its message is rejected or lost",
+    "trigger": "Messages can be rejected, lost or processed again",
+    "constraint": "If it rejects a row, that row's message fails",
+    "default": "Processed messages are stored in another state, and seem unfinished",
+    "inheritance": "Unique keys do not cover its rows, so messages are processed again",
+    "unlogged": "A crash empties it, so messages are lost or processed again",
+    "engine": "Its changes survive a rollback, so messages are lost",
+    "sequence": "It cannot generate unused ids, so new rows are rejected",
+    "row-security": "Rows hidden from this user cause messages to be rejected",
     "sql-mode": "Long values are truncated, so different values can become equal",
     "durability": "A crash can lose the effects of acknowledged messages",
     "rights": "This user lacks a required privilege, so messages fail",
@@ -35,11 +72,14 @@ CONSEQUENCES = {
     "unfinished": "These leases have expired, and the result of the work is unknown",
 }
 
-# The checks that find a common, deliberate trade-off. They do not change the exit code.
+# The checks that find something that is often deliberate or harmless. They do not change the exit code.
 WARNINGS = (
     "replication",
     "galera",
     "pooler",
+    "key-name",
+    "trigger",
+    "constraint",
 )
 
 # The checks without which nothing shows that deduplication works. If one cannot run, the command fails.
@@ -58,34 +98,16 @@ def probes_of(inbox: Inbox, database: Database) -> Iterator[Probe]:
         inbox = replace(inbox, table=replace(inbox.table, schema=TENANT))
     # These come first, because on a standby the privilege checks must be skipped.
     yield from database.server_probes
-    yield Probe("key", database.missing_key(inbox), database.key_repair(inbox, _create_key(inbox, database)))
     grants = "; ".join(database.consumer_grants(inbox)) or "Make the database file and its directory writable"
     for statement in _privilege_checks(inbox, database):
         yield Probe("rights", statement, grants)
     # After a key change, the previous unique key is expected to exist until the contract migration.
     has_previous_key = inbox.leftover and inbox.leftover.key
     for probe in database.probes:
-        if probe.name == "other-key" and has_previous_key:
-            continue
-        if probe.query == COLLIDING:
-            yield from _collation_probes(inbox, database, probe)
-        else:
-            yield Probe(
-                probe.name,
-                database.format_query(probe.query, inbox),
-                database.format_query(probe.fix, inbox),
-                database.format_query(probe.only_if, inbox),
-            )
+        is_other_marker_key = probe.name == "other-key" and not isinstance(probe, RepeatedProbe)
+        if not (is_other_marker_key and has_previous_key):
+            yield from format_probe(probe, inbox, database)
     yield from _sweep_probes(inbox, database)
-
-
-def _create_key(inbox: Inbox, database: Database) -> str:
-    table = database.table_name(inbox)
-    name = database.quoted(inbox.dedup.name)
-    columns = database.columns(inbox.dedup.columns)
-    if inbox.dedup.uniqueness is Uniqueness.INDEX or database.is_embedded:
-        return f"CREATE UNIQUE INDEX {name} ON {table} ({columns})"
-    return f"ALTER TABLE {table} ADD CONSTRAINT {name} UNIQUE ({columns})"
 
 
 def _sweep_probes(inbox: Inbox, database: Database) -> Iterator[Probe]:
@@ -124,20 +146,3 @@ def _empty_writes(database: Database, table: str, required: tuple[str, ...], *, 
     if update:
         column = database.quoted(required[0])
         yield f"UPDATE {table} SET {column} = {column} WHERE 1 = 0"
-
-
-def _collation_probes(inbox: Inbox, database: Database, probe: Probe) -> Iterator[Probe]:
-    """Yield the collation check for each text column of the key."""
-    for column in inbox.key:
-        if column.type.kind not in (Kind.STRING, Kind.ASCII):
-            continue
-        ignores_trailing_spaces = column.type.kind in database.ignores_trailing_spaces
-        placeholders = {
-            "name": text(column.column),
-            "column": database.quoted(column.column),
-            "type": database.column_type(column.type),
-            "blank": "" if ignores_trailing_spaces else "\n    UNION ALL SELECT 'order', 'order '",
-        }
-        query = database.format_query(probe.query, inbox, **placeholders)
-        fix = database.format_query(probe.fix, inbox, **placeholders)
-        yield Probe(probe.name, query, database.key_repair(inbox, _create_key(inbox, database), fix))

@@ -147,20 +147,18 @@ class _Comparison:
             yield "has no default"
 
     def keys_and_indexes(self) -> Iterator[Difference]:
-        """Yield the missing keys and indexes. They are compared by their columns, not by name."""
+        """Yield the missing primary key and indexes. They are compared by their columns, not by name.
+
+        Each table's unique key has a stricter check, `key`. In the version table, that is the primary key.
+        """
         name = self.table.name
         primary_key = self.inspector.get_pk_constraint(name, self.schema)["constrained_columns"]
         indexes = self.inspector.get_indexes(name, self.schema, include_auto_indexes=True)
         indexed = [index["column_names"] for index in indexes]
-        unique = [index["column_names"] for index in indexes if index["unique"]]
+        has_id = any(column.identity for column in self.table.columns)
         missing = []
-        if set(primary_key) != set(self.table.primary_key.columns.keys()) and not self.is_adopted:
+        if has_id and set(primary_key) != set(self.table.primary_key.columns.keys()) and not self.is_adopted:
             missing.append(("primary key", self.table.primary_key.columns.keys()))
-        # The marker table's unique key has a stricter check of its own.
-        if name != self.inbox.table.name:
-            for constraint in self.table.constraints:
-                if isinstance(constraint, sa.UniqueConstraint) and constraint.columns.keys() not in unique:
-                    missing.append(("unique key", constraint.columns.keys()))
         for index in self.table.indexes:
             if not index.unique and index.columns.keys() not in indexed:
                 missing.append(("index", index.columns.keys()))

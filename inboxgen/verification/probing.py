@@ -11,12 +11,12 @@ import sqlalchemy as sa
 from sqlalchemy import exc
 
 from inboxgen.dialects.catalog import ANNOUNCED_PID, Probe
-from inboxgen.dialects.probes import TENANT
+from inboxgen.dialects.probes import DESCRIPTIONS, TENANT
 
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """A row that a check returned. `found` is the offending object or value."""
+    """A row that a check returned. `found` describes it in a sentence."""
 
     check: str
     found: str
@@ -61,8 +61,12 @@ def run_probes(connection: sa.Connection, probes: Iterable[Probe], tenant: str) 
 
 def _failure(probe: Probe, row: Sequence[object], tenant: str) -> Failure:
     values = {f"{{{index}}}": str(value) for index, value in enumerate(row)}
-    fix = re.sub(r"\{\d\}", lambda match: values.get(match[0], match[0]), probe.fix.replace(TENANT, tenant))
-    return Failure(probe.name, ", ".join(values.values()), fix)
+    values["{row}"] = ": ".join(values.values())
+
+    def fill(template: str) -> str:
+        return re.sub(r"\{\w+\}", lambda match: values.get(match[0], match[0]), template)
+
+    return Failure(probe.name, fill(DESCRIPTIONS.get(probe.name, "{0}")), fill(probe.fix.replace(TENANT, tenant)))
 
 
 def _fetch(connection: sa.Connection, query: str, tenant: str) -> list[tuple[object, ...]]:

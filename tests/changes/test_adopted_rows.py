@@ -141,8 +141,8 @@ def test_probe_and_why_report_unprocessed_rows(adopted, call):
     package = generated(WITH_RETENTION)
     report = call(package, adopted, "probe")
     assert report.code == 1
-    assert "unprocessed: credit, 13." in report.out
-    assert "no-receipt-time: credit, 13." in report.out
+    assert "unprocessed: consumer credit has unprocessed rows, 13 in all." in report.out
+    assert "no-receipt-time: consumer credit has undated rows, 13 in all." in report.out
     states = [call(package, adopted, "why", key, "--json").data[0]["state"] for key in ("m1", "m13", "m14")]
     assert states == ["unprocessed", "unprocessed", "done"]
 

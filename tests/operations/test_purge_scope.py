@@ -247,7 +247,7 @@ def test_probe_reports_outdated_pg_cron_jobs(harness, script, call):
         connection.execute(insert, [{"command": command} for command in commands])
     found = [finding["found"] for finding in findings(harness, call, "purge-script")]
     run(harness.engine, ["DROP SCHEMA cron CASCADE"])
-    assert found == ["pg_cron job, 1", "pg_cron job, 2"]
+    assert found == [f"an installed purge script is outdated (pg_cron job: {job})" for job in (1, 2)]
 
 
 @everywhere

@@ -32,7 +32,7 @@ WAITING = {"postgresql": "ALTER ROLE CURRENT_USER SET lock_timeout = '5s'"}
 def is_healthy(data: Any) -> bool:
     """Return whether probe found no faults, ignoring the relaxed durability of the test MySQL server."""
     found = {finding["found"] for finding in data["findings"]}
-    return found <= {"innodb_flush_log_at_trx_commit, 0"} and data["unseen"].keys() <= {"sequence"}
+    return found <= {"innodb_flush_log_at_trx_commit is 0"} and data["unseen"].keys() <= {"sequence"}
 
 
 @pytest.fixture

@@ -31,7 +31,8 @@ def test_the_printed_fix_resolves_the_problem(probed_on: InboxFactory, call: Cal
     probed.run("DROP INDEX ix_inbox_message_id_consumer")
     result = call(probed.package, probed.owner.url, "probe")
     repair = result.out.rpartition(". ")[2]
-    assert result.code == 1 and result.out.startswith("key: missing. ") and result.out.count("\n") == 1
+    assert result.code == 1 and result.out.count("\n") == 1
+    assert result.out.startswith("key: table inbox needs a unique key on (message_id, consumer), but has none. ")
     probed.run(repair)
     report = call(probed.package, probed.owner.url, "probe", "--json").data
     assert report == {"status": "healthy", "findings": [], "warnings": [], "unseen": {}}
@@ -65,7 +66,7 @@ def test_the_sessions_option(
     url = probed.owner.url.render_as_string(hide_password=False)
     (tmp_path / "my_shop.py").write_text(APPLICATION.format(url=url))
     monkeypatch.syspath_prepend(tmp_path)
-    assert call(probed.package, url, "probe").out.startswith("waiting: lock_timeout = 0")
+    assert call(probed.package, url, "probe").out.startswith("waiting: lock_timeout is 0")
     assert call(probed.package, None, "probe", "--sessions", "my_shop:sessions") == (0, "no problems found\n", "")
     for place in ("my_shop", "my_shop:port", "my_shop:nothing", "no_shop:sessions"):
         assert place in one_line(call(probed.package, None, "probe", "--sessions", place), 2)
@@ -83,6 +84,6 @@ def test_schema_option_probes_one_tenant(postgresql_url: URL, call: Call) -> Non
     with engine.begin() as connection:
         connection.exec_driver_sql("DROP INDEX other.ix_inbox_message_id_consumer")
     result = [call(package, engine.url, "probe", "--schema", tenant).out for tenant in ("one", "other")]
-    assert ["key: missing" in output for output in result] == [False, True]
+    assert ["key: table inbox" in output for output in result] == [False, True]
     assert 'ON "other"."inbox"' in result[1]
     engine.dispose()

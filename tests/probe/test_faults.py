@@ -36,8 +36,8 @@ DROP_FAMILY = f"DROP INDEX {KEY} ON inbox"
 SWALLOW = "CREATE OR REPLACE FUNCTION swallow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'"
 NO_CASE = "CREATE COLLATION no_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false)"
 DAMAGES = (
-    Damage("key", (DROP,), "missing", engines=("postgresql", "sqlite")),
-    Damage("key", (DROP_FAMILY,), "missing", engines=FAMILY),
+    Damage("key", (DROP,), "but has none", engines=("postgresql", "sqlite")),
+    Damage("key", (DROP_FAMILY,), "but has none", engines=FAMILY),
     Damage(
         "key",
         (DROP, f"CREATE INDEX {KEY} ON inbox (message_id, consumer)"),
@@ -48,14 +48,14 @@ DAMAGES = (
     Damage(
         "key",
         (DROP_FAMILY, f"CREATE INDEX {KEY} ON inbox (message_id, consumer)"),
-        "INDEX message_id,consumer",
+        f"but has INDEX {KEY} (message_id, consumer)",
         (DROP_FAMILY,),
         engines=FAMILY,
     ),
     Damage(
         "key",
         (DROP_FAMILY, f"CREATE UNIQUE INDEX {KEY} ON inbox (message_id(10), consumer)"),
-        "UNIQUE message_id(10),consumer",
+        f"but has UNIQUE {KEY} (message_id(10), consumer)",
         (DROP_FAMILY,),
         engines=FAMILY,
     ),
@@ -82,7 +82,7 @@ DAMAGES = (
     Damage(
         "collation",
         ("ALTER TABLE inbox MODIFY message_id VARCHAR(100) CHARACTER SET utf8mb4 COLLATE utf8mb4_general_ci NOT NULL",),
-        "message_id, order, ORDER",
+        "the collation of inbox.message_id treats different values as equal",
         engines=FAMILY,
     ),
     Damage(
@@ -94,9 +94,9 @@ DAMAGES = (
     Damage(
         "diversion",
         (SWALLOW, "CREATE TRIGGER quiet BEFORE INSERT ON inbox FOR EACH ROW EXECUTE FUNCTION swallow()"),
-        "trigger, quiet",
+        "has the trigger quiet",
     ),
-    Damage("diversion", ("CREATE RULE quiet AS ON INSERT TO inbox DO INSTEAD NOTHING",), "rule, quiet"),
+    Damage("diversion", ("CREATE RULE quiet AS ON INSERT TO inbox DO INSTEAD NOTHING",), "has the rule quiet"),
     Damage(
         "diversion",
         ("CREATE TRIGGER quiet BEFORE INSERT ON inbox BEGIN SELECT RAISE(IGNORE); END",),
@@ -110,7 +110,7 @@ DAMAGES = (
     Damage(
         "unfinished",
         (insert(", state, leased_until", "'a', 'park', '2040-01-01 00:00:00', 'in progress', '2020-01-01 00:00:00'"),),
-        "park, 1",
+        "consumer park has expired leases, 1 in all",
         instead=("DELETE FROM inbox",),
         engines=EVERY,
     ),

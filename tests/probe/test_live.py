@@ -108,7 +108,7 @@ DAMAGES: tuple[tuple[str, str, tuple[str, ...], tuple[str, ...]], ...] = (
     ),
     (
         "postgresql",
-        "the sequence is behind the table",
+        "the id sequence of table inbox is behind the highest id",
         ("INSERT INTO inbox (id, message_id, consumer, received_at) VALUES (1000000000, 'a', 'credit', '2020-01-01')",),
         ("DELETE FROM inbox",),
     ),

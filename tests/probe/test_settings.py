@@ -84,7 +84,7 @@ def test_lagging_sequence_is_reported(probed_on: InboxFactory) -> None:
     probed.run(insert(", id", "'a', 'credit', '2040-01-01 00:00:00', 1000000"))
     assert "sequence" in probed.ask().data["unseen"] and not new_findings(probed)
     found = [finding for finding in probed.ask(probed.owner).data["findings"] if finding["fault"] == "sequence"]
-    assert found[0]["found"] == "public.inbox_id_seq, 1000000"
+    assert found[0]["found"] == "the id sequence of table inbox is behind the highest id, 1000000"
     probed.run(found[0]["mend"])
     assert "sequence" not in str(probed.ask(probed.owner).data)
     probed.run("DELETE FROM inbox")
@@ -101,7 +101,8 @@ def test_sqlite_column_that_merges_distinct_ids_is_reported(probed_on: InboxFact
     probed.run("DROP TABLE inbox", merging, index)
     found = new_findings(probed)
     probed.run("DROP TABLE inbox", made, index)
-    assert {"collation": "message_id, order, ORDER", "key": index} == {
-        finding["fault"]: finding["found"] for finding in found
+    assert {finding["fault"]: finding["found"] for finding in found} == {
+        "collation": "the collation of inbox.message_id treats different values as equal",
+        "key": f"table inbox needs a unique key on (message_id, consumer), but has {index}",
     }
     assert not new_findings(probed)

@@ -35,7 +35,7 @@ def test_a_trigger_on_the_parent_is_reported_once(plain_url, connect, command):
     sql(plain_url, DISCARD.replace("orders_markers_p1", "inbox").replace("discard", "discard_all"))
     findings = command(connect(plain_url, PARTITION), "probe", code=1)["findings"]
     (fix,) = (finding["mend"] for finding in findings if finding["fault"] == "diversion")
-    assert fix.endswith('ON "inbox"')
+    assert fix.endswith("ON inbox")
 
 
 def test_the_citus_fix_continues_the_ids_of_existing_markers(citus_url, connect, command):

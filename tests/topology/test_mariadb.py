@@ -30,9 +30,11 @@ def test_probe_recognizes_each_kind_of_replication(probe):
 
         assert probe(replica.url())["findings"] == ["standby: read_only = ON"]
         report = probe(primary.url())
-        assert (report["code"], report["warnings"]) == (0, ["replication: asynchronous replicas, 1"])
+        assert (report["code"], report["warnings"]) == (0, ["replication: the server reports asynchronous replicas: 1"])
         primary.sql("SET GLOBAL rpl_semi_sync_master_enabled = ON")
-        assert probe(primary.url())["warnings"] == ["replication: rpl_semi_sync_master_wait_point = AFTER_COMMIT"]
+        assert probe(primary.url())["warnings"] == [
+            "replication: the server reports rpl_semi_sync_master_wait_point = AFTER_COMMIT"
+        ]
         primary.sql("SET GLOBAL rpl_semi_sync_master_wait_point = AFTER_SYNC")
         assert probe(primary.url())["warnings"] == []
 
@@ -64,7 +66,7 @@ def galera():
 
 def test_galera_applies_raced_messages_once_and_reports_a_lost_quorum(galera, workload, probe):
     report = probe(galera[0].url(), "--live")
-    assert (report["code"], report["warnings"]) == (0, ["galera: wsrep_on = ON"])
+    assert (report["code"], report["warnings"]) == (0, ["galera: the server reports wsrep_on = ON"])
 
     names = sorted(f"{consumer} {number}" for consumer in CONSUMERS for number in range(50))
     factories = [workload.sessions(node.url()) for node in galera]

@@ -188,15 +188,17 @@ def test_probe_recognizes_each_kind_of_replication(primary, standby, probe):
         return report["warnings"]
 
     wait_until(lambda: not primary.sql("SELECT pid FROM pg_stat_replication"))
-    assert warnings() == ["replication: slot of a disconnected standby, standby"]
+    assert warnings() == ["replication: the server reports slot of a disconnected standby: standby"]
     standby.start()
     wait_until(lambda: primary.sql("SELECT state FROM pg_stat_replication") == ["streaming"])
-    assert warnings() == ["replication: asynchronous standby, standby"]
+    assert warnings() == ["replication: the server reports asynchronous standby: standby"]
 
     primary.sql("ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (other, Standby)'", "SELECT pg_reload_conf()")
     wait_until(lambda: primary.sql("SELECT sync_state FROM pg_stat_replication") == ["quorum"])
     assert warnings() == []
-    assert warnings(options="-c synchronous_commit=local") == ["replication: synchronous_commit = local"]
+    assert warnings(options="-c synchronous_commit=local") == [
+        "replication: the server reports synchronous_commit = local"
+    ]
 
     report = probe(standby.url(user="consumer"), "--live")
     assert (report["code"], report["findings"]) == (1, ["standby: the server is in recovery"])

@@ -27,7 +27,7 @@ retention: 30d
 DRIVERS = {"sqlite": "pysqlite", "postgresql": "psycopg", "mariadb": "pymysql", "mysql": "pymysql"}
 EXAMPLES = Path(__file__).parents[2] / "examples"
 # The tests' MySQL server trades durability for speed.
-EXPECTED = "durability: innodb_flush_log_at_trx_commit, 0"
+EXPECTED = "durability: innodb_flush_log_at_trx_commit is 0"
 
 
 class Deployment:
@@ -81,7 +81,7 @@ def test_each_format_has_the_fix_for_the_smallest_spec(deployment):
     text = deployment.verify()
     assert text.code == 1 and f"  fix: {fix}\n" in text.output and text.output.endswith(": 1 problem, 1 warning\n")
     error, warning = deployment.verify("--format", "github").output.splitlines()
-    assert error.startswith("::error file=orders.yaml,title=V701::key: missing") and error.endswith(fix)
+    assert error.startswith("::error file=orders.yaml,title=V701::key: table inbox needs") and error.endswith(fix)
     assert warning.startswith("::warning ")
     deployment.sql(fix)
     assert deployment.diagnostics() == ["W702 column inbox.note is not in the spec"]
@@ -115,7 +115,7 @@ MYSQL_DRIFT = {
     "inbox MODIFY id bigint NOT NULL": "id does not generate its values",
     "inbox MODIFY received_at datetime NOT NULL": "received_at has type DATETIME, expected DATETIME(6)",
     "inbox DROP INDEX ix_orders_unfinished": "table inbox has no index on (",
-    "orders_dead_letters DROP INDEX {identity_key}": "no unique key on (identity)",
+    "orders_dead_letters DROP INDEX {identity_key}": "needs a unique key on (identity), but has none",
 }
 
 
@@ -126,7 +126,7 @@ def test_all_drift_is_reported_in_one_run(deployment, drift):
     deployment.create(FULL)
     identity_key = load(deployment.spec).letters.identity_key
     deployment.sql(*(f"ALTER TABLE {change.format(identity_key=identity_key)}" for change in drift))
-    found = [line for line in deployment.diagnostics() if line.startswith("V702")]
+    found = [line for line in deployment.diagnostics() if line.startswith(("V702", "V701 key"))]
     assert len(found) == len(drift)
     for description in drift.values():
         assert description in "\n".join(found)
@@ -141,7 +141,7 @@ def test_an_unsettled_key_change_is_not_drift(deployment):
     assert deployment.verify().output == "orders.yaml: no problems found\n"
     deployment.repository.inboxgen("new", "orders.yaml", "--settled")
     (old_key,) = deployment.diagnostics()
-    assert old_key.startswith("V701 other-key: ix_inbox_message_id_consumer, ")
+    assert old_key.startswith("V701 other-key: table inbox has the unique key ix_inbox_message_id_consumer, ")
 
 
 @pytest.mark.parametrize("on", ["postgresql"])
@@ -161,7 +161,7 @@ def test_a_tenant_with_each_driver(deployment, driver):
     url = deployment.url.set(drivername=f"postgresql+{driver}")
     assert deployment.diagnostics(url=url) == []
     deployment.sql('CREATE SCHEMA "Acme"', "ALTER TABLE inbox SET UNLOGGED", 'ALTER TABLE inbox SET SCHEMA "Acme"')
-    assert 'fix: ALTER TABLE "Acme"."inbox" SET LOGGED' in deployment.verify("--schema", "Acme", url=url).output
+    assert 'fix: ALTER TABLE "Acme".inbox SET LOGGED' in deployment.verify("--schema", "Acme", url=url).output
     assert "cannot check the schema" in deployment.verify("--schema", "o'brien", url=url).output
 
 

@@ -1,29 +1,107 @@
-"""The checks of the `probe` command for SQL Server."""
+"""The checks of the `probe` command for SQL Server.
+
+Without the permission VIEW DEFINITION, OBJECT_DEFINITION returns NULL, so the checks that use it find nothing.
+"""
 
 from __future__ import annotations
 
 from inboxgen.dialects.catalog import COLLIDING, Probe
 from inboxgen.dialects.mssql.catalog import QUERIES
+from inboxgen.dialects.probe_tables import RepeatedProbe, Scope, with_table
+
+_OWN_TABLES = "(SELECT OBJECT_ID(path) FROM (VALUES {path_rows}) AS own (path))"
+_UNIQUE_INDEXES = "FROM sys.indexes WHERE object_id = OBJECT_ID({path}) AND is_unique = 1 AND is_disabled = 0"
+_KEY_COLUMNS = """\
+FROM sys.index_columns AS part
+        WHERE part.object_id = indexes.object_id AND part.index_id = indexes.index_id AND key_ordinal > 0"""
+# A column outside the key counts for more than the whole key.
+_WORKING_KEYS = f"""\
+{_UNIQUE_INDEXES}
+    AND has_filter = 0 AND ignore_dup_key = 0 AND {{width}} = (
+        SELECT SUM(IIF(COL_NAME(part.object_id, column_id) IN ({{parts}}), 1, {{width}} + 1)) {_KEY_COLUMNS})"""
+# If an index has the key's name, it must be the one that works: the check for other keys skips it.
+_KEY = f"""\
+SELECT {{table}}, {{columns}}, COALESCE('has ' + named.name + CASE
+    WHEN named.is_unique = 0 THEN ', which is not unique' WHEN named.is_disabled = 1 THEN ', which is disabled'
+    WHEN named.has_filter = 1 THEN ', which is filtered' WHEN named.ignore_dup_key = 1 THEN ' with IGNORE_DUP_KEY'
+    ELSE ' on other columns' END, 'has none')
+FROM (SELECT 1 AS one) AS once
+LEFT JOIN sys.indexes AS named ON named.object_id = OBJECT_ID({{path}}) AND named.name = {{key}}
+WHERE NOT EXISTS (SELECT 1 {_WORKING_KEYS}
+    AND index_id = COALESCE(named.index_id, index_id))"""
+_KEY_NAME = f"""\
+SELECT {{table}}, name, {{key}} {_WORKING_KEYS}
+    AND INDEXPROPERTY(object_id, {{key}}, 'IndexID') IS NULL"""
+_OTHER_SIDE_KEYS = f"""\
+SELECT {{table}}, name {_UNIQUE_INDEXES}
+    AND {{width}} > (SELECT COUNT(*) {_KEY_COLUMNS}
+            AND COL_NAME(part.object_id, column_id) IN ({{identifying}}))"""
+_DIVERSIONS = f"""\
+SELECT OBJECT_NAME(parent_id), 'trigger', triggers.name FROM sys.triggers AS triggers
+JOIN sys.trigger_events AS events ON events.object_id = triggers.object_id
+WHERE parent_id IN {_OWN_TABLES}
+    AND is_instead_of_trigger = 1 AND is_disabled = 0 AND events.type_desc = 'INSERT'
+UNION ALL
+SELECT OBJECT_NAME(object_id), 'IGNORE_DUP_KEY index', name FROM sys.indexes
+WHERE object_id IN {_OWN_TABLES} AND ignore_dup_key = 1"""
+# A trigger that only logs is harmless, so this looks for a write that is followed by the name of its own table.
+_CHANGING_TRIGGERS = f"""\
+SELECT OBJECT_NAME(parent_id), name FROM sys.triggers
+WHERE parent_id IN {_OWN_TABLES} AND is_disabled = 0
+    AND EXISTS (SELECT 1 FROM (VALUES ('DELETE'), ('UPDATE')) AS writes (verb)
+        WHERE UPPER(OBJECT_DEFINITION(object_id))
+            LIKE '%[^A-Z]AS[^A-Z]%' + verb + '%[^A-Z0-9_]' + UPPER(OBJECT_NAME(parent_id)) + '[^A-Z0-9_]%')"""
+# An adopted table can have constraints on columns of its own. A CHECK on several columns has the column id 0.
+_CONSTRAINTS = f"""\
+SELECT DISTINCT OBJECT_NAME(table_id), 'the constraint ' + name, name FROM (
+    SELECT parent_object_id AS table_id, parent_column_id AS column_id, name, is_disabled FROM sys.check_constraints
+    UNION ALL SELECT part.parent_object_id, parent_column_id, name, is_disabled FROM sys.foreign_keys
+    JOIN sys.foreign_key_columns AS part ON constraint_object_id = object_id
+) AS found WHERE table_id IN {_OWN_TABLES} AND is_disabled = 0
+    AND (table_id <> OBJECT_ID({{path}}) OR column_id = 0 OR COL_NAME(table_id, column_id) IN ({{marker_columns}}))"""
+_STATE_DEFAULT = """\
+SELECT {table}, {name}, {value} FROM sys.columns WHERE object_id = OBJECT_ID({path}) AND name = {name}
+    AND (default_object_id = 0 OR CHARINDEX(QUOTENAME({value}, ''''), OBJECT_DEFINITION(default_object_id)) = 0)"""
+_LAGGING_IDENTITY = """\
+SELECT {table}, 'is behind the highest id', highest
+FROM (SELECT MAX({id_column}) AS highest FROM {inbox}{skip_locked_hint}) AS ids
+WHERE highest > IDENT_CURRENT({path})"""
+_EXHAUSTED_IDENTITIES = f"""\
+SELECT OBJECT_NAME(object_id), 'has reached its limit', highest FROM sys.identity_columns
+JOIN (VALUES (1, 255), (2, 32767), (4, 2147483647), (8, 9223372036854775807)) AS limits (size, highest)
+    ON size = max_length
+WHERE object_id IN {_OWN_TABLES}
+    AND CAST(last_value AS decimal(38)) >= highest"""
+_DROP_KEY = "ALTER TABLE {inbox} DROP CONSTRAINT IF EXISTS [{{1}}]; DROP INDEX IF EXISTS [{{1}}] ON {inbox}"
 
 PROBES = (
-    Probe("collation", COLLIDING, "ALTER TABLE {inbox} ALTER COLUMN {column} {type} NOT NULL"),
-    Probe(
-        "other-key",
-        QUERIES.partial_keys,
-        "ALTER TABLE {inbox} DROP CONSTRAINT IF EXISTS [{{0}}]; DROP INDEX IF EXISTS [{{0}}] ON {inbox}",
+    RepeatedProbe("key", _KEY, "{restore_key}"),
+    Probe("key-name", _KEY_NAME, "EXEC sp_rename N'{inbox}.[{{1}}]', N{key}, N'INDEX'"),
+    RepeatedProbe(
+        "collation", COLLIDING, "ALTER TABLE {inbox} ALTER COLUMN {column} {type} NOT NULL", scope=Scope.TEXT_KEY_COLUMN
     ),
+    Probe("other-key", with_table(QUERIES.partial_keys), _DROP_KEY),
+    RepeatedProbe("other-key", _OTHER_SIDE_KEYS, _DROP_KEY, scope=Scope.SIDE_TABLE),
     Probe(
         "diversion",
-        QUERIES.insert_interceptors,
-        "DROP TRIGGER [{{0}}], or ALTER INDEX [{{0}}] ON {inbox} SET (IGNORE_DUP_KEY = OFF)",
+        _DIVERSIONS,
+        "DROP TRIGGER [{{2}}], or ALTER INDEX [{{2}}] ON {found_table} SET (IGNORE_DUP_KEY = OFF)",
+    ),
+    Probe("trigger", _CHANGING_TRIGGERS, "DROP TRIGGER {found_object}"),
+    Probe("constraint", _CONSTRAINTS, "ALTER TABLE {found_table} DROP CONSTRAINT [{{2}}]"),
+    RepeatedProbe(
+        "default",
+        _STATE_DEFAULT,
+        "Drop its default constraint, then run ALTER TABLE {inbox} ADD DEFAULT {value} FOR {column}",
+        scope=Scope.STATE_COLUMN,
     ),
     Probe(
-        "sequence",
-        "SELECT IDENT_CURRENT({path}), highest\n"
-        "FROM (SELECT MAX({id_column}) AS highest FROM {inbox}{skip_locked_hint}) AS ids\n"
-        "WHERE highest > IDENT_CURRENT({path})",
-        "DBCC CHECKIDENT ({path}, RESEED)",
+        "unlogged",
+        f"SELECT name FROM sys.tables\nWHERE object_id IN {_OWN_TABLES}\n    AND durability_desc = 'SCHEMA_ONLY'",
+        "Rebuild the table with DURABILITY = SCHEMA_AND_DATA",
     ),
+    RepeatedProbe("sequence", _LAGGING_IDENTITY, "DBCC CHECKIDENT ({path}, RESEED)", scope=Scope.TABLE_WITH_ID),
+    Probe("sequence", _EXHAUSTED_IDENTITIES, "Make the id a bigint, or renumber the rows"),
     Probe(
         "durability",
         "SELECT 'DELAYED_DURABILITY', delayed_durability_desc FROM sys.databases\n"
@@ -31,8 +109,6 @@ PROBES = (
         "ALTER DATABASE CURRENT SET {{0}} = DISABLED",
     ),
     Probe(
-        "waiting",
-        "SELECT 'LOCK_TIMEOUT = -1' WHERE @@LOCK_TIMEOUT = -1",
-        "SET LOCK_TIMEOUT 5000, for each connection",
+        "waiting", "SELECT 'LOCK_TIMEOUT', -1 WHERE @@LOCK_TIMEOUT = -1", "SET LOCK_TIMEOUT 5000, for each connection"
     ),
 )

@@ -9,6 +9,8 @@ from inboxgen.dialects.catalog import Probe
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.literals import text
 from inboxgen.dialects.postgresql import citus
+from inboxgen.dialects.postgresql.probes import OWN_TABLES
+from inboxgen.dialects.probe_tables import format_probe
 from inboxgen.dialects.probes import TENANT
 from inboxgen.model import Dialect, Inbox, SideTable, Table, VersionTable
 
@@ -20,50 +22,40 @@ CONSEQUENCES = {
 }
 
 _MIGRATE = "Apply the remaining migrations"
-_UNLOGGED_PARTITIONS = """\
-SELECT relid::text FROM pg_partition_tree(to_regclass({path}))
-JOIN pg_class ON oid = relid WHERE level > 0 AND relpersistence = 'u'"""
 # A hash partition holds 1 / modulus of the keys.
-_MISSING_PARTITIONS = """\
-SELECT 'the attached partitions are ' || COALESCE(
+_MISSING_PARTITIONS = f"""\
+SELECT partrelid::regclass::text, COALESCE(
     string_agg(relname, ', ' ORDER BY length(relname), relname), 'none')
 FROM pg_partitioned_table LEFT JOIN pg_inherits ON inhparent = partrelid
 LEFT JOIN pg_class ON oid = inhrelid
-WHERE partrelid = to_regclass({path}) AND partstrat = 'h'
+WHERE partrelid = ANY ({OWN_TABLES}) AND partstrat = 'h'
 GROUP BY partrelid HAVING COALESCE(round(sum(
     1 / substring(pg_get_expr(relpartbound, oid) FROM '[0-9]+')::numeric
 ), 9), 0) < 1"""
 _PARTITION_KEYS = """\
-SELECT indexrelid::regclass::text FROM pg_partition_tree(to_regclass({path}))
+SELECT relid::text, indexrelid::regclass::text FROM pg_partition_tree(to_regclass({path}))
 JOIN pg_index ON indrelid = relid JOIN pg_class ON oid = indexrelid
 WHERE level > 0 AND indisunique AND NOT relispartition"""
-# A trigger with a partition dependency belongs to the parent table. PostgreSQL 12 has no tgparentid to show that.
-_PARTITION_TRIGGERS = """\
-SELECT quote_ident(tgname), relid::text FROM pg_partition_tree(to_regclass({path}))
-JOIN pg_trigger ON tgrelid = relid JOIN pg_proc ON pg_proc.oid = tgfoid
-WHERE level > 0 AND tgenabled IN ('O', 'A')
-    AND NOT EXISTS (SELECT FROM pg_depend
-        WHERE classid = pg_trigger.tableoid AND objid = pg_trigger.oid AND deptype = 'P')
-    AND tgtype & 7 = 7 AND prosrc ~* '\\mreturn\\s+null\\M'"""
 _NOT_PARTITIONED = """\
-SELECT 'not partitioned by ' || {column} WHERE NOT EXISTS (
+SELECT 'table ' || {table} || ' is not partitioned by ' || {column} WHERE NOT EXISTS (
     SELECT FROM pg_partitioned_table
     JOIN pg_attribute ON attrelid = partrelid AND attnum = partattrs[0]
     WHERE partrelid = to_regclass({path}) AND attname = {column}
 )"""
 _NOT_DISTRIBUTED = """\
-SELECT 'not distributed by ' || {column} WHERE NOT EXISTS (
+SELECT 'table ' || {table} || ' is not distributed by ' || {column} WHERE NOT EXISTS (
     SELECT FROM pg_dist_partition WHERE logicalrelid = to_regclass({path})
         AND column_to_column_name(logicalrelid, partkey) = {column}
 )"""
 _NOT_COLOCATED = """\
-SELECT other.logicalrelid::text FROM pg_dist_partition AS own, pg_dist_partition AS other
+SELECT {table}, other.logicalrelid::text
+FROM pg_dist_partition AS own, pg_dist_partition AS other
 WHERE own.logicalrelid = to_regclass({path}) AND own.partmethod = 'h'
     AND other.logicalrelid = to_regclass({other})
     AND own.colocationid <> other.colocationid"""
 # Citus does not pass a connection's settings on to the workers, where the claims wait.
 _WORKERS_WITHOUT_TIMEOUT = """\
-SELECT 'lock_timeout = 0 on ' || nodename || ' port ' || nodeport
+SELECT 'lock_timeout', '0 on ' || nodename || ' port ' || nodeport
 FROM run_command_on_workers('SHOW lock_timeout')
 WHERE result = '0' AND current_setting('lock_timeout') <> '0'
     AND current_setting('statement_timeout') = '0'"""
@@ -83,8 +75,7 @@ def scaling_probes(inbox: Inbox, database: Database) -> Iterator[Probe]:
         "other": text(citus.colocated_table(inbox, database)),
     }
     for probe in _templates(inbox):
-        query = database.format_query(probe.query, inbox, **placeholders)
-        yield replace(probe, query=query, fix=database.format_query(probe.fix, inbox, **placeholders))
+        yield from format_probe(probe, inbox, database, **placeholders)
 
 
 def _unregistered(inbox: Inbox, table: Table | SideTable, database: Database) -> Probe:
@@ -98,12 +89,10 @@ def _unregistered(inbox: Inbox, table: Table | SideTable, database: Database) ->
 
 
 def _templates(inbox: Inbox) -> Iterator[Probe]:
-    yield Probe("unlogged", _UNLOGGED_PARTITIONS, "ALTER TABLE {{0}} SET LOGGED")
-    yield Probe("partition", _MISSING_PARTITIONS, "Restore the missing one with its markers, and ATTACH it")
+    yield Probe("partition", _MISSING_PARTITIONS, "Restore the missing one with its rows, and ATTACH it")
     if inbox.table.partitioning:
         yield Probe("layout", _NOT_PARTITIONED, _MIGRATE)
-        yield Probe("other-key", _PARTITION_KEYS, "Finish the interrupted migration, or DROP INDEX {{0}}")
-        yield Probe("diversion", _PARTITION_TRIGGERS, "DROP TRIGGER {{0}} ON {{1}}")
+        yield Probe("other-key", _PARTITION_KEYS, "Finish the interrupted migration, or DROP INDEX {{1}}")
     if distribution := inbox.table.distribution:
         yield Probe("layout", f"SELECT 'Citus is missing'\nWHERE NOT {citus.IS_INSTALLED}", "CREATE EXTENSION citus")
         yield Probe("layout", _NOT_DISTRIBUTED, _MIGRATE)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from inboxgen.model import Inbox
+from inboxgen.model import Dialect, Inbox
 from inboxgen.targets.package.samples import samples
 
 
@@ -18,3 +18,8 @@ class LiveContext:
     def key_arguments(self) -> list[str]:
         """The arguments of `MessageKey`, as expressions of a UUID variable named `message`."""
         return samples(self.inbox)
+
+    @property
+    def tests_dead_letter_sequence(self) -> bool:
+        """Whether to insert a test dead letter. Only PostgreSQL hides a sequence from the consumers' user."""
+        return self.inbox.dead_letter_table is not None and Dialect.POSTGRESQL in self.inbox.dialects

@@ -8,7 +8,7 @@ from functools import cached_property
 from inboxgen.dialects import databases_of
 from inboxgen.dialects.catalog import ANNOUNCED_PID, Probe
 from inboxgen.dialects.checks import CONSEQUENCES, all_probes
-from inboxgen.dialects.probes import ESSENTIAL, TENANT, WARNINGS
+from inboxgen.dialects.probes import DESCRIPTIONS, ESSENTIAL, TENANT, WARNINGS
 from inboxgen.model import Inbox
 
 
@@ -44,6 +44,11 @@ class ProbesContext:
         if self.inbox.side_tables:
             used.add("schema")
         return {name: text for name, text in CONSEQUENCES.items() if name in used}
+
+    @property
+    def descriptions(self) -> dict[str, str]:
+        """The sentence that describes a row, for each check that this inbox has."""
+        return {name: text for name, text in DESCRIPTIONS.items() if name in self.consequences}
 
     @property
     def warnings(self) -> list[str]:
