@@ -2,10 +2,11 @@
 
 A check can use these placeholders in addition to those of `Queries`:
 
-- `{names}`, `{paths}`, `{path_rows}`: all tables as literals. The last two have qualified names, and the last has
-  each in parentheses, for VALUES.
+- `{names}`: the names of all tables, as literals.
+- `{path_rows}`: their qualified names, as the rows of a VALUES clause.
+- `{side_paths}`: the qualified names of the side tables, as literals that each follow a comma.
 - `{name_pattern}`, `{key_pattern}`, `{marker_pattern}`: regular expressions for the name of a table, of a key column of
-  any table, and of a marker column. Names are identifiers, so they need no escaping.
+  any table, and of a marker column.
 - `{marker_columns}`: the marker columns as literals.
 - `{found_table}`, `{found_object}`: the row's first and second value, quoted and in the inbox's schema.
 - `{key_name}`: the quoted name of the table's key.
@@ -15,7 +16,8 @@ A check can use these placeholders in addition to those of `Queries`:
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import re
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from enum import Enum, auto
 
@@ -136,15 +138,23 @@ def _shared_placeholders(inbox: Inbox, tables: list[_CheckedTable], database: Da
     key_columns = dict.fromkeys(column for table in tables for column in table.inbox.dedup_columns)
     return {
         "names": ", ".join(map(text, names)),
-        "paths": ", ".join(paths),
+        "side_paths": "".join(f", {path}" for path in paths[1:]),
         "path_rows": ", ".join(f"({path})" for path in paths),
-        "name_pattern": "|".join(names),
-        "key_pattern": "|".join(key_columns),
-        "marker_pattern": "|".join(inbox.spec_columns),
+        "name_pattern": _pattern(names),
+        "key_pattern": _pattern(key_columns),
+        "marker_pattern": _pattern(inbox.spec_columns),
         "marker_columns": ", ".join(map(text, inbox.spec_columns)),
         "found_table": database.in_schema(inbox.table, "{0}"),
         "found_object": database.in_schema(inbox.table, "{1}"),
     }
+
+
+def _pattern(names: Iterable[str]) -> str:
+    """Return a regular expression for any of `names`, which needs no escaping in a literal.
+
+    Punctuation becomes a wildcard for one or two characters, because SQL doubles a quote inside a quoted name.
+    """
+    return "|".join(re.sub(r"[^\w ]", "..?", name) for name in names)
 
 
 def _collation_placeholders(table: _CheckedTable, column: KeyColumn, database: Database) -> dict[str, str]:

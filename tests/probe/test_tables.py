@@ -183,6 +183,12 @@ CHANGES = (
         f"warning: constraint: table {LETTERS} has a CHECK constraint, which is not in the spec",
         (f"ALTER TABLE {LETTERS} DROP note",),
     ),
+    Change(
+        SQLITE,
+        (f"ALTER TABLE {VERSIONS} ADD note TEXT REFERENCES inbox_audit (note)",),
+        f"warning: constraint: table {VERSIONS} has a foreign key, which is not in the spec",
+        (f"ALTER TABLE {VERSIONS} DROP note",),
+    ),
     Change(POSTGRESQL, trigger("BEFORE", "inbox", "NEW.message_id := lower(NEW.message_id)"), LOWERCASES),
     Change(
         FAMILY,

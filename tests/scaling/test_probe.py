@@ -4,7 +4,7 @@ import pytest
 from sqlalchemy.exc import DBAPIError
 
 from tests.scaling.citus import sql
-from tests.scaling.service import DISTRIBUTE, PARTITION, create, spec
+from tests.scaling.service import DISTRIBUTE, PARTITION, create, inbox_of, spec
 
 DISCARD = """
 CREATE FUNCTION discard() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
@@ -28,6 +28,30 @@ def test_damage_and_its_fix(url, layout, fault, connect, command):
     service = connect(url, layout)
     sql(url, faults(command, service)[fault].split(", or ")[-1])
     assert command(service, "probe")["findings"] == []
+
+
+@pytest.mark.parametrize("table", ["inbox", "orders_markers_p1"])
+def test_a_constraint_is_reported_once_where_it_was_added(plain_url, table, connect, command):
+    create(plain_url, spec(PARTITION))
+    sql(plain_url, f"ALTER TABLE {table} ADD CONSTRAINT known CHECK (consumer = 'mail')")
+    (warning,) = command(connect(plain_url, PARTITION), "probe")["warnings"]
+    assert warning["mend"] == f"ALTER TABLE {table} DROP CONSTRAINT known"
+
+
+def test_the_partitions_of_a_side_table_are_checked(plain_url, connect, command):
+    create(plain_url, spec())
+    versions = inbox_of(spec()).versions.name
+    sql(
+        plain_url,
+        f"""ALTER TABLE {versions} RENAME TO old;
+        CREATE TABLE {versions} (LIKE old INCLUDING ALL) PARTITION BY HASH (entity);
+        CREATE UNLOGGED TABLE half PARTITION OF {versions} FOR VALUES WITH (MODULUS 2, REMAINDER 0)""",
+    )
+    findings = command(connect(plain_url, ""), "probe", code=1)["findings"]
+    assert [finding["found"] for finding in findings] == [
+        "table half is not durable",
+        f"table {versions} lacks a hash partition, and has only these: half",
+    ]
 
 
 def test_a_trigger_on_the_parent_is_reported_once(plain_url, connect, command):

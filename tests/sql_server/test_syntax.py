@@ -4,7 +4,11 @@ import re
 
 import pytest
 
+from inboxgen.dialects import DATABASES
+from inboxgen.dialects.checks import all_probes
+from inboxgen.model import Dialect
 from tests.changes.trees import ALL_TREES, named_tree
+from tests.trees import inbox
 
 
 @pytest.mark.parametrize(
@@ -13,6 +17,14 @@ from tests.changes.trees import ALL_TREES, named_tree
 )
 def test_invalid_sql_is_reported(syntax_errors, sql):
     assert syntax_errors(sql)
+
+
+@pytest.mark.parametrize("example", ["custom_names", "dead_letters", "external", "ignore_older"])
+def test_probe_queries_and_fixes_parse(syntax_errors, example):
+    for probe in all_probes(inbox(example), DATABASES[Dialect.MSSQL]):
+        assert not syntax_errors(probe.query), probe.query
+        if probe.name in ("key", "key-name", "collation", "other-key", "trigger", "constraint"):
+            assert not syntax_errors(probe.fix), probe.fix
 
 
 def test_examples_and_changes_parse(syntax_errors):

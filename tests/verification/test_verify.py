@@ -148,7 +148,13 @@ def test_an_unsettled_key_change_is_not_drift(deployment):
 def test_an_adopted_table_keeps_its_own_columns(deployment):
     deployment.create(SMALLEST + "table: {name: inbox, was: inbox}\n")
     deployment.sql("ALTER TABLE inbox ADD payload text, ALTER consumer TYPE text, ALTER id TYPE int")
+    deployment.sql("ALTER TABLE inbox ADD CHECK (payload <> ''), ADD parent int REFERENCES inbox (id)")
     assert deployment.diagnostics() == []
+    deployment.sql("SELECT setval('inbox_id_seq', 2147483647)")
+    assert deployment.diagnostics() == [
+        "V701 sequence: the id sequence of table inbox has reached its limit, 2147483647"
+    ]
+    deployment.sql("ALTER SEQUENCE inbox_id_seq RESTART")
     deployment.sql("ALTER TABLE inbox ALTER consumer TYPE varchar(3)")
     assert deployment.diagnostics() == ["V702 column inbox.consumer holds 3 characters, but a consumer's name has 6"]
 

@@ -76,7 +76,11 @@ _DROP_KEY = "ALTER TABLE {inbox} DROP CONSTRAINT IF EXISTS [{{1}}]; DROP INDEX I
 
 PROBES = (
     RepeatedProbe("key", _KEY, "{restore_key}"),
-    Probe("key-name", _KEY_NAME, "EXEC sp_rename N'{inbox}.[{{1}}]', N{key}, N'INDEX'"),
+    Probe(
+        "key-name",
+        _KEY_NAME,
+        "DECLARE @key nvarchar(776) = N{path} + N'.[{{1}}]'; EXEC sp_rename @key, N{key}, N'INDEX'",
+    ),
     RepeatedProbe(
         "collation", COLLIDING, "ALTER TABLE {inbox} ALTER COLUMN {column} {type} NOT NULL", scope=Scope.TEXT_KEY_COLUMN
     ),

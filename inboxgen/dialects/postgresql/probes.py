@@ -6,7 +6,8 @@ from inboxgen.dialects.catalog import COLLIDING, Probe
 from inboxgen.dialects.postgresql.catalog import QUERIES
 from inboxgen.dialects.probe_tables import RepeatedProbe, Scope, with_table
 
-OWN_TABLES = "ARRAY[{paths}]::regclass[]"
+# The first element, the marker table, gives its type to the others.
+OWN_TABLES = "ARRAY[{path}::regclass{side_paths}]"
 
 
 def _is_own(oid: str) -> str:
