@@ -3,7 +3,7 @@
 A check can use these placeholders in addition to those of `Queries`:
 
 - `{names}`: the names of all tables, as literals.
-- `{path_rows}`: their qualified names, as the rows of a VALUES clause.
+- `{path_rows}`, `{key_rows}`: their qualified names, and the names of their key columns, as rows for VALUES.
 - `{side_paths}`: the qualified names of the side tables, as literals that each follow a comma.
 - `{name_pattern}`, `{key_pattern}`, `{marker_pattern}`: regular expressions for the name of a table, of a key column of
   any table, and of a marker column.
@@ -138,6 +138,7 @@ def _shared_placeholders(inbox: Inbox, tables: list[_CheckedTable], database: Da
     key_columns = dict.fromkeys(column for table in tables for column in table.inbox.dedup_columns)
     return {
         "names": ", ".join(map(text, names)),
+        "key_rows": ", ".join(f"({text(column)})" for column in key_columns),
         "side_paths": "".join(f", {path}" for path in paths[1:]),
         "path_rows": ", ".join(f"({path})" for path in paths),
         "name_pattern": _pattern(names),

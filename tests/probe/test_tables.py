@@ -231,6 +231,11 @@ HARMLESS_CHANGES = (
         (f"CREATE TRIGGER extra BEFORE INSERT ON inbox FOR EACH ROW IF NEW.consumer = 'mail' THEN {AUDIT}; END IF",),
         ("DROP TRIGGER extra",),
     ),
+    (
+        SQLITE,
+        ("CREATE TRIGGER extra AFTER INSERT ON inbox BEGIN UPDATE inbox SET reason = '' WHERE consumer = 'a'; END",),
+        ("DROP TRIGGER extra",),
+    ),
     (SQLITE, (f"CREATE TRIGGER extra AFTER UPDATE ON inbox BEGIN {AUDIT}; END",), ("DROP TRIGGER extra",)),
 )
 

@@ -44,13 +44,15 @@ WHERE parent_id IN {_OWN_TABLES}
 UNION ALL
 SELECT OBJECT_NAME(object_id), 'IGNORE_DUP_KEY index', name FROM sys.indexes
 WHERE object_id IN {_OWN_TABLES} AND ignore_dup_key = 1"""
-# A trigger that only logs is harmless, so this looks for a write that is followed by the name of its own table.
+# Triggers that log, or that maintain a timestamp, are harmless. This looks for a DELETE that is followed by the name
+# of the trigger's own table, and for an assignment to a key column.
 _CHANGING_TRIGGERS = f"""\
 SELECT OBJECT_NAME(parent_id), name FROM sys.triggers
+CROSS APPLY (SELECT UPPER(REPLACE(OBJECT_DEFINITION(object_id), '[', '')) AS body) AS source
 WHERE parent_id IN {_OWN_TABLES} AND is_disabled = 0
-    AND EXISTS (SELECT 1 FROM (VALUES ('DELETE'), ('UPDATE')) AS writes (verb)
-        WHERE UPPER(OBJECT_DEFINITION(object_id))
-            LIKE '%[^A-Z]AS[^A-Z]%' + verb + '%[^A-Z0-9_]' + UPPER(OBJECT_NAME(parent_id)) + '[^A-Z0-9_]%')"""
+    AND (body LIKE '%[^A-Z]AS[^A-Z]%DELETE%[^A-Z0-9_]' + UPPER(OBJECT_NAME(parent_id)) + '[^A-Z0-9_]%'
+        OR EXISTS (SELECT 1 FROM (VALUES {{key_rows}}) AS keys (name)
+            WHERE body LIKE '%[^A-Z]SET ' + UPPER(keys.name) + '[^A-Z0-9_]%'))"""
 # An adopted table can have constraints on columns of its own. A CHECK on several columns has the column id 0.
 _CONSTRAINTS = f"""\
 SELECT DISTINCT OBJECT_NAME(table_id), 'the constraint ' + name, name FROM (

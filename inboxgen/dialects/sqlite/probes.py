@@ -18,12 +18,14 @@ _OTHER_SIDE_KEYS = """\
 SELECT {table}, name FROM pragma_index_list({table}) AS kept WHERE "unique"
     AND {width} > (SELECT COUNT(*) FROM pragma_index_info(kept.name) WHERE name IN ({identifying}))"""
 _TRIGGERS = "FROM sqlite_master\nWHERE type = 'trigger' AND tbl_name COLLATE NOCASE IN ({names})"
-# A trigger that only logs is harmless, so this looks for a write to the trigger's own table.
+# Triggers that log, or that maintain a timestamp, are harmless. This looks for a DELETE from the trigger's own table,
+# and for an UPDATE of a key column.
 _CHANGING_TRIGGERS = f"""\
 SELECT tbl_name, name {_TRIGGERS} AND EXISTS (
-    SELECT 1 FROM (SELECT 'DELETE FROM ' AS start UNION SELECT 'UPDATE ')
-    WHERE UPPER(REPLACE(REPLACE(REPLACE(sql, '"', ''), '[', ''), '`', ''))
-        GLOB '*' || start || UPPER(tbl_name) || '[^A-Z0-9_]*')"""
+    SELECT 1 FROM (SELECT 'DELETE FROM ' || tbl_name AS start
+        UNION SELECT 'UPDATE ' || tbl_name || '?*SET ' || part.name
+        FROM pragma_index_list(tbl_name) AS kept, pragma_index_info(kept.name) AS part WHERE "unique")
+    WHERE UPPER(REPLACE(REPLACE(sql, '"', ''), '`', '')) GLOB '*' || UPPER(start) || '[^A-Z0-9_]*')"""
 # A CHECK is recorded only in the CREATE TABLE statement.
 _CONSTRAINTS = """\
 SELECT name, 'a CHECK constraint' FROM sqlite_master
