@@ -125,11 +125,7 @@ class Database(Grants, Script):
     @property
     @abstractmethod
     def probes(self) -> tuple[Probe, ...]:
-        """The health checks, apart from `missing_key`."""
-
-    @abstractmethod
-    def missing_key(self, inbox: Inbox) -> str:
-        """Return a query that describes the deduplication key if it is missing or not enforced."""
+        """The checks of the inbox's tables and the connection's settings, for `format_probe`."""
 
     @abstractmethod
     def add_optional(self, inbox: Inbox, columns: Sequence[OptionalColumn]) -> list[str]:

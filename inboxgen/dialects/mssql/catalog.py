@@ -108,17 +108,6 @@ class Catalog(Database):
             f"        ) = {unicode(', '.join(key.columns))} COLLATE {COLLATION}"
         )
 
-    def missing_key(self, inbox: Inbox) -> str:
-        key = inbox.dedup
-        table = unicode(self.table_name(inbox))
-        return (
-            "SELECT COALESCE((\n"
-            "    SELECT CONCAT_WS(', ', IIF(is_unique = 1, 'UNIQUE', 'INDEX'), IIF(is_disabled = 1, 'off', NULL),\n"
-            "        IIF(has_filter = 1, 'filtered', NULL), IIF(ignore_dup_key = 1, 'IGNORE_DUP_KEY', NULL))\n"
-            f"    FROM sys.indexes WHERE object_id = OBJECT_ID({table}) AND name = {unicode(key.name)}\n"
-            f"), 'missing') WHERE {self._lacks_key(inbox, key)}"
-        )
-
     def _lacks_key(self, inbox: Inbox, key: DedupKey) -> str:
         table = unicode(self.table_name(inbox))
         return (

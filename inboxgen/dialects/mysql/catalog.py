@@ -74,14 +74,6 @@ class Catalog(Database):
     def comparable(self, expression: str) -> str:
         return f"CAST({expression} AS BINARY)"
 
-    def missing_key(self, inbox: Inbox) -> str:
-        key = inbox.dedup
-        columns = "GROUP_CONCAT(COALESCE(column_name, 'an expression'), COALESCE(CONCAT('(', sub_part, ')'), '')"
-        kind = f"CONCAT(IF(MAX(non_unique) = 1, 'INDEX', 'UNIQUE'), ' ', {columns} ORDER BY seq_in_index))"
-        source = self._from_where(inbox, "statistics", f"index_name = {text(key.name)}")
-        missing = f"NOT {self._has_key(inbox, key)}"
-        return f"SELECT COALESCE((\n    SELECT {kind}\n    {source}\n), 'missing') FROM DUAL\nWHERE {missing}"
-
     def _has_key(self, inbox: Inbox, key: DedupKey) -> str:
         """Return the condition that the key exists.
 

@@ -88,16 +88,6 @@ class Catalog(Database):
         find_constraint = "SELECT FROM pg_constraint WHERE conindid = indexrelid AND contype IN ('p', 'u')"
         return f"{index}\n        AND NOT EXISTS ({find_constraint})"
 
-    def missing_key(self, inbox: Inbox) -> str:
-        key = text(self.in_schema(inbox.table, inbox.dedup.name))
-        return (
-            "SELECT COALESCE((\n"
-            "    SELECT concat_ws(', ', pg_get_indexdef(indexrelid), CASE WHEN NOT indisvalid THEN 'INVALID' END,\n"
-            "        CASE WHEN NOT indimmediate THEN 'DEFERRABLE' END)\n"
-            f"    FROM pg_index WHERE indexrelid = to_regclass({key})\n"
-            f"), 'missing') WHERE NOT {self._has_key(inbox, inbox.dedup)}"
-        )
-
     def _index_matches(self, inbox: Inbox, key: DedupKey) -> str:
         """Return the condition that a pg_index row is a non-partial unique index on exactly the key's columns."""
         return (

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from inboxgen.dialects.catalog import Queries
 from inboxgen.dialects.database import Database
-from inboxgen.model import Inbox, KeyType, Kind
+from inboxgen.model import KeyType, Kind
 
 QUERIES = Queries(
     columns=(
@@ -52,15 +52,6 @@ QUERIES = Queries(
     ),
     foreign="SELECT name FROM pragma_table_info({table})\nWHERE name NOT IN ({id}, {written})",
 )
-# The key is matched by its columns, because SQLite generates the name of a constraint's index.
-_MISSING_KEY = (
-    "SELECT COALESCE((SELECT sql FROM sqlite_master WHERE type = 'index' AND name = {key} COLLATE NOCASE), 'missing')\n"
-    "WHERE NOT EXISTS (\n"
-    '    SELECT 1 FROM pragma_index_list({table}) AS kept WHERE "unique" AND NOT partial\n'
-    "        AND {columns} COLLATE NOCASE =\n"
-    "            (SELECT group_concat(COALESCE(name, ''), ', ') FROM pragma_index_info(kept.name))\n"
-    "        AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(kept.name) WHERE key AND coll <> 'BINARY')\n)"
-)
 
 
 class Catalog(Database):
@@ -71,9 +62,6 @@ class Catalog(Database):
 
     def catalog_type(self, key: KeyType) -> str:
         return super().catalog_type(key).partition(" collate")[0]
-
-    def missing_key(self, inbox: Inbox) -> str:
-        return self.format_query(_MISSING_KEY, inbox)
 
     def length(self, kind: Kind, column: str) -> str:
         return f"LENGTH({column})"
