@@ -113,6 +113,10 @@ class Source(ABC):
         """BROKER_DEAD_LETTERS: return every dead letter so far, including those that earlier calls returned."""
         raise NotImplementedError
 
+    def delete_dead_letter_destination(self) -> str:
+        """Delete the queue, topic or stream that has the dead letters, and return its name."""
+        raise NotImplementedError
+
     def publish_largest(self, message_id: str, prefix: bytes) -> bytes:
         """SIZE_LIMIT: pad `prefix` with spaces to the largest body that the broker accepts; publish and return it."""
         raise NotImplementedError

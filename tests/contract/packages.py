@@ -12,6 +12,7 @@ from tests.generated import Change, generated, package_sources
 # Shorter delays for every transport, and for those that have a `run` command.
 CONSTANTS = {"deliveries.MAX_DELAY_SECONDS": 0.1}
 RUN_CONSTANTS = {
+    "worker/channel._DESTINATION_CHECK_SECONDS": 1,
     "worker/channel._REJECTED_SECONDS": 0.2,
     "worker/channel._RELEASE_SECONDS": 1,
     "worker/loop.POLL_SECONDS": 0.1,

@@ -72,6 +72,23 @@ def test_missing_write_permission_is_logged_and_loses_nothing(service):
     service.assert_outcome(["good"], dead=["bad"])
 
 
+def test_message_is_kept_while_its_dead_letter_queue_cannot_be_created(service):
+    source = service.source
+    privileged = service.start()
+    service.wait_until_healthy(privileged)
+    privileged.stop()
+    worker = service.start(broker_url=source.least_privilege_url())
+    service.wait_until_healthy(worker)
+    source.delete_dead_letter_destination()
+    service.publish(Message("bad", b"{"), message("good"))
+    service.wait_for_effects("good")
+    for text in (f"{source.dead_queue} was deleted", "keeping it", "may have no destination"):
+        service.wait_until(lambda text=text: text in worker.log(), text)
+    assert not worker.has_reconnected()
+    source.channel.queue_declare(source.dead_queue, durable=True, arguments={"x-queue-type": "quorum"})
+    service.assert_outcome(["good"], dead=["bad"])
+
+
 def test_redelivery_does_not_use_up_a_retry(service):
     channel = service.source.channel
     service.publish(message("m", "fail"))

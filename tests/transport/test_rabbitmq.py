@@ -243,6 +243,42 @@ def test_copies_keep_the_content_but_not_foreign_metadata(rabbit):
     assert "CC" not in properties.headers
 
 
+@pytest.mark.parametrize(
+    ("action", "suffix", "destination"), [("dead_letter", ".dead", ".dead"), ("retry", ".wait-1s", "")]
+)
+def test_copy_is_stored_although_its_queue_was_deleted(rabbit, caplog, action, suffix, destination):
+    target = rabbit.queue(CLASSIC)
+    receiver = rabbit.open(target.name)
+
+    def move(message_id):
+        target.send(b"{}", message_id)
+        (message,) = rabbit.receive(receiver)
+        rabbit.run(receiver.stop_receiving())
+        rabbit.run(getattr(receiver, action)(message, rabbit.decision()))
+        assert len(take(target, destination, 1)) == 1
+
+    move("first")
+    # aio-pika matches a returned message to its publish by the id.
+    cases = [("copy", None), ("copy", b"\xff"), ("check", "m"), ("reconnect", "m")]
+    for losses, (noticed_by, message_id) in enumerate(cases, 1):
+        target.connection.channel().queue_delete(target.name + suffix)
+        if noticed_by == "check":
+            rabbit.run(receiver.check_destinations())
+        elif noticed_by == "reconnect":
+            rabbit.open(target.name)
+        move(message_id)
+        assert caplog.text.count(f"queue {target.name}{suffix} was deleted") == losses
+
+
+@pytest.mark.parametrize("server", ["rabbitmq4"])
+@pytest.mark.parametrize("argument", ["x-expires", "x-message-ttl"])
+def test_expiring_dead_letter_queue_is_reported(rabbit, caplog, argument):
+    target = rabbit.queue(CLASSIC)
+    target.connection.channel().queue_declare(f"{target.name}.dead", durable=True, arguments={argument: 60_000})
+    rabbit.open(target.name)
+    assert f"queue {target.name}.dead has {argument}" in caplog.text
+
+
 def test_routing_key_survives_retries_and_replays(rabbit):
     target = rabbit.queue({"x-delivery-limit": 1, "x-dead-letter-exchange": "amq.topic"})
     receiver = rabbit.open(target.name)

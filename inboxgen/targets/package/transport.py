@@ -23,6 +23,7 @@ _KAFKA_MODULES = (
     "kafka_partitions",
     "kafka_records",
     "kafka_settings",
+    "kafka_start",
     "kafka_topics",
 )
 _RABBITMQ_MODULES = ("__init__", "amqp", "checks", "consumer", "conversion", "ownership", "publisher", "topology")
@@ -30,6 +31,7 @@ _WORKER_MODULES = (
     "__init__",
     "backlog",
     "channel",
+    "destinations",
     "engine",
     "health",
     "history",

@@ -9,7 +9,7 @@ from urllib.parse import quote, urlencode, urlsplit
 from uuid import uuid4
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from confluent_kafka.admin import AclBinding, AclBindingFilter, AdminClient, NewTopic
+from confluent_kafka.admin import AclBinding, AclBindingFilter, AdminClient, NewPartitions, NewTopic
 
 from tests.contract.adapter import Adapter, DeadLetter, Feature, Message, Source
 from tests.generated import Change
@@ -84,6 +84,20 @@ class Topic(Source):
         self.create(self.name, config=config)
         self.reconnect()
 
+    def add_partition(self):
+        results(self.admin.create_partitions([NewPartitions(self.name, len(PARTITIONS) + 1)]))
+        wait_until(lambda: len(self.admin.list_topics(self.name).topics[self.name].partitions) > 2, "the partition")
+        self.reconnect()
+
+    @contextmanager
+    def other_member(self, settings):
+        """Yield a consumer of the group that has all partitions, and keeps them because it does not poll."""
+        group = {"group.id": self.group, "enable.auto.commit": False}
+        with closing(Consumer(self._settings | QUICK_FETCHES | group | settings)) as consumer:
+            consumer.subscribe([self.name])
+            wait_until(lambda: consumer.poll(0) or consumer.assignment(), "the assignment")
+            yield consumer
+
     def reconnect(self):
         self._consumer.close()
         self._connect()
@@ -116,7 +130,7 @@ class Topic(Source):
         return self._consumer.committed([TopicPartition(self.name, number) for number in PARTITIONS], TIMEOUT_SECONDS)
 
     def is_settled(self):
-        return all(max(entry.offset, 0) == self._end(self.name, entry.partition) for entry in self.committed())
+        return all(max(entry.offset, 0) == self.end(self.name, entry.partition) for entry in self.committed())
 
     def is_balanced(self, members):
         with suppress(KafkaException):  # the group does not exist yet
@@ -126,7 +140,7 @@ class Topic(Source):
 
     def records(self, topic):
         """Return the records in the first partition of a topic."""
-        end = self._end(topic, 0)
+        end = self.end(topic, 0)
         records = []
         if end:
             self._consumer.assign([TopicPartition(topic, 0, 0)])
@@ -138,9 +152,15 @@ class Topic(Source):
         return records
 
     def dead_letters(self):
-        if len(self._letters) != self._end(self.dead_name, 0):
+        if len(self._letters) != self.end(self.dead_name, 0):
             self._letters = [_dead_letter(record) for record in self.records(self.dead_name)]
         return self._letters
+
+    def delete_dead_letter_destination(self):
+        self.delete(self.dead_name)
+        self.create(self.dead_name, partitions=1)  # as a broker does that creates topics automatically
+        self.reconnect()
+        return self.dead_name
 
     def publish_largest(self, message_id, prefix):
         body = prefix.ljust(MAX_BODY_SIZE)
@@ -188,7 +208,7 @@ class Topic(Source):
     def _exists(self, name):
         return name in self.admin.list_topics(timeout=TIMEOUT_SECONDS).topics
 
-    def _end(self, topic, partition):
+    def end(self, topic, partition):
         offsets = []
 
         def has_leader():

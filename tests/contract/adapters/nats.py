@@ -72,6 +72,10 @@ class Stream(Source):
         count = info.get("state", {}).get("last_seq", 0)
         return [self._dead_letter(sequence) for sequence in range(1, count + 1)]
 
+    def delete_dead_letter_destination(self):
+        self.client.call(f"STREAM.DELETE.{self.dead_stream}")
+        return self.dead_stream
+
     def publish_largest(self, message_id, prefix):
         body = prefix.ljust(MAX_PAYLOAD - len(header_block([("Nats-Msg-Id", message_id)])))
         self.publish(Message(message_id, body))

@@ -91,6 +91,11 @@ class Queue(Source):
                         self._letters.append(_dead_letter(*reply[1:]))
         return self._letters
 
+    def delete_dead_letter_destination(self):
+        self.channel.queue_delete(self.dead_queue)
+        self._letters = []
+        return self.dead_queue
+
     def publish_largest(self, message_id, prefix):
         body = prefix.ljust(MAX_BODY_SIZE)
         self.publish(Message(message_id, body))

@@ -53,6 +53,10 @@ class Stream(Source):
     def dead_letters(self):
         return [_dead_letter(fields) for _, fields in self._client.xrange(self._dead_stream)]
 
+    def delete_dead_letter_destination(self):
+        self._client.delete(self._dead_stream)
+        return self._dead_stream
+
     def publish_largest(self, message_id, prefix):
         body = prefix.ljust(MAX_BODY_SIZE)
         self._client.xadd(self.name, {BODY_FIELD: body, "message_id": message_id})
