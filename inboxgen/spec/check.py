@@ -66,7 +66,7 @@ def _reject_nulls(value: Any, loc: Loc, report: Report) -> None:
         if child is None:
             named = f"`{step}:`" if isinstance(step, str) else f"an item of `{_last_key(child_loc)}`"
             form = _suggest_syntax(child_loc) if isinstance(step, str) else ""
-            alternative = "" if child_loc == ("seed", "processed") else ", or remove the line"
+            alternative = "" if child_loc[:2] in (("seed", "processed"), ("seed", "key")) else ", or remove the line"
             report.key(child_loc, "E204", f"{named} has no value", fix=f"{form or 'add a value'}{alternative}")
             report.invalid_parts.add(child_loc)
         else:

@@ -147,6 +147,7 @@ def test_id_inside_a_payload_must_be_extracted_by_the_user(request, adopt_live, 
     assert "If the id is inside payload" in adopt_live(url, "hooks").err
     result = adopt_live(url, "hooks", "--key", "payload", "--processed", "true")
     assert "`message_id:` has no value" in result.err
+    assert "remove the line" not in result.err
 
     package = install(result.out.replace("    message_id:\n", "    message_id: payload ->> 'id'\n"), url)
     assert call(package, url, "seed").code == 0
