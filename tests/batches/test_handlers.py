@@ -8,8 +8,9 @@ import pytest
 from sqlalchemy import create_engine, event, text
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.batches.shop import Handler, Shop, apply
+from tests.batches.shop import Handler, Shop, apply, apply_batch
 from tests.guards import handlers
+from tests.guards.raw_driver import execute_raw
 from tests.guards.test_commit_fails import KILL
 
 FAULTY_HANDLERS = {
@@ -52,6 +53,40 @@ def test_driver_level_rollback_fails_only_its_message(any_shop: Shop) -> None:
     results[4] = "AtomicityError OTHER"
     assert any_shop.deliver(messages, only(roll_back_unseen)) == results
     assert any_shop.processed_exactly([*messages[:4], *messages[5:]])
+
+
+def roll_back_and_select(session: Session, message: str) -> None:
+    roll_back_unseen(session, message)
+    execute_raw(session, "SELECT 1")
+    with session.begin_nested():
+        apply(session, message)
+
+
+@pytest.mark.parametrize("consumer", ["credit", "report"])
+def test_write_after_a_driver_level_rollback_fails_only_its_message(any_shop: Shop, consumer: str) -> None:
+    messages = any_shop.messages(9)
+    results = ["PROCESSED"] * 9
+    results[4] = "AtomicityError OTHER"
+    handler = only(roll_back_and_select)
+    assert (
+        any_shop.deliver(messages, handler if consumer == "credit" else apply_batch(handler), consumer=consumer)
+        == results
+    )
+    assert any_shop.processed_exactly([*messages[:4], *messages[5:]])
+
+
+def roll_back_between_raw_writes(session: Session, message: str) -> None:
+    execute_raw(session, f"INSERT INTO credits (message) VALUES ('{message}')")
+    if message.endswith(" 4"):
+        execute_raw(session, "ROLLBACK")
+
+
+def test_psycopg2_does_not_autocommit_the_raw_writes_of_later_handlers(shop_on: Callable[..., Shop]) -> None:
+    shop = shop_on("postgresql")
+    messages, engine = shop.messages(9), create_engine(shop.engine.url.set(drivername="postgresql+psycopg2"))
+    shop.deliver(messages, roll_back_between_raw_writes, sessions=sessionmaker(engine))
+    assert shop.processed_exactly([*messages[:4], *messages[5:]])
+    engine.dispose()
 
 
 @pytest.mark.parametrize("consumer", ["credit", "report"])

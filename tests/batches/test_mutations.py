@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from tests.batches.contention import deliver_in_opposite_orders, short_timeout, uncommitted_marker
 from tests.batches.shop import SPEC, Shop, apply
-from tests.batches.test_handlers import only, roll_back_unseen
+from tests.batches.test_handlers import only, roll_back_between_raw_writes
 from tests.generated import Change, generated
 from tests.guards.handlers import sending
 
@@ -127,9 +127,9 @@ def test_mutation_is_detected(rule: str, isolated_on: Callable[..., Shop]) -> No
 
 
 def test_missing_transaction_check_processes_messages_twice(shop_on: Callable[..., Shop]) -> None:
-    """asyncpg continues without a transaction, so later statements take effect at once and again on retry."""
-    no_look = Change("batches", "is_open = driver.is_in_transaction()", "is_open = True")
+    """asyncpg continues without a transaction, so later raw statements take effect at once and again on retry."""
+    no_look = Change("batches", "is_open = not has_left_transaction(connection.sync_connection)", "is_open = True")
     for changes, is_twice in (((), False), ((no_look,), True)):
         shop = shop_on("postgresql", "async", changes=changes)
-        shop.deliver(shop.messages(9), only(roll_back_unseen))
+        shop.deliver(shop.messages(9), roll_back_between_raw_writes)
         assert (max(shop.credits.values()) > 1) is is_twice

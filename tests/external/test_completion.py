@@ -6,10 +6,13 @@ import socket
 import pytest
 from sqlalchemy import event
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.orm import sessionmaker
 from sqlalchemy.pool import NullPool
 
 from tests.external.harness import ASYNC_SPEC
 from tests.generated import generated
+from tests.guards.raw_driver import ROLLBACKS
+from tests.races import shop
 
 
 async def coroutine(message, claim):
@@ -33,6 +36,24 @@ def test_a_handler_whose_body_did_not_run_is_not_done(inbox_on, handler):
 
 def test_a_plain_return_value_is_ignored(inbox_on):
     assert inbox_on().outcome_of("park", "m", lambda message, claim: 202) == "PROCESSED"
+
+
+@pytest.mark.parametrize("on", ["sqlite", "postgresql"])
+def test_a_completion_that_a_listener_rolls_back_is_not_processed(inbox_on, on):
+    inbox = inbox_on(on)
+    sessions = sessionmaker(inbox.engine)
+
+    def roll_back_and_write(session):
+        if inbox.ledger.keys("m") and not session.in_nested_transaction():
+            ROLLBACKS["method, select"](session)
+            with session.begin_nested():
+                session.execute(shop.credit("after the completion"))
+
+    event.listen(sessions, "before_commit", roll_back_and_write)
+    with pytest.raises(inbox.package.AtomicityError):
+        inbox.package.external.claim_and_work(sessions, "slow", inbox.key("m"), "m", inbox.work)
+    assert inbox.state("m") == "in progress"
+    assert shop.count_credits(inbox.engine, "after the completion") == 0
 
 
 @pytest.fixture

@@ -1,6 +1,6 @@
 """A handler ends the transaction without SQLAlchemy, and continues in a new one that has no marker.
 
-This is not detected on psycopg and psycopg2, which report the state of the new transaction (docs/guarantees.md).
+psycopg2 cannot report a transaction that a raw BEGIN statement starts (docs/guarantees.md).
 """
 
 from __future__ import annotations
@@ -16,10 +16,11 @@ from tests.guards.async_delivery import AsyncDeliverer
 from tests.guards.async_delivery import apply as apply_async
 from tests.guards.conftest import SYNC_DRIVERS, DriverCase
 from tests.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, Handler, apply
+from tests.guards.raw_driver import execute_raw
 from tests.guards.test_drivers import sessions
 
 MORE = "INSERT INTO credits (message) VALUES ('more')"
-DETECTING_DRIVERS = [name for name in SYNC_DRIVERS if name not in ("psycopg", "psycopg2")]
+DETECTING_DRIVERS = [name for name in SYNC_DRIVERS if name != "psycopg2"]
 # After ROLLBACK the message must be redelivered. After COMMIT the marker remains, and the message needs manual review.
 LEFT = {"ROLLBACK": DeliveryResult("AtomicityError", 0, 0), "COMMIT": DeliveryResult("AtomicityError", 1, 1)}
 THEN = {"ROLLBACK": PROCESSED, "COMMIT": DUPLICATE}
@@ -76,3 +77,22 @@ def test_transaction_restart_in_a_procedure_is_detected(
 
     assert counter.deliver(handle) == LEFT[end]
     assert counter.deliver() == THEN[end]
+
+
+@pytest.mark.parametrize(
+    ("driver_case", "statements"),
+    [
+        ("psycopg", ["ROLLBACK AND CHAIN"]),
+        ("psycopg", ["ROLLBACK; BEGIN"]),
+        ("psycopg2", ["ROLLBACK AND CHAIN"]),
+        ("psycopg2", ["ROLLBACK", "BEGIN"]),
+    ],
+    indirect=["driver_case"],
+)
+def test_documented_restarts_that_libpq_drivers_cannot_report(driver_case: DriverCase, statements: list[str]) -> None:
+    def handle(session: Session, message: str) -> None:
+        for sql in statements:
+            execute_raw(session, sql)
+        apply(session, message)
+
+    assert driver_case[0].deliver(handle, sessions=sessions(driver_case)) == DeliveryResult("PROCESSED", 1, 0)

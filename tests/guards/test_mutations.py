@@ -155,6 +155,7 @@ NO_NESTING = Change("runtime", "if not isinstance(owner, Engine) and owner.in_tr
 NO_TWO_PHASE_CHECK = Change("runtime", "if session.twophase:", "if False:")
 NO_BEGIN_AGAIN = Change("runtime", "        session.begin()\n", "")
 NO_SAVEPOINT = Change("guards", "RELEASE SAVEPOINT inbox_marker", "SELECT 1")
+NO_STATUS = Change("guards", "has_left_transaction(connection) or ", "")
 NO_READ_BACK = Change("runtime", "find_handled(sessions, consumer, key) or conflict", "Handled(Outcome.DUPLICATE)")
 NO_OWN_TRANSACTION = (
     Change("runtime", 'connection.dialect.name == "postgresql" and not guard.unfinished', "True"),
@@ -226,8 +227,8 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
     "connection given back": ("sqlite", (NO_RESET,), returned_to_pool, REFUSED),
     "connection given back on postgresql": ("postgresql", (NO_RESET,), returned_to_pool, REFUSED),
     "connection that is shared": ("sqlite", (NO_SHARING,), shared, rolled_back("LookupError")),
-    "close of a session beside": ("sqlite", (NO_SAVEPOINT,), other_session_closed, REFUSED),
-    "two at once on one connection": ("sqlite", (NO_SAVEPOINT,), at_once, REFUSED),
+    "close of a session beside": ("sqlite", (NO_SAVEPOINT, NO_STATUS), other_session_closed, REFUSED),
+    "two at once on one connection": ("sqlite", (NO_SAVEPOINT, NO_STATUS), at_once, REFUSED),
     "error of asyncpg alone": ("postgresql", (NO_DRIVER,), unseen_by_asyncpg, REFUSED),
     "transaction that is joined": ("postgresql", (NO_NESTING, NO_FINAL_CHECK), joined, REFUSED),
     "session with work of before": ("sqlite", (NO_NESTING,), earlier_work, REFUSED),

@@ -183,10 +183,12 @@ def test_session_that_joined_a_transaction(counter: Counter, mode: str, result: 
 def test_nested_delivery_to_another_package_is_rejected(in_memory: Counter) -> None:
     other = replace(in_memory, package=generated(SYNC + "table: other_inbox\n"))
     other.package.models.Base.metadata.create_all(in_memory.engine)
-    inner = []
-    handler = after_applying(lambda _: inner.append(other.deliver()))
-    assert in_memory.deliver(handler) == rolled_back()
-    assert [result.status for result in inner] == ["AtomicityError"]
+
+    def deliver_other(_: Session) -> None:
+        with pytest.raises(other.package.AtomicityError):
+            other.package.runtime.consume(sessionmaker(other.engine), "credit", other.key, other.message, apply)
+
+    assert in_memory.deliver(after_applying(deliver_other)) == rolled_back()
     in_memory.assert_intact()
 
 

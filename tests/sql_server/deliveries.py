@@ -9,7 +9,7 @@ from types import ModuleType
 from typing import Any
 from uuid import uuid4
 
-from sqlalchemy import Engine, event, text
+from sqlalchemy import Engine, event, exc, text
 from sqlalchemy.orm import sessionmaker
 
 from tests.sql_server.server.database import Database
@@ -43,6 +43,12 @@ DUPLICATE = DeliveryResult("DUPLICATE", (1, 1))
 def apply(session: Any, message: str) -> None:
     """Apply the effect."""
     session.execute(text("INSERT INTO credits (message) VALUES (:message)"), {"message": message})
+
+
+def swallow_an_error(session: Any) -> None:
+    """Violate a unique key, which ends the transaction under XACT_ABORT."""
+    with suppress(exc.DBAPIError):
+        session.execute(text("INSERT INTO orders (number) VALUES ('twice'), ('twice')"))
 
 
 def faulty(act: Callable[[Any], object]) -> Handler:

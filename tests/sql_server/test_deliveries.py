@@ -9,8 +9,20 @@ from collections.abc import Callable
 
 import pytest
 from sqlalchemy import event
+from sqlalchemy.orm import Session
 
-from tests.sql_server.deliveries import DUPLICATE, NEW, REFUSED, Bench, DeliveryResult, apply, faulty, raw, sent
+from tests.sql_server.deliveries import (
+    DUPLICATE,
+    NEW,
+    REFUSED,
+    Bench,
+    DeliveryResult,
+    apply,
+    faulty,
+    raw,
+    sent,
+    swallow_an_error,
+)
 
 # Handlers that break the transaction after applying their effect.
 BREAKS_TRANSACTION = {
@@ -159,3 +171,23 @@ def test_marker_of_another_instance_does_not_hide_a_rollback(bench: Bench) -> No
     assert result.status == "AtomicityError"
     assert result.left in ((1, 1), (2, 1))
     assert bench.deliver(bench.sessions(), message) == DeliveryResult("DUPLICATE", result.left)
+
+
+def test_nothing_is_committed_after_a_swallowed_error_that_ended_the_transaction(bench: Bench) -> None:
+    def swallow_and_continue(session: object, message: str) -> None:
+        swallow_an_error(session)
+        apply(session, message)
+
+    sessions, message = bench.sessions("SET XACT_ABORT ON"), bench.message()
+    assert bench.deliver(sessions, message, swallow_and_continue) == DeliveryResult("AtomicityError", REFUSED)
+    assert bench.deliver(sessions, message) == NEW
+
+
+def test_handler_continues_after_an_error_inside_a_savepoint(bench: Bench) -> None:
+    def recover(session: Session, message: str) -> None:
+        with session.begin_nested() as savepoint:
+            swallow_an_error(session)
+            savepoint.rollback()
+        apply(session, message)
+
+    assert bench.deliver(bench.sessions(), bench.message(), recover) == NEW

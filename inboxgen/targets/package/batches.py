@@ -46,7 +46,7 @@ class BatchesContext(SharedContext):
     @property
     def falls_back_to_autocommit(self) -> bool:
         """Whether a driver commits each statement separately once its transaction has ended."""
-        return self.mssql or "asyncpg" in self.drivers
+        return self.mssql or not {"asyncpg", "psycopg2"}.isdisjoint(self.drivers)
 
     @property
     def options(self) -> dict[str, str]:

@@ -42,9 +42,10 @@ class GuardsContext(SharedContext):
         return self._drivers_checked_by(TransactionCheck.STATUS)
 
     @property
-    def tracks_first_statement(self) -> bool:
-        """Whether a check must distinguish a transaction that has ended from one that has not begun."""
-        return bool(self.libpq_drivers) or (self.natural and self.mssql)
+    def transaction_status_checks(self) -> dict[str, str]:
+        """The expression that detects an open transaction, by driver."""
+        drivers = [DRIVERS[name] for name in sorted(self.drivers)]
+        return {driver.sqlalchemy: driver.in_transaction for driver in drivers if driver.in_transaction}
 
     @property
     def autocommit_checks(self) -> dict[str, str]:
