@@ -236,3 +236,46 @@ def test_purge_deletes_only_expired_markers(app):
             purged = app.package.purge(sessionmaker(session.bind))
     assert purged.rows == 1
     assert app.committed() == {"credit", "effect"}
+
+
+@pytest.mark.parametrize("through", ["session", "driver"])
+def test_only_the_block_that_lost_the_transaction_is_to_blame(app, through):
+    def lose_transaction():
+        with pytest.raises(app.package.AtomicityError) as culprit, app.block(session):
+            (session if through == "session" else session.connection().connection).rollback()
+        assert app.package.classify(culprit.value).name == "OTHER"
+
+    with app.session() as session:
+        lose_transaction()
+        for follow in (lambda: app.deliver(session), session.commit):
+            with pytest.raises(exc.PendingRollbackError) as innocent:
+                follow()
+            assert app.package.classify(innocent.value).name == "TRANSIENT"
+        session.rollback()
+        with (
+            pytest.raises((exc.SQLAlchemyError, app.package.AtomicityError)) as outer,
+            app.block(session, "email"),
+        ):
+            lose_transaction()
+            app.insert(session, "without marker")
+        assert app.package.classify(outer.value).name == "OTHER"
+
+
+def test_block_that_continues_after_its_failed_flush_is_to_blame(app):
+    with app.session() as session:
+        app.insert(session, "earlier")
+        with pytest.raises(exc.PendingRollbackError) as raised, app.block(session):
+            app.add(session, "earlier")
+            with suppress(exc.DBAPIError):
+                session.flush()
+            app.insert(session, "later")
+        assert app.package.classify(raised.value).name == "CONFLICT"
+
+
+@on("sqlite", "postgresql")
+def test_block_that_invalidates_the_connection_is_to_blame(app):
+    with app.session() as session:
+        with pytest.raises(app.package.AtomicityError, match="ended") as raised, app.block(session):
+            session.connection().invalidate()
+        assert app.package.classify(raised.value).name == "OTHER"
+        assert_needs_rollback(app, session)

@@ -140,8 +140,10 @@ def test_deadlock_is_raised_and_prevents_the_commit(app, where):
             except exc.DBAPIError as error:
                 assert "Deadlock" in str(error.orig)
                 assert app.package.classify(error).name == "TRANSIENT"
-                with pytest.raises(exc.PendingRollbackError):
-                    session.commit()
+                for follow in (lambda: app.deliver(session), session.commit):
+                    with pytest.raises(exc.PendingRollbackError) as raised:
+                        follow()
+                    assert app.package.classify(raised.value).name == "TRANSIENT"
                 session.rollback()
                 session.commit()
                 return None

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import exc, text
 
 from tests.generated import generated
-from tests.sql_server.deliveries import SPEC, apply
+from tests.sql_server.deliveries import SPEC, apply, raw, swallow_an_error
 
 CALLER = SPEC + "transaction: caller\n"
 
@@ -40,4 +40,30 @@ def test_procedure_that_changes_the_transaction_prevents_the_commit(bench, proce
             apply(session, message)
         with pytest.raises(exc.PendingRollbackError):
             session.commit()
+    assert bench.count(message) == (0, 0)
+
+
+def test_nothing_is_committed_after_a_swallowed_error_that_ended_the_transaction(bench):
+    message = bench.message()
+    with bench.sessions("SET XACT_ABORT ON")() as session, pytest.raises(exc.DBAPIError), block(session, message):
+        swallow_an_error(session)
+        apply(session, message)
+    assert bench.count(message) == (0, 0)
+
+
+def test_undone_block_does_not_leave_a_nested_transaction(bench):
+    """The caller's COMMIT would end only the nested one, and store nothing."""
+    with bench.sessions()() as session:
+        with pytest.raises(LookupError), block(session, bench.message()):
+            raw("BEGIN TRANSACTION")(session, bench.message())
+            raise LookupError
+        with pytest.raises(exc.PendingRollbackError):
+            session.commit()
+
+
+def test_swallowed_error_is_raised_although_the_transaction_survived(bench):
+    message = bench.message()
+    with bench.sessions()() as session, pytest.raises(exc.DBAPIError), block(session, message):
+        swallow_an_error(session)
+        apply(session, message)
     assert bench.count(message) == (0, 0)

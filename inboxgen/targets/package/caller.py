@@ -81,7 +81,7 @@ def caller_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
         modules |= {f"faults/{name}": FaultsContext(inbox) for name in shared.fault_modules}
     else:
         modules["faults"] = SingleFaultsContext(inbox, f"faults/{shared.fault_modules[0]}")
-    for name in ("__init__", "consumers", "guards", "lost_work", "runtime"):
+    for name in ("__init__", "consumers", "guards", "loaded_objects", "lost_work", "runtime"):
         modules[name] = CallerContext(inbox, f"caller/{name}")
     if models.custom_types:
         modules["column_types"] = models
