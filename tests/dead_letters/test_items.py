@@ -112,7 +112,7 @@ class Service:
 
     @property
     def letters(self):
-        keys = self.read(self.package.models.DeadLetter.message_key)
+        keys = [row.message_key for row in self.read(self.package.models.DeadLetter) if row.state != "shared"]
         return sorted(json.loads(key)["message_id"] if key else "" for key in keys)
 
 

@@ -32,7 +32,7 @@ MUTATIONS: dict[str, tuple[Change, Callable[..., None], str]] = {
         "sqlite",
     ),
     "separate row for a mismatch": (
-        Change("dead_letters", "key.columns(), body)", "key.columns())"),
+        Change("letter_identity", "parts, body)", "parts)"),
         test_failures.test_a_mismatch_gets_a_separate_row,
         "sqlite",
     ),

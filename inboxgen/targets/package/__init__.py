@@ -104,7 +104,8 @@ def _generated_modules(inbox: Inbox) -> dict[str, Context]:
     if inbox.versions:
         modules["versions"] = VersionsContext(inbox, inbox.versions)
     if inbox.letters:
-        modules |= dict.fromkeys(("dead_letters", "letter_headers", "letter_keys"), DeadLettersContext(inbox))
+        names = ("dead_letters", "letter_headers", "letter_identity", "letter_keys", "shared_bodies")
+        modules |= dict.fromkeys(names, DeadLettersContext(inbox))
         modules["failures"] = DispatchContext(inbox)
     if inbox.letters or inbox.transport:
         modules |= decoding_modules(inbox)

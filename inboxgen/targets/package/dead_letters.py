@@ -1,4 +1,4 @@
-"""The context of `package/dead_letters.py.j2`, `letter_headers.py.j2` and `letter_keys.py.j2`."""
+"""The context of `package/dead_letters.py.j2`, `letter_*.py.j2` and `shared_bodies.py.j2`."""
 
 from __future__ import annotations
 
@@ -76,9 +76,9 @@ class DeadLettersContext(DispatchContext):
         return next((column.column for column in self.inbox.key if column.field == self.fallback_field), None)
 
     @property
-    def is_webhook(self) -> bool:
-        """Whether messages arrive as HTTP requests."""
-        return self.inbox.transport is not None and self.inbox.transport.broker == "webhook"
+    def has_former_identities(self) -> bool:
+        """Whether inboxgen 0.3 gave some of this spec's dead letters other identities."""
+        return self.holds_items or self.decoding.indexes_items or bool(self.body_counter)
 
     @property
     def fingerprinted(self) -> tuple[str, ...]:

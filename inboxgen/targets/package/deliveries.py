@@ -9,6 +9,9 @@ from inboxgen.model import Consumer
 from inboxgen.targets.package.decoding import DecodingContext, reader
 from inboxgen.targets.package.shared import SharedContext
 
+# The field of the body that a preset's producer changes when it resends a message.
+_BODY_COUNTERS = {"pubsub": "deliveryAttempt", "stripe": "pending_webhooks"}
+
 
 @dataclass(frozen=True)
 class DispatchContext(SharedContext):
@@ -18,6 +21,26 @@ class DispatchContext(SharedContext):
     def decoding(self) -> DecodingContext:
         """The features of the generated `decoding` package."""
         return DecodingContext(self.inbox)
+
+    @property
+    def is_webhook(self) -> bool:
+        """Whether messages arrive as HTTP requests."""
+        return self.inbox.transport is not None and self.inbox.transport.broker == "webhook"
+
+    @property
+    def splits(self) -> bool:
+        """Whether finding a delivery's messages is a step of its own, which can fail before any key is known."""
+        return self.decoding.has_items or self.decoding.runs_decoder_first
+
+    @property
+    def holds_items(self) -> bool:
+        """Whether a delivery's items are stored before the first handler runs, because it may never be resent."""
+        return self.is_webhook and self.splits and self.inbox.letters is not None
+
+    @property
+    def body_counter(self) -> str:
+        """The field of the body that does not distinguish dead letters, or empty."""
+        return _BODY_COUNTERS.get(self.inbox.producer.preset, "") if self.inbox.producer else ""
 
     @property
     def keeps_encoded_ids(self) -> bool:
@@ -46,11 +69,6 @@ class DeliveriesContext(DispatchContext):
         """Whether the worker looks for records that are older than the retention period."""
         has_broker_timestamp = not self.client.integration_call or self.client.broker == "sqs"
         return self.inbox.retention is not None and has_broker_timestamp
-
-    @property
-    def splits(self) -> bool:
-        """Whether finding a delivery's messages is a step of its own, which can fail before any key is known."""
-        return self.decoding.has_items or self.decoding.runs_decoder_first
 
     @property
     def batches(self) -> list[Consumer]:

@@ -9,7 +9,7 @@ from inboxgen.brokers import Client
 from inboxgen.model import Inbox
 from inboxgen.model.presets import CLOUDEVENTS
 from inboxgen.model.producer import DEFAULT_BODY_BYTES
-from inboxgen.targets.package.decoding import DecodingContext
+from inboxgen.targets.package.deliveries import DispatchContext
 from inboxgen.targets.package.shared import SharedContext
 
 # The templates in `package/verify/`. The other presets are verified with a shared token.
@@ -44,6 +44,7 @@ def webhook_modules(inbox: Inbox, client: Client) -> dict[str, SharedContext]:
         "handshakes": context.handshake,
         "key_sources": context.named_key_fields,
         "outages": inbox.letters,
+        "store_first": context.holds_items,
     }
     # A verify.py still imports `settings` after its preset is removed from the spec.
     names = ["__init__", "endpoint", "limits", "replies", "settings"]
@@ -52,15 +53,10 @@ def webhook_modules(inbox: Inbox, client: Client) -> dict[str, SharedContext]:
 
 
 @dataclass(frozen=True)
-class WebhookContext(SharedContext):
+class WebhookContext(DispatchContext):
     """The context of the templates in `package/webhook/`."""
 
     client: Client
-
-    @property
-    def decoding(self) -> DecodingContext:
-        """The features of the `decoding` package."""
-        return DecodingContext(self.inbox)
 
     @property
     def preset(self) -> str:
