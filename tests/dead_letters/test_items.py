@@ -255,6 +255,21 @@ def test_the_decoder_runs_once_and_its_failures_are_counted(start, monkeypatch):
     assert (service.effects, service.letters) == (list("abcdef"), [])
 
 
+@pytest.mark.parametrize("consumer", ["single", "bulk"])
+def test_the_body_is_stored_once_until_its_last_item_is_applied(start, consumer):
+    service = start(OWN_DECODER)
+    bodies = service.package.models.DeadLetter.body
+    service.errors = dict.fromkeys("ab", LookupError())
+    delivery = service.delivery("a", "b", "c")
+    for id in "ab":
+        (decision,) = service.decide(consumer, delivery)
+        assert [body for body in service.read(bodies) if body] == [delivery.body]
+        del service.errors[id]
+        delivery = delivery.retried(decision.headers)
+    assert service.settle(consumer, delivery) == ["ACKNOWLEDGE"]
+    assert (service.effects, service.read(bodies)) == (["a", "b", "c"], [])
+
+
 @both_decoders
 def test_items_with_one_key_do_not_share_a_letter(start, spec):
     service = start(spec)

@@ -19,8 +19,9 @@ dead_letters: true
 """
 
 
-def test_a_crash_in_any_item_makes_the_delivery_suspect(tmp_path, monkeypatch):
-    package = generated(SPEC)
+@pytest.mark.parametrize("spec", [SPEC, SPEC + "decoder: own\n"], ids=["json", "own"])
+def test_a_crash_in_any_item_makes_the_delivery_suspect(spec, tmp_path, monkeypatch):
+    package = generated(spec)
     deliveries = import_module(f"{package.__name__}.deliveries")
     engine = sa.create_engine(f"sqlite:///{tmp_path}/inbox.db", poolclass=sa.NullPool)
     package.Marker.metadata.create_all(engine)

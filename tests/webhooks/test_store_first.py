@@ -2,7 +2,7 @@
 
 import json
 from collections import Counter
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, contextmanager
 from datetime import UTC, datetime
 from itertools import count
@@ -12,6 +12,7 @@ from threading import Barrier, Event
 import pytest
 from sqlalchemy import Engine, create_engine, event, insert
 from sqlalchemy.exc import TimeoutError as PoolTimeout
+from sqlalchemy.orm import sessionmaker
 from sqlalchemy.pool import NullPool
 
 from tests.generated import generated
@@ -47,11 +48,11 @@ def server(start, kind):
 
 @contextmanager
 def before_each_commit(action):
-    """Call `action` with the number of each commit, starting at 1."""
+    """Call `action` with the connection and number of each commit, starting at 1."""
     numbers = count(1)
 
-    def listener(_connection):
-        action(next(numbers))
+    def listener(connection):
+        action(connection, next(numbers))
 
     event.listen(Engine, "commit", listener)
     try:
@@ -63,8 +64,9 @@ def before_each_commit(action):
 def crashes_at(commit, function, *arguments):
     """Call a function, and return whether it got as far as this commit, which then does not happen."""
 
-    def crash(number):
+    def crash(connection, number):
         if number >= commit:
+            connection.invalidate()
             raise Crash
 
     with before_each_commit(crash):
@@ -157,8 +159,9 @@ def test_an_outage_leaves_the_later_items_stored(server):
 
 @pytest.mark.parametrize("kind", ["each"])
 def test_no_handler_runs_if_the_items_cannot_be_stored(server):
-    def fail_once(number):
+    def fail_once(connection, number):
         if number == 1:
+            connection.invalidate()
             raise LookupError
 
     with before_each_commit(fail_once):
@@ -269,6 +272,58 @@ def test_replay_splits_a_delivery_without_copying_its_body(server):
     server.errors.clear()
     assert server.command("dead-letters replay --all").code == 0
     assert (server.effects, server.rows) == (Counter("abc"), [])
+
+
+@on_every_database
+def test_a_body_is_not_deleted_while_an_item_is_being_stored(start):
+    server = start(SPECS["each"] + "decoder: own\n")
+    assert crashes_at(7, server.post_batch, "a", "b")
+    assert [row.state for row in server.rows] == ["shared"]
+    cleanups = []
+
+    def clean_up():
+        server.package.operations.in_transaction(
+            sessionmaker(server.engine), server.package.shared_bodies.release_bodies
+        )
+
+    def interleave(_connection, number):
+        if number == 2:
+            cleanups.append(pool.submit(clean_up))
+            wait(cleanups, timeout=0.3)
+
+    with ThreadPoolExecutor(1) as pool, before_each_commit(interleave):
+        assert crashes_at(4, server.post_batch, "a", "b")
+    cleanups[0].result()
+    assert "already handled" in server.command("dead-letters replay --all").out
+    assert server.rows == []
+
+
+@both_decoders
+def test_what_each_leaves_unread_has_one_row_from_the_start(start, kind):
+    server = start(SPECS[kind].replace("each: body,", 'each: "body.*.events",'))
+    content = [{"events": [{"id": "a"}, {"id": "b"}]}, {"statuses": []}]
+    server.errors["a"] = Crash()
+    for nonce in "12":
+        with pytest.raises(Crash):
+            server.post(content, nonce=nonce)
+    assert server.listed() == [("", "waiting", 0), ("a", "at work", 2), ("b", "waiting", 0)]
+    server.errors.clear()
+    assert server.post(content, nonce="3") == 204
+    assert server.command("dead-letters replay --all").code == 1
+    assert (server.effects, [json.loads(row.body) for row in server.rows]) == (Counter("ab"), [content])
+
+
+def test_an_item_stays_stored_while_another_request_has_its_claim(start):
+    server = start(SPECS["each"].replace("[credit]", "{credit: {effect: external, lease: 1m}}"))
+    statuses = []
+
+    def send_other_content(message, claim):
+        if message["id"] == "a":
+            statuses.append(server.post_batch("a", "b", text="other"))
+
+    getattr(server.package, "handlers.credit").handle = send_other_content
+    assert (server.post_batch("a"), statuses) == (204, [503])
+    assert server.listed() == [("a", "retrying", 0)]
 
 
 @pytest.mark.parametrize(("kind", "content"), [("pubsub", push), ("stripe", stripe_event)])
