@@ -128,7 +128,7 @@ def test_an_item_that_always_crashes_does_not_condemn_the_others(server):
     with pytest.raises(Crash):
         server.command("dead-letters replay --all")
     assert server.effects == Counter("b")
-    assert server.post_batch("a", "b", None, traceparent="2") == 204
+    assert server.post_batch("a", "b", None, traceparent="3") == 204
     assert server.listed() == [("", "failed", 1), ("a", "died", 3)]
 
 
