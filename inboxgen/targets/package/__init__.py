@@ -107,6 +107,7 @@ def _generated_modules(inbox: Inbox) -> dict[str, Context]:
         names = ("dead_letters", "letter_headers", "letter_identity", "letter_keys", "shared_bodies")
         modules |= dict.fromkeys(names, DeadLettersContext(inbox))
         modules["failures"] = DispatchContext(inbox)
+        modules["credentials"] = DeadLettersContext(inbox)
     if inbox.letters or inbox.transport:
         modules |= decoding_modules(inbox)
         modules["envelope"] = shared

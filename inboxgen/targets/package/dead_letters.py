@@ -1,4 +1,4 @@
-"""The context of `package/dead_letters.py.j2`, `letter_*.py.j2` and `shared_bodies.py.j2`."""
+"""The context of `package/dead_letters.py.j2` and of the modules that it uses to store a message."""
 
 from __future__ import annotations
 
