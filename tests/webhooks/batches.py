@@ -41,6 +41,7 @@ class Server:
         self.package = Package(spec)
         self.engine = engine
         self.errors = {}
+        self.calls = []
         self._call = call
         self._is_cloudevents = "cloudevents" in spec
         self._url = engine.url.set(drivername=ASYNC_DRIVERS[engine.name]) if "async" in spec else None
@@ -48,6 +49,7 @@ class Server:
         self._harness.set_handler("credit", self._apply)
 
     def _apply(self, session, message):
+        self.calls.append(message["id"])
         if message["id"] in self.errors:
             raise self.errors[message["id"]]
         session.execute(shop.credit(message["id"]))

@@ -132,6 +132,16 @@ def test_an_item_that_always_crashes_does_not_condemn_the_others(server):
     assert server.listed() == [("", "failed", 1), ("a", "died", 3)]
 
 
+@on_every_database
+@pytest.mark.parametrize("kind", ["each"])
+def test_waiting_items_are_replayed_in_the_order_of_their_batch(server):
+    crash_in_handler(server, "a", *"agfedcb")
+    server.errors.clear()
+    server.calls.clear()
+    assert server.command("dead-letters replay --all").code == 0
+    assert server.calls == list("gfedcba")
+
+
 @every_batch
 def test_resends_with_changing_headers_share_their_rows(server):
     server.errors["a"] = LookupError()
@@ -196,19 +206,26 @@ def test_simultaneous_copies_are_accepted_and_leave_no_row(server):
     copies = 14
     together = Barrier(copies)
 
-    def send(ids):
+    def send(ids, number):
         together.wait()
-        return server.post_batch(*ids)
+        return server.post_batch(*(ids if number % 2 else reversed(ids)), traceparent=str(number))
 
     server.post_batch()  # imports the modules
     with ThreadPoolExecutor(copies) as pool:
         for ids in ("a", "bcd"):
-            assert list(pool.map(send, [ids] * copies)) == [204] * copies
+            assert list(pool.map(send, [ids] * copies, range(copies))) == [204] * copies
     assert (server.effects, server.rows) == (Counter("abcd"), [])
 
 
 @pytest.mark.parametrize("kind", ["own"])
-def test_copies_that_exhaust_the_count_while_decoding_leave_no_row(server, monkeypatch):
+@pytest.mark.parametrize("is_read", [False, True])
+def test_copies_that_exhaust_the_count_while_decoding_leave_no_row_unless_they_may_differ(server, monkeypatch, is_read):
+    def decode(body, headers):
+        if is_read:
+            headers.get("x-request-id")
+        return json.loads(body)
+
+    monkeypatch.setattr(server.package.decoding.bodies, "decode", decode)
     all_counted = Barrier(4)
     resume = Event()
     items_of = server.package.deliveries.items_of
@@ -222,12 +239,12 @@ def test_copies_that_exhaust_the_count_while_decoding_leave_no_row(server, monke
     with ThreadPoolExecutor(3) as pool:
         running = [pool.submit(server.post_batch, "a", "b") for _ in range(3)]
         all_counted.wait(30)
-        status = server.post_batch("a", "b")
+        status = server.post_batch("a", "b", **{"x-request-id": "4"})
         listed = server.listed()
         resume.set()
     assert (status, listed) == (204, [("", "died", 3)])
     assert [future.result() for future in running] == [204] * 3
-    assert (server.effects, server.rows) == (Counter("ab"), [])
+    assert (server.effects, [row.reason for row in server.rows]) == (Counter("ab"), ["died"] if is_read else [])
 
 
 @pytest.mark.parametrize("kind", ["own"])
@@ -250,7 +267,8 @@ def test_the_items_of_an_own_decoder_share_one_body(server):
     server.errors = dict.fromkeys("abc", server.package.runtime.PermanentFailure())
     assert server.post_batch(*"abc", None, text="x" * 1000) == 204
     (body,) = [row.body for row in server.rows if row.body]
-    first, *others = [row["id"] for row in server.command("dead-letters list --json").data]
+    listed = sorted(server.command("dead-letters list --json").data, key=lambda row: row["message_key"] or "~")
+    first, *others = [row["id"] for row in listed]
     shown = server.command(f"dead-letters show {first} --body --json").data
     assert (len(others), shown[0]["body"]) == (3, json.loads(body))
 
