@@ -126,5 +126,10 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
 
     # During a rolling deployment, the released code also gets rows that the new code wrote.
     assert [run(post, tree.root, url, [good, replayed], [replayed])[0] for _ in range(2)] == [503, 204]
-    assert run(replay_all, old, url) == (1, [replayed])
+    if released == WEBHOOK_OWN_DECODER:
+        # The released commands cannot read a shared body, and must leave its rows alone.
+        assert run(replay_all, old, url) == (1, [])
+        assert run(replay_all, tree.root, url) == (1, [replayed])
+    else:
+        assert run(replay_all, old, url) == (1, [replayed])
     assert run(stored_letters, old, url) == [(state, body)]
