@@ -2,7 +2,6 @@
 """The command line of the app_async inbox: `python -m app_async_inbox --help`."""
 
 import asyncio
-import json
 import sys
 from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
 from pathlib import Path
@@ -25,6 +24,7 @@ from .operations import (
     dead_letters,
     decode,
     driver_message,
+    exact_json,
     probe,
     stats,
     unfinished,
@@ -73,7 +73,7 @@ def main() -> int:
         _print_error(str(error))
         return error.code
     if options.json:
-        print(json.dumps(answer.data, default=str, indent=2))
+        print(exact_json.dumps(answer.data, indent=2))
     elif answer.raw is not None:
         sys.stdout.buffer.write(answer.raw)
     else:

@@ -16,7 +16,7 @@ from . import messages
 from .batch_statements import Row, blocks, claim_all, find_all
 from .classifier import Verdict, classify, describe, diagnose
 from .faults import Fault
-from .guards import AtomicityError
+from .guards import AtomicityError, has_left_transaction
 from .key import MessageKey
 from .other_sessions import current_watch
 from .runtime import (
@@ -259,12 +259,15 @@ class Batch:
     def _expect_transaction(self, connection: Connection, indexes: list[int]) -> None:
         """Fail these messages if their handler ended the transaction.
 
-        Some drivers would otherwise autocommit the statements of the later handlers.
+        Some drivers would otherwise autocommit the raw statements of later handlers.
         """
         is_open = True
         if connection.dialect.name == "mssql":
             trancount = connection.exec_driver_sql("SELECT @@TRANCOUNT")
             is_open = bool(trancount.scalar())
+        is_usable = not (connection.closed or connection.invalidated)
+        if is_usable and connection.dialect.driver in ("asyncpg", "psycopg2"):
+            is_open = not has_left_transaction(connection)
         if not is_open:
             error = AtomicityError(
                 "the handler ended the batch's transaction. Use session.begin_nested() "

@@ -2,8 +2,9 @@
 """Watch one session and its connection while a `deduplicate_*` block is open."""
 
 import re
-from collections.abc import Callable
-from contextlib import ExitStack
+from collections.abc import Callable, Generator
+from contextlib import ExitStack, contextmanager, suppress
+from contextvars import ContextVar
 from typing import Any, NamedTuple, NoReturn
 from weakref import WeakSet, ref
 
@@ -13,6 +14,12 @@ from sqlalchemy.orm import Session, SessionTransaction
 from .classifier import Verdict, classify
 
 _COMMIT_IN_BLOCK = "commit() was called inside the block. Commit after the block."
+TRANSACTION_ENDED = (
+    "the transaction failed or ended inside the block. Roll back the session. To undo "
+    "the block's work, raise an exception instead of calling rollback()."
+)
+# The key in Session.info. All inboxes share it, because their blocks can nest.
+_OPEN_BLOCKS = "inbox_open_blocks"
 
 # The references are weak because an exception from a signal handler can skip close().
 _open_guards: set[ref["Guard"]] = set()
@@ -22,7 +29,7 @@ _watched_dialects: WeakSet[Dialect] = WeakSet()
 class AtomicityError(Exception):
     """The marker and the effect cannot be committed together. Do not acknowledge.
 
-    If `misconfigured` is true, the engine was rejected before the block ran.
+    If `misconfigured` is true, the engine or session was rejected before the block ran.
     """
 
     def __init__(self, *args: object, misconfigured: bool = False) -> None:
@@ -44,6 +51,8 @@ class Guard:
         # Whether the last statement was such a rollback.
         self.has_rolled_back = False
         self.may_release = False
+        # Whether a statement has succeeded, so that the driver is in a transaction.
+        self._has_begun = False
         # On SQL Server, the id of the marker that the claim inserted.
         self.marker_id: int | None = None
         self._savepoint = savepoint
@@ -97,12 +106,18 @@ class Guard:
         conn.connection.rollback()
         self._reject(_COMMIT_IN_BLOCK)
 
-    def _before_statement(self, statement: str, **_: object) -> None:
+    def _before_statement(self, conn: Connection, statement: str, **_: object) -> None:
         self.has_rolled_back = False
         if command := _forbidden_command(statement, self.connection.dialect.name):
             self._reject(
                 f"{command} ends or outlasts the transaction. Run it outside the block."
             )
+        if self._has_begun and has_left_transaction(conn):
+            self._reject(TRANSACTION_ENDED)
+        # pymssql would autocommit if an error has ended the transaction.
+        is_rollback = statement.upper().startswith("ROLLBACK TRAN")
+        if conn.dialect.driver == "pymssql" and self.errors and not is_rollback:
+            self._reject(TRANSACTION_ENDED)
 
     def _after_statement(
         self, statement: str, cursor: Any, context: Any, **_: object
@@ -113,6 +128,7 @@ class Guard:
             if context.execution_options.get("claimed_by") is self:
                 row = cursor.fetchone()
                 self.marker_id = None if row is None else int(row[0])
+        self._has_begun = True
         sql = statement.upper()
         if sql.startswith("SAVE"):
             self._errors_before_savepoint[sql.split()[-1]] = len(self.errors)
@@ -130,6 +146,31 @@ def _record_error(context: ExceptionContext) -> None:
         guard = reference()
         if guard and guard.connection is context.connection:
             guard.errors.append(error)
+
+
+@contextmanager
+def innermost_block(session: Session) -> Generator[None]:
+    """Register a block, unless the session's innermost open block does not enclose it.
+
+    Otherwise one block's rollback would undo the other's writes, but not its marker.
+    """
+    # Each variable is true inside its block, and in the tasks that the block starts.
+    open_blocks: list[ContextVar[bool]] = session.info.setdefault(_OPEN_BLOCKS, [])
+    if open_blocks and not open_blocks[-1].get():
+        raise AtomicityError(
+            "another task or thread has an open block on this session. Give each one "
+            "its own session.",
+            misconfigured=True,
+        )
+    is_inside = ContextVar("is_inside_block", default=False)
+    token = is_inside.set(True)
+    open_blocks.append(is_inside)
+    try:
+        yield
+    finally:
+        open_blocks.remove(is_inside)
+        with suppress(ValueError):  # the block can end in another context
+            is_inside.reset(token)
 
 
 def require_transaction(connection: Connection) -> None:
@@ -190,6 +231,27 @@ def _check_engine(driver_name: str, dbapi_connection: object) -> None:
             "the engine is in AUTOCOMMIT mode. Use an engine with transactions.",
             misconfigured=True,
         )
+
+
+# Whether a connection is in a transaction, for the drivers that know it without a round
+# trip. A lost connection counts as open, so that its next statement reports the outage.
+_IS_IN_TRANSACTION: dict[str, Callable[[Any], object]] = {
+    "psycopg": lambda driver: driver.info.transaction_status,
+    "psycopg2": lambda driver: driver.info.transaction_status,
+    "pysqlite": lambda driver: driver.in_transaction,
+}
+
+
+def has_left_transaction(connection: Connection) -> bool:
+    """Return whether the driver reports that it has no transaction."""
+    is_in_transaction = _IS_IN_TRANSACTION.get(connection.dialect.driver)
+    if is_in_transaction is None:
+        return False
+    # The pool's `driver_connection` is None for a detached connection.
+    dbapi_connection: Any = connection.connection.dbapi_connection
+    return not is_in_transaction(
+        connection.dialect.get_driver_connection(dbapi_connection)
+    )
 
 
 class _Syntax(NamedTuple):

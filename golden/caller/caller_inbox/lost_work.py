@@ -18,7 +18,7 @@ def fail_session_commit(transaction: SessionTransaction) -> None:
     private._transaction_is_active = lambda: not private._transaction_is_closed()
 
 
-def restore_as_failed(root: SessionTransaction) -> None:
+def restore_as_failed(root: SessionTransaction, reason: Exception) -> None:
     """Give a session its ended transaction back, in the state after a failed flush."""
     # Discard what the block wrote after the rollback, because it has no marker.
     if replacement := root.session.get_transaction():
@@ -26,6 +26,7 @@ def restore_as_failed(root: SessionTransaction) -> None:
             replacement.rollback()
     private: Any = root
     private._state = SessionTransactionState.DEACTIVE
+    private._rollback_exception = reason
     private.session._transaction = root
 
 

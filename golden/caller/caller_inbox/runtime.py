@@ -5,7 +5,8 @@ A marker is a row that records that a consumer has processed a message, and the 
 its INSERT. The claim and the block share a savepoint, so both are kept or neither is.
 """
 
-from contextlib import closing, suppress
+import sys
+from contextlib import ExitStack, suppress
 from typing import Any, NoReturn, cast
 
 from sqlalchemy import exc
@@ -13,14 +14,22 @@ from sqlalchemy.orm import Session, SessionTransaction, scoped_session
 
 from .classifier import diagnose
 from .faults import Fault
-from .guards import AtomicityError, Guard, require_transaction
+from .guards import (
+    TRANSACTION_ENDED,
+    AtomicityError,
+    Guard,
+    innermost_block,
+    require_transaction,
+)
 from .key import MessageKey
+from .loaded_objects import loaded_values, restore_objects
 from .lost_work import fail_connection_commit, fail_session_commit, restore_as_failed
 from .statements import (
     BIND,
     CLAIM,
     FIND,
     MARKER_TRANCOUNT,
+    TRANCOUNT,
     WRITE_WAL,
     has_synchronous_standby,
 )
@@ -30,10 +39,6 @@ AnySession = Session | scoped_session[Any]
 _CLAIM_SAVEPOINT = "inbox_claim"
 # The marker that rejected a claim can be purged before it is read.
 _CLAIM_ATTEMPTS = 2
-_TRANSACTION_ENDED = (
-    "the transaction failed or ended inside the block. Roll back the session. To undo "
-    "the block's work, raise an exception instead of calling rollback()."
-)
 
 
 class RefusedWithoutMarker(Exception):
@@ -89,6 +94,13 @@ class _Block:
     def __init__(self, session: Session, marker: dict[str, object]) -> None:
         self._session = session
         self._marker = marker
+        with ExitStack() as cleanup:
+            cleanup.enter_context(innermost_block(session))
+            self._begin(session)
+            cleanup.callback(self._guard.close)
+            self._cleanup = cleanup.pop_all()
+
+    def _begin(self, session: Session) -> None:
         # session.connection() would send a pending savepoint before the check.
         if root := session.get_transaction():
             connection = root.connection(BIND["mapper"], clause=BIND["clause"])
@@ -101,11 +113,13 @@ class _Block:
         require_transaction(connection)
         self._flush_earlier_changes()
         self._savepoint = session.begin_nested()
+        self._loaded_values = loaded_values(session)
         self._guard = Guard(self._savepoint, connection)
 
     def enter(self) -> bool:
         """Claim the message, and return whether it is new."""
         try:
+            _mark_changed_for_zope(self._session)
             return self._claim()
         except BaseException as error:
             self.exit(error)
@@ -113,7 +127,7 @@ class _Block:
 
     def exit(self, error: BaseException | None) -> None:
         """Keep the marker and the block's writes, or undo both after an error."""
-        with closing(self._guard):
+        with self._cleanup:
             if error is not None:
                 self._undo(error)
                 return
@@ -186,7 +200,8 @@ class _Block:
         """Return False if the savepoint is already known to be unusable."""
         if self._dialect.name in ("postgresql", "mssql") and self._guard.errors:
             return False  # on this database, any error can have aborted the transaction
-        return self._savepoint.is_active and self._transaction.is_active
+        is_active = self._savepoint.is_active and self._transaction.is_active
+        return is_active and not self._connection.invalidated
 
     def _release(self) -> None:
         """Release the savepoint, which fails if the server ended the transaction."""
@@ -195,12 +210,12 @@ class _Block:
             swallowed = self._guard.undone_error  # a failed flush rolls back by itself
         try:
             if not self._is_intact():
-                raise AtomicityError(_TRANSACTION_ENDED)
+                raise AtomicityError(TRANSACTION_ENDED)
             if self._guard.marker_id is not None:  # SQL Server has no RELEASE
                 marker = {**self._marker, "id": self._guard.marker_id}
                 if self._connection.scalar(MARKER_TRANCOUNT, marker) != 1:
                     raise AtomicityError(
-                        f"@@TRANCOUNT is not 1, or {_TRANSACTION_ENDED}"
+                        f"@@TRANCOUNT is not 1, or {TRANSACTION_ENDED}"
                     )
             self._guard.may_release = True
             self._savepoint.commit()
@@ -209,33 +224,46 @@ class _Block:
             if swallowed and isinstance(error, Exception):
                 raise swallowed from swallowed.orig
             if isinstance(error, exc.DBAPIError) and diagnose(error) is Fault.OTHER:
-                raise AtomicityError(_TRANSACTION_ENDED) from error
+                raise AtomicityError(TRANSACTION_ENDED) from error
             raise
 
     def _undo(self, error: BaseException) -> None:
         """Roll back to the savepoint, or abort the transaction if that fails."""
         original = self._guard.original_error()
+        if isinstance(error, exc.PendingRollbackError):
+            # Without a cause, classify() would blame earlier work in the transaction.
+            cause = original or self._guard.undone_error
+            error.__cause__ = cause or AtomicityError(TRANSACTION_ENDED)
         can_recover = self._transaction.is_active
         if self._dialect.name == "postgresql" and len(self._guard.errors) > 1:
             can_recover = False  # the block swallowed the first error and continued
+        if self._dialect.name == "mssql" and original and self._guard.violation:
+            can_recover = False  # the guard stopped the block after a swallowed error
         is_undone = False
         try:
             if can_recover:
                 with suppress(Exception):  # it must not hide `error`
                     self._savepoint.rollback()
                     # A failed flush has already tried, so the call may send nothing.
-                    is_undone = self._guard.has_rolled_back and not self._guard.errors
+                    if self._guard.has_rolled_back and not self._guard.errors:
+                        restore_objects(self._session, self._loaded_values)
+                        # A savepoint does not undo a nested BEGIN TRANSACTION.
+                        is_nested = (
+                            self._dialect.name == "mssql"
+                            and self._connection.scalar(TRANCOUNT) != 1
+                        )
+                        is_undone = not is_nested
         finally:
             if not is_undone:
                 self._abort()
-        is_masked = isinstance(error, exc.SQLAlchemyError) and error is not original
-        if original and is_masked and not is_undone:
+        is_consequence = isinstance(error, (exc.SQLAlchemyError, AtomicityError))
+        if original and is_consequence and error is not original and not is_undone:
             raise original from original.orig
 
     def _abort(self) -> None:
         """Discard the transaction, so that commit() fails until the next rollback()."""
         if self._session.get_transaction() is not self._root:
-            restore_as_failed(self._root)
+            restore_as_failed(self._root, AtomicityError(TRANSACTION_ENDED))
         fail_session_commit(self._root)
         fail_connection_commit(self._transaction)
         if self._session.get_nested_transaction() is self._savepoint:
@@ -243,3 +271,12 @@ class _Block:
                 self._savepoint.rollback()
             else:
                 self._savepoint.close()
+
+
+def _mark_changed_for_zope(session: Session) -> None:
+    """Make zope.sqlalchemy commit the marker. It notices only the ORM's writes."""
+    if zope := sys.modules.get("zope.sqlalchemy"):
+        for listener in session.dispatch.after_flush:
+            events: Any = getattr(listener, "__self__", None)
+            if isinstance(events, zope.ZopeTransactionEvents):
+                events.mark_changed(session)

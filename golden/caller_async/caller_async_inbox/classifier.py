@@ -60,6 +60,9 @@ def diagnose(error: BaseException) -> Fault:
         # SQLAlchemy's TimeoutError means that the connection pool is exhausted.
         if isinstance(cause, exc.TimeoutError) or _raised_during_checkout(cause):
             no_connection = True
+        # Earlier work lost the transaction. A block that is to blame sets a cause.
+        if isinstance(cause, exc.PendingRollbackError) and cause.__cause__ is None:
+            return Fault.RETRY
         if isinstance(cause, OSError) and _raised_in_asyncpg(cause):
             return Fault.UNAVAILABLE
         fault = _driver_fault(cause, statement)

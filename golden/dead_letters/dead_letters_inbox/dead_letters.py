@@ -7,9 +7,11 @@ The states and reasons in this module are stored values, shared with other relea
 
 import json
 import logging
+import time
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from hashlib import sha256
+from random import uniform
 from secrets import token_bytes
 from typing import Any, NamedTuple, TypeVar
 
@@ -21,13 +23,9 @@ from .classifier import diagnose
 from .faults import Fault
 from .fingerprint import differ
 from .key import MessageKey
-from .letter_headers import (
-    changed_headers,
-    producer_headers,
-    without_credentials,
-    write_headers,
-)
+from .letter_headers import changed_headers, without_credentials, write_headers
 from .letter_headers import stored_headers as stored_headers
+from .letter_identity import identity_of
 from .letter_keys import identify as identify
 from .letter_keys import read_key as read_key
 from .letter_keys import removed_fields, write_key, write_key_columns
@@ -57,6 +55,7 @@ MISMATCH = "mismatch"
 RETRYING = "retrying"  # the last failure was not counted
 EXPIRED = "expired"  # such failures went on for longer than MAX_RETRY_AGE
 PERMANENT = "permanent"  # the handler raised PermanentFailure
+WAITING = "waiting"  # it was stored with its batch, and no attempt has started
 TOO_LARGE = "too large"  # the row has no body, so the broker keeps the message
 
 MAX_RETRY_AGE = 86400  # seconds
@@ -87,7 +86,10 @@ _STATUS_FIELDS = (
     "headers",
     "raw_headers",
 )
-_WRITE_ATTEMPTS = 3
+# Simultaneous copies of a message race to insert its row, and race again whenever one
+# of them deletes it. Every conflict means that another copy has made progress.
+_WRITE_ATTEMPTS = 30
+_MAX_WRITE_PAUSE = 0.05  # seconds
 _WRITE_CONFLICTS = (Fault.RETRY, Fault.UNIQUE_OTHER)
 _CURRENT_TIME = {
     "postgresql": "statement_timestamp()",
@@ -97,7 +99,7 @@ _CURRENT_TIME = {
     "mariadb": "UTC_TIMESTAMP(6)",
 }
 # Maps a consumer's name in the spec to its name in the tables.
-_STORED_NAMES = {
+STORED_NAMES = {
     "credit": "credit",
     "email": "email",
     "search": "search",
@@ -170,6 +172,13 @@ class Letter(NamedTuple):
     identity: bytes
     key: MessageKey | None
     content: Values
+    former_identities: Callable[[], list[bytes]] = list  # from earlier releases
+    prefix: bytes = b""  # the start of `identity`, if it shares its body
+    is_decoded: bool = False  # a user's decoder has read it without crashing
+
+    def renamed(self, digest: bytes) -> "Letter":
+        """Return the letter with another identity, which finds the same shared body."""
+        return self._replace(identity=self.prefix + digest[len(self.prefix) :])
 
 
 class Change(NamedTuple):
@@ -183,7 +192,7 @@ def build_letter(
     consumer: str, key: MessageKey | None, body: bytes, headers: Mapping[str, object]
 ) -> Letter:
     """Return the column values that store a message."""
-    stored_name = _STORED_NAMES[consumer]
+    stored_name = STORED_NAMES[consumer]
     headers = without_credentials(headers)
     content: Values = {
         column.consumer: stored_name,
@@ -194,12 +203,11 @@ def build_letter(
         column.body: body,
         column.body_size: len(body),
     }
-    if key is None:
-        substitute = {"headers": [write_headers(producer_headers(headers))]}
-        return Letter(identify(stored_name, substitute, body), None, content)
-    content[column.message_key] = json.dumps(write_key(key))
-    content[column.key_columns] = write_key_columns(key)
-    return Letter(identify(stored_name, key.columns(), body), key, content)
+    if key is not None:
+        content[column.message_key] = json.dumps(write_key(key))
+        content[column.key_columns] = write_key_columns(key)
+    letter = Letter(identity_of(stored_name, key, body, headers), key, content)
+    return letter
 
 
 def has_body(row: Mapping[str, Any]) -> bool:
@@ -213,13 +221,20 @@ def change_letter(
     transition: Transition,
     details: Values | None = None,
 ) -> Change:
-    """Apply `transition` in its own transaction, retrying after a write conflict.
+    """Apply `transition` in its own transaction.
 
     `details` are the columns that describe the latest failure.
     """
-    write = partial(
-        _write_letter, letter=letter, transition=transition, details=details or {}
+    return write_with_retries(
+        sessions,
+        partial(
+            write_letter, letter=letter, transition=transition, details=details or {}
+        ),
     )
+
+
+def write_with_retries(sessions: Sessions, write: Callable[[sa.Connection], _R]) -> _R:
+    """Run `write` in its own transaction, and again after a write conflict."""
     attempt = 1
     while True:
         try:
@@ -229,19 +244,25 @@ def change_letter(
             if attempt == _WRITE_ATTEMPTS or diagnose(error) not in _WRITE_CONFLICTS:
                 raise
             _log.info("retrying the write of a dead letter: %s", error.orig)
+        time.sleep(uniform(0, _MAX_WRITE_PAUSE))
         attempt += 1
 
 
-def _write_letter(
+def write_letter(
     connection: sa.Connection, letter: Letter, transition: Transition, details: Values
 ) -> Change:
-    now = sa.literal_column(_CURRENT_TIME[connection.dialect.name], sa.DateTime())
+    """Apply `transition` to the letter's row, which may insert or delete the row."""
+    now = _now(connection)
     row = _take_row(connection, letter, now)
     is_letter = column.identity == letter.identity
 
     before = LetterStatus() if row is None else _read_status(connection, letter, row)
     status = transition(before)
-    if status.attempts == 0 and status.retries == 0 and status.reason != RETRYING:
+    if (
+        status.attempts == 0
+        and status.retries == 0
+        and status.reason not in (RETRYING, WAITING)
+    ):
         connection.execute(sa.delete(letters).where(is_letter))
         return Change(before, Failure(0, False, letter.identity))
 
@@ -278,7 +299,9 @@ def _write_letter(
         failure = _Exhausted(status.attempts, False, letter.identity)
     elif status.is_dead and letter.key is None:
         # An equal delivery may be another message, so it must not find this row.
-        failure = failure._replace(letter=token_bytes(len(letter.identity)))
+        failure = failure._replace(
+            letter=letter.renamed(token_bytes(len(letter.identity))).identity
+        )
         values |= letter.content | {column.identity: failure.letter}
 
     if row is None:
@@ -291,6 +314,10 @@ def _write_letter(
     else:
         connection.execute(sa.update(letters).where(is_letter).values(values))
     return Change(before, failure)
+
+
+def _now(connection: sa.Connection) -> sa.ColumnElement[Any]:
+    return sa.literal_column(_CURRENT_TIME[connection.dialect.name], sa.DateTime())
 
 
 def _has_other_metadata(row: Mapping[str, Any], letter: Letter) -> bool:

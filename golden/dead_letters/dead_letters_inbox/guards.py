@@ -6,6 +6,7 @@ in the process. They act only on the session and connection of a running deliver
 they raise AtomicityError for:
 
 - a statement that would end the transaction, before it is sent;
+- a statement after the driver has left the transaction;
 - a commit by anything other than the runtime;
 - a second connection or transaction in the same session;
 - a commit after the handler swallowed a database error;
@@ -17,6 +18,7 @@ other_sessions.py watches the other sessions that a handler uses.
 import re
 from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from logging import getLogger
 from typing import Any, NamedTuple
 
@@ -43,7 +45,6 @@ SAVEPOINT_DRIVERS = (
 
 # These drivers report libpq's transaction status, which needs no round trip.
 _LIBPQ_DRIVERS = ("psycopg", "psycopg2")
-_PQTRANS_IDLE = 0
 _PQTRANS_INTRANS = 2
 
 # Drivers raise these for a parameter that they cannot convert.
@@ -91,8 +92,10 @@ class Guard:
         self.committed = False
         # Whether an error reached this module's handle_error listener.
         self.saw_error = False
-        # Whether a statement has succeeded, so that the server is in a transaction.
-        self.has_executed = False
+        # Whether a statement has succeeded and left the driver in a transaction.
+        self.has_begun = False
+        # Returns whether the driver has begun another transaction since then.
+        self.has_restarted: Callable[[], bool] = lambda: False
         # The rule that the handler broke. It blocks the commit.
         self.violation: str | None = None
         # Statements that started but did not succeed. Any of them blocks the commit.
@@ -194,6 +197,27 @@ def _check_engine(driver_name: str, dbapi_connection: object) -> None:
             "the engine is in AUTOCOMMIT mode. Use an engine with transactions.",
             misconfigured=True,
         )
+
+
+# Whether a connection is in a transaction, for the drivers that know it without a round
+# trip. A lost connection counts as open, so that its next statement reports the outage.
+_IS_IN_TRANSACTION: dict[str, Callable[[Any], object]] = {
+    "psycopg": lambda driver: driver.info.transaction_status,
+    "psycopg2": lambda driver: driver.info.transaction_status,
+    "pysqlite": lambda driver: driver.in_transaction,
+}
+
+
+def has_left_transaction(connection: Connection) -> bool:
+    """Return whether the driver reports that it has no transaction."""
+    is_in_transaction = _IS_IN_TRANSACTION.get(connection.dialect.driver)
+    if is_in_transaction is None:
+        return False
+    # The pool's `driver_connection` is None for a detached connection.
+    dbapi_connection: Any = connection.connection.dbapi_connection
+    return not is_in_transaction(
+        connection.dialect.get_driver_connection(dbapi_connection)
+    )
 
 
 def _autocommits(connection: Connection) -> bool:
@@ -320,7 +344,7 @@ def _before_statement(
             "the handler called set_config() with is_local = false, which outlasts the "
             "transaction. Pass true instead."
         )
-    if guard.has_executed and _libpq_status(guard) == _PQTRANS_IDLE:
+    if guard.has_begun and not _may_execute(guard, connection, sql):
         guard.reject(TRANSACTION_ENDED)
     if not _is_allowed_to_fail(context):
         guard.unfinished += 1
@@ -330,6 +354,16 @@ def _before_statement(
         guard.unfinished_at_savepoint["inbox_marker"] = 0
         sql = "BEGIN NOT ATOMIC\n" + sql + ";\nSAVEPOINT inbox_marker;\nEND"
     return sql, parameters
+
+
+def _may_execute(guard: Guard, connection: Connection, sql: str) -> bool:
+    """Return False if `sql` could run outside the marker's transaction."""
+    # Let a rollback after an error fail by itself: classify() then finds that error.
+    if guard.unfinished and (match := re.match(_SAVEPOINT, sql)) and match["rollback"]:
+        return True
+    if guard.unfinished and connection.dialect.driver == "pymssql":
+        return False  # it would autocommit if the error has ended the transaction
+    return not (has_left_transaction(connection) or guard.has_restarted())
 
 
 def _after_statement(
@@ -353,7 +387,9 @@ def _after_statement(
                 guard.marker["id"] = int(row[0])
     if not _is_allowed_to_fail(context):
         guard.unfinished -= 1
-    guard.has_executed = True
+    if not guard.has_begun and not has_left_transaction(connection):
+        guard.has_begun = True
+        _watch_for_restart(guard, cursor)
     if savepoint := re.match(_SAVEPOINT, sql):
         name = savepoint["name"].strip("\"'`[]").lower()
         if savepoint["rollback"] and name in guard.unfinished_at_savepoint:
@@ -427,19 +463,39 @@ def _is_allowed_to_fail(context: Any) -> bool:
     return bool(context.execution_options.get("skip_user_error_events"))
 
 
-def _libpq_status(guard: Guard) -> int | None:
-    """Return PQtransactionStatus(), or None if the driver does not use libpq."""
-    if guard.connection.dialect.driver not in _LIBPQ_DRIVERS:
-        return None
-    return int(guard.dbapi_connection.info.transaction_status)
+def _watch_for_restart(guard: Guard, cursor: Any) -> None:
+    """Set `has_restarted`, because libpq's status is the same in a new transaction."""
+    dialect: Any = guard.connection.dialect
+    if dialect.driver == "psycopg":
+        # psycopg fills this private cache whenever it sends a BEGIN.
+        driver = dialect.get_driver_connection(guard.dbapi_connection)
+        driver._begin_statement = b""
+        guard.has_restarted = lambda: bool(driver._begin_statement)
+    elif dialect.driver == "psycopg2":
+        named_cursor = dialect.dbapi.extensions.cursor(cursor.connection, "inbox")
+        guard.has_restarted = partial(_has_expired, named_cursor, dialect.dbapi)
+
+
+def _has_expired(named_cursor: Any, psycopg2: Any) -> bool:
+    """Return whether commit() or rollback() has invalidated psycopg2's named cursor."""
+    try:
+        # psycopg2 checks the cursor, then rejects the argument. Nothing is sent.
+        with suppress(TypeError, psycopg2.InterfaceError):
+            named_cursor.execute(object())
+    except psycopg2.ProgrammingError:
+        return True
+    return False
 
 
 def _check_libpq_status(guard: Guard) -> None:
     """Raise AtomicityError if libpq reports that the transaction failed or ended."""
-    status = _libpq_status(guard)
-    if status == _PQTRANS_IDLE and not guard.has_executed:
+    dialect = guard.connection.dialect
+    if dialect.driver not in _LIBPQ_DRIVERS:
+        return
+    if not guard.has_begun and has_left_transaction(guard.connection):
         return  # there was no claim, and the handler executed nothing
-    if status is not None and status != _PQTRANS_INTRANS:
+    driver = dialect.get_driver_connection(guard.dbapi_connection)
+    if driver.info.transaction_status != _PQTRANS_INTRANS or guard.has_restarted():
         raise AtomicityError(TRANSACTION_ENDED)
 
 
@@ -488,7 +544,7 @@ def _check_trancount(connection: Connection, guard: Guard) -> None:
     """On SQL Server, raise AtomicityError unless one COMMIT makes the work durable."""
     if connection.dialect.name != "mssql":
         return
-    if not guard.has_executed:
+    if not guard.has_begun:
         return  # there was no claim, and the handler executed nothing
     query = MARKER_TRANCOUNT if guard.marker["consumer"] else TRANCOUNT
     depth = connection.scalar(query, guard.marker)

@@ -2,7 +2,6 @@
 """The command line of the each inbox: `python -m each_inbox --help`."""
 
 import asyncio
-import json
 import os
 import sys
 from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
@@ -26,6 +25,7 @@ from .operations import (
     dead_letters,
     decode,
     driver_message,
+    exact_json,
     park,
     probe,
     purge,
@@ -80,7 +80,7 @@ def main() -> int:
         _print_error(str(error))
         return error.code
     if options.json:
-        print(json.dumps(answer.data, default=str, indent=2))
+        print(exact_json.dumps(answer.data, indent=2))
     elif answer.raw is not None:
         sys.stdout.buffer.write(answer.raw)
     else:

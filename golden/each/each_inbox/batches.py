@@ -18,7 +18,7 @@ from .batch_statements import Row, blocks, claim_all, find_all
 from .classifier import Verdict, classify, describe, diagnose
 from .faults import Fault
 from .fingerprint import fingerprint_of
-from .guards import AtomicityError
+from .guards import AtomicityError, has_left_transaction
 from .key import MessageKey
 from .other_sessions import current_watch
 from .runtime import (
@@ -291,12 +291,13 @@ class Batch:
     ) -> None:
         """Fail these messages if their handler ended the transaction.
 
-        Some drivers would otherwise autocommit the statements of the later handlers.
+        Some drivers would otherwise autocommit the raw statements of later handlers.
         """
         is_open = True
-        if connection.dialect.driver == "asyncpg":
-            driver: Any = (await connection.get_raw_connection()).driver_connection
-            is_open = driver.is_in_transaction()
+        is_usable = not (connection.closed or connection.invalidated)
+        if is_usable and connection.dialect.driver in ("asyncpg", "psycopg2"):
+            assert connection.sync_connection is not None  # set when it starts
+            is_open = not has_left_transaction(connection.sync_connection)
         if not is_open:
             error = AtomicityError(
                 "the handler ended the batch's transaction. Use session.begin_nested() "

@@ -26,7 +26,12 @@ from .decoding import (
     types_of,
 )
 from .external import NotApplied
-from .failures import forget_decoder_failures, note_delivery, record_failure
+from .failures import (
+    forget_decoder_failures,
+    forget_shared_body,
+    note_delivery,
+    record_failure,
+)
 from .guards import AtomicityError
 from .key import MessageKey
 from .old_records import check_marker, is_old
@@ -133,10 +138,12 @@ async def handle(
     }
     delivery = Delivery.of(delivery.envelope, headers, delivery.lost)
     try:
+        counted_in = None  # the identity of the row that counts the decoder
         if attempts_of(delivery):  # the decoder may have crashed a worker
             noted = await note_delivery(
                 sessions, consumer, None, delivery.body, delivery.headers
             )
+            counted_in = noted.letter
             if noted.exhausted:
                 return _leave_to_broker("too many failed deliveries")
             if noted.dead:
@@ -144,11 +151,16 @@ async def handle(
                 _log.error("%s: decoding never finished: dead letter", consumer)
                 return Decision(_ACTION_WHEN_STORED, 0, {})
         items = items_of(delivery)
-        if attempts_of(delivery):
+        if counted_in is not None:
             await forget_decoder_failures(sessions, consumer, delivery)
     except Exception as error:
         return await _handle_item(sessions, consumer, Item(delivery), split_error=error)
-    return await handle_items(sessions, consumer, items, batch_error, backfill=backfill)
+    decision = await handle_items(
+        sessions, consumer, items, batch_error, backfill=backfill
+    )
+    if attempts_of(delivery) and not decision.is_outage:  # rows may have been deleted
+        await forget_shared_body(sessions, consumer, delivery)
+    return decision
 
 
 async def handle_items(

@@ -24,6 +24,7 @@ from .dead_letters import (
     MISMATCH,
     PERMANENT,
     RETRYING,
+    STORED_NAMES,
     WORKER_CRASHED,
     Failure,
     LetterStatus,
@@ -37,7 +38,10 @@ from .decoding import Delivery, Undecodable, route_ledger
 from .external import NotApplied
 from .guards import AtomicityError
 from .key import MessageKey
+from .letter_identity import body_prefix
+from .operations import in_transaction
 from .runtime import Outcome, PermanentFailure, RefusedWithoutMarker, Sessions
+from .shared_bodies import release_body
 from .text import printable
 
 MAX_FAILURES = 9
@@ -71,10 +75,12 @@ async def note_delivery(
     of the previous attempt.
     """
     letter = build_letter(consumer, key, body, headers)
-    if revert_previous:
-        await change_letter(sessions, letter, _revert_count)
-    before, failure = await change_letter(sessions, letter, _count_in_advance)
-    if _may_run(before):
+    # Use one transaction: reverting alone could delete the only copy of the message.
+    revert: Transition = _revert_count if revert_previous else lambda status: status
+    before, failure = await change_letter(
+        sessions, letter, lambda status: _count_in_advance(revert(status))
+    )
+    if _may_run(revert(before)):
         # Even if the row is dead: its cause, such as a wrong spec, may have been fixed.
         return Failure(failure.attempts, False, failure.letter)
     return failure
@@ -126,6 +132,21 @@ async def forget_decoder_failures(
     """Delete the row that counted a delivery's failures while its key was unknown."""
     letter = build_letter(consumer, None, delivery.body, delivery.headers)
     await change_letter(sessions, letter, lambda _: LetterStatus())
+
+
+async def forget_shared_body(
+    sessions: Sessions, consumer: str, delivery: Delivery
+) -> None:
+    """Delete the delivery's stored body, unless one of its items still has a row."""
+    prefix = body_prefix(STORED_NAMES[consumer], delivery.body)
+    try:
+        await in_transaction(sessions, partial(release_body, identity=prefix))
+    except Exception as error:  # no message depends on this, so do not retry
+        _log.warning(
+            "%s: a stored body is left until the next replay: %s",
+            consumer,
+            describe(error),
+        )
 
 
 def read_fingerprint(stored_consumer: str, delivery: Delivery) -> str | None:

@@ -6,6 +6,7 @@ in the process. They act only on the session and connection of a running deliver
 they raise AtomicityError for:
 
 - a statement that would end the transaction, before it is sent;
+- a statement after the driver has left the transaction;
 - a commit by anything other than the runtime;
 - a second connection or transaction in the same session;
 - a commit after the handler swallowed a database error;
@@ -75,6 +76,10 @@ class Guard:
         self.committed = False
         # Whether an error reached this module's handle_error listener.
         self.saw_error = False
+        # Whether a statement has succeeded and left the driver in a transaction.
+        self.has_begun = False
+        # Returns whether the driver has begun another transaction since then.
+        self.has_restarted: Callable[[], bool] = lambda: False
         # The rule that the handler broke. It blocks the commit.
         self.violation: str | None = None
         # Statements that started but did not succeed. Any of them blocks the commit.
@@ -148,6 +153,23 @@ def _check_engine(driver_name: str, dbapi_connection: object) -> None:
             "the engine is in AUTOCOMMIT mode. Use an engine with transactions.",
             misconfigured=True,
         )
+
+
+# Whether a connection is in a transaction, for the drivers that know it without a round
+# trip. A lost connection counts as open, so that its next statement reports the outage.
+_IS_IN_TRANSACTION: dict[str, Callable[[Any], object]] = {}
+
+
+def has_left_transaction(connection: Connection) -> bool:
+    """Return whether the driver reports that it has no transaction."""
+    is_in_transaction = _IS_IN_TRANSACTION.get(connection.dialect.driver)
+    if is_in_transaction is None:
+        return False
+    # The pool's `driver_connection` is None for a detached connection.
+    dbapi_connection: Any = connection.connection.dbapi_connection
+    return not is_in_transaction(
+        connection.dialect.get_driver_connection(dbapi_connection)
+    )
 
 
 def _autocommits(connection: Connection) -> bool:
@@ -227,8 +249,20 @@ def _before_statement(
             f"the handler executed {command}, which ends or outlasts the transaction. "
             "Remove the statement, or run it outside the handler."
         )
+    if guard.has_begun and not _may_execute(guard, connection, sql):
+        guard.reject(TRANSACTION_ENDED)
     guard.unfinished += 1
     return sql, parameters
+
+
+def _may_execute(guard: Guard, connection: Connection, sql: str) -> bool:
+    """Return False if `sql` could run outside the marker's transaction."""
+    # Let a rollback after an error fail by itself: classify() then finds that error.
+    if guard.unfinished and (match := re.match(_SAVEPOINT, sql)) and match["rollback"]:
+        return True
+    if guard.unfinished and connection.dialect.driver == "pymssql":
+        return False  # it would autocommit if the error has ended the transaction
+    return not (has_left_transaction(connection) or guard.has_restarted())
 
 
 def _after_statement(
@@ -251,6 +285,8 @@ def _after_statement(
             if row is not None:
                 guard.marker["Id"] = int(row[0])
     guard.unfinished -= 1
+    if not guard.has_begun and not has_left_transaction(connection):
+        guard.has_begun = True
     if savepoint := re.match(_SAVEPOINT, sql):
         name = savepoint["name"].strip("\"'`[]").lower()
         if savepoint["rollback"] and name in guard.unfinished_at_savepoint:

@@ -2,13 +2,18 @@
 """The offset and metadata that the worker commits for a partition."""
 
 import re
+import shlex
 from typing import NamedTuple
 from urllib.parse import quote, unquote
 
 from confluent_kafka import TopicPartition
 
+from .deliveries import Unusable
+
 # Empty unless offsets identify messages.
 EPOCH = ""
+# Replaces the topic id of an offset that was beyond the end of its partition.
+TRUNCATED = "truncated"
 _METADATA = re.compile(
     r"inboxgen failures=(\d+) in_flight_end=(\d+) topic_id=(\S+) "
     r"owner=(\S*) epoch=(.*)"
@@ -49,6 +54,64 @@ class Checkpoint(NamedTuple):
             f"topic_id={topic_id} owner={quote(owner)} epoch={EPOCH}"
         )
 
-    def is_stale(self, topic_id: str) -> bool:
-        """Return whether the offset refers to an earlier topic of the same name."""
-        return self.topic_id not in (None, topic_id)
+
+def check_topic_ids(
+    checkpoints: dict[int, Checkpoint], group: str, topic: str, topic_id: str
+) -> None:
+    """Raise Unusable if an offset may not refer to the topic's present records.
+
+    Only the operator knows whether the records before it have been processed.
+    """
+    foreign = [
+        number
+        for number, checkpoint in checkpoints.items()
+        if checkpoint.topic_id not in (None, topic_id, TRUNCATED)
+    ]
+    truncated = [
+        number
+        for number, checkpoint in checkpoints.items()
+        if checkpoint.topic_id == TRUNCATED
+    ]
+    if foreign:
+        problem = (
+            f"the offsets of group {group} were committed for topic id "
+            f"{checkpoints[foreign[0]].topic_id}, but topic {topic} has id {topic_id}: "
+            "it was recreated, or copied together with the offsets"
+        )
+        raise _needs_reset(
+            problem, group, topic, foreign, "at these offsets", "--to-current"
+        )
+    if truncated:
+        raise beyond_end(group, topic, truncated[0], checkpoints[truncated[0]].offset)
+
+
+def beyond_end(group: str, topic: str, partition: int, offset: int) -> Unusable:
+    """Return the error for an offset that a partition had not reached."""
+    problem = (
+        f"offset {offset} of group {group} was beyond the end of {topic}/{partition}: "
+        "the partition has lost records, or the offset is from another topic"
+    )
+    return _needs_reset(
+        problem, group, topic, [partition], "after the last record", "--to-latest"
+    )
+
+
+def _needs_reset(
+    problem: str,
+    group: str,
+    topic: str,
+    partitions: list[int],
+    position: str,
+    option: str,
+) -> Unusable:
+    # Name the partitions: --to-current moves one that has no offset to its end.
+    numbers = ",".join(map(str, sorted(partitions)))
+    advice = (
+        f"Stop the group's workers. To continue {position}, run "
+        "`kafka-consumer-groups.sh --bootstrap-server HOST --reset-offsets "
+        f"--group {shlex.quote(group)} --topic {topic}:{numbers} {option} --execute`. "
+        f"To restart at the first record, use --to-earliest instead of {option}"
+    )
+    if EPOCH:
+        advice += ". Also change `epoch`, unless records kept their offsets"
+    return Unusable(f"{problem}. {advice}")

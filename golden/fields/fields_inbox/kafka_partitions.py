@@ -29,10 +29,10 @@ class Partition:
         self.retry_at = 0.0
         self.refetch_at = 0.0  # 0 unless the last fetch was unreadable
         self.is_paused = False
+        self.fetch_position = committed.offset  # negative until it is known
         self._topic_id = topic_id
         self._inherited = committed
         self._last_unfinished: int | None = None
-        self._fetch_position = committed.offset
 
     def is_ready(self, blocked_groups: frozenset[str]) -> bool:
         """Return whether the partition's next record may be processed now."""
@@ -53,12 +53,12 @@ class Partition:
         if self.checkpoint.offset < 0:
             self.move_to(offset)
         self._last_unfinished = offset
-        self._fetch_position = offset + 1
+        self.fetch_position = offset + 1
         self.refetch_at = 0
 
     def reach_end(self, offset: int) -> None:
         """Skip the transaction markers and aborted records at the end of the log."""
-        self._fetch_position = offset
+        self.fetch_position = offset
         self.refetch_at = 0
         if self._last_unfinished is None:
             self.move_to(offset)
@@ -66,7 +66,7 @@ class Partition:
     def fail_fetch(self, batch_offset: int, delay: float) -> int:
         """Delay the next fetch, and return the offset at which it must start."""
         self.refetch_at = monotonic() + delay
-        return self._fetch_position if self._fetch_position >= 0 else batch_offset
+        return self.fetch_position if self.fetch_position >= 0 else batch_offset
 
     def take(self, limit: int) -> list[Message]:
         """Remove and return the first waiting records."""
@@ -84,7 +84,7 @@ class Partition:
         self.finished_count += 1
         if offset == self._last_unfinished:
             self._last_unfinished = None
-            self.move_to(self._fetch_position)
+            self.move_to(self.fetch_position)
         else:
             self.move_to(offset + 1)
 

@@ -18,6 +18,7 @@ DEFAULTS = {
     "fetch.queue.backoff.ms": "50",
     "log_level": "4",  # warnings and errors
 }
+_LATEST = ("latest", "largest", "end")  # synonyms in librdkafka
 
 
 def _is_relevant(record: logging.LogRecord) -> bool:
@@ -57,3 +58,12 @@ def client_settings(url: str, group: str, overrides: dict[str, Any]) -> dict[str
     interval = max(1000 * MAX_POLL_SECONDS, int(settings.get("session.timeout.ms", 0)))
     settings.setdefault("max.poll.interval.ms", interval)
     return settings
+
+
+def remove_latest(settings: dict[str, Any]) -> bool:
+    """Replace auto.offset.reset=latest with earliest, and return whether it was set."""
+    # librdkafka also accepts this prefix, and ignores case and leading spaces.
+    value = settings.pop("topic.auto.offset.reset", settings["auto.offset.reset"])
+    is_latest = str(value).lstrip().lower() in _LATEST
+    settings["auto.offset.reset"] = "earliest" if is_latest else value
+    return is_latest

@@ -5,7 +5,14 @@ from collections import deque
 from concurrent.futures import Future, wait
 from typing import Any
 
-from confluent_kafka import KafkaError, KafkaException, TopicCollection, admin
+from confluent_kafka import (
+    ConsumerGroupTopicPartitions,
+    KafkaError,
+    KafkaException,
+    TopicCollection,
+    TopicPartition,
+    admin,
+)
 
 from .deliveries import Unusable
 from .kafka_settings import TIMEOUT_SECONDS
@@ -15,6 +22,10 @@ _FIXES = {
     KafkaError.UNKNOWN_TOPIC_OR_PART: "Create the topic, or correct its name",
     KafkaError.TOPIC_AUTHORIZATION_FAILED: "Grant the worker access to the topic",
 }
+
+
+class MissingTopic(Unusable):
+    """Kafka has answered that a topic does not exist."""
 
 
 class Topic:
@@ -38,6 +49,16 @@ class Topic:
         if str(self._describe(self.name).topic_id) != self.id:
             raise Unusable(f"topic {self.name} was recreated while the worker ran")
 
+    def set_offsets(
+        self, group: str, offsets: list[TopicPartition]
+    ) -> list[TopicPartition]:
+        """Commit offsets for a group without members, and return the results."""
+        request = ConsumerGroupTopicPartitions(group, offsets)
+        futures = self._admin.alter_consumer_group_offsets(
+            [request], request_timeout=TIMEOUT_SECONDS
+        )
+        return list(self._result(futures[group]).topic_partitions)
+
     def close(self) -> None:
         """Disconnect. The admin client has no other way to do so."""
         self._admin = None
@@ -51,9 +72,12 @@ class Topic:
         except KafkaException as error:
             cause = error.args[0]
             fix = _FIXES.get(cause.code(), "Check the address and the credentials")
-            raise Unusable(
+            problem = (
                 f"cannot find topic {name} at {self._servers}: {cause.str()}. {fix}"
-            ) from None
+            )
+            if cause.code() == KafkaError.UNKNOWN_TOPIC_OR_PART:
+                raise MissingTopic(problem) from None
+            raise Unusable(problem) from None
 
     def _result(self, future: Future[Any]) -> Any:
         """Wait for a response, while serving the log and OAuth callbacks."""

@@ -18,8 +18,9 @@ from .kafka_dead_letters import DeadLetterTopic
 from .kafka_member import Member
 from .kafka_partitions import Receipt
 from .kafka_settings import DEFAULTS as DEFAULTS
-from .kafka_settings import client_settings
+from .kafka_settings import client_settings, remove_latest
 from .kafka_settings import settings_of as settings_of
+from .kafka_start import start_at_end
 from .kafka_topics import Topic
 from .worker.protocol import Message, Receiver, Subscription
 from .worker.supervisor import supervise
@@ -32,6 +33,7 @@ class KafkaReceiver(Receiver):
     records_attempts = True
     _member: Member
     _dead_letters: DeadLetterTopic
+    _starts_at_end: bool
 
     def __init__(self, subscription: Subscription) -> None:
         super().__init__(subscription)
@@ -46,6 +48,8 @@ class KafkaReceiver(Receiver):
         """Connect and check the topic, without joining the group."""
         try:
             self._connect()
+            if self._starts_at_end:
+                start_at_end(self._member)
         except KafkaException as error:
             raise Unusable(
                 f"cannot read topic {self.subscription.source}: {error.args[0].str()}. "
@@ -109,6 +113,7 @@ class KafkaReceiver(Receiver):
         settings = client_settings(
             subscription.url, subscription.name, self.user_settings()
         )
+        self._starts_at_end = remove_latest(settings)
         topic = Topic(subscription.source, settings)
         self._clients.callback(topic.close)
         self._dead_letters = DeadLetterTopic(
@@ -117,7 +122,7 @@ class KafkaReceiver(Receiver):
         self._clients.callback(self._dead_letters.close)
         self._member = Member(topic, settings, self.prefetch, subscription.owner)
         self._clients.callback(self._member.close)
-        self._member.check_group_access()
+        self._member.check_committed_offsets()
         self._check_owner()
 
     def _check_owner(self) -> None:

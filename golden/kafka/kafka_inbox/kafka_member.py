@@ -15,7 +15,8 @@ from confluent_kafka import (
     TopicPartition,
 )
 
-from .kafka_checkpoints import Checkpoint
+from .deliveries import Unusable
+from .kafka_checkpoints import TRUNCATED, Checkpoint, beyond_end, check_topic_ids
 from .kafka_partitions import Partition
 from .kafka_settings import TIMEOUT_SECONDS
 from .kafka_topics import Topic
@@ -26,7 +27,7 @@ _PROBE_SECONDS = 5
 _COMMIT_RETRY_SECONDS = 1
 _REFETCH_SECONDS = 10
 _REQUIRED_SETTINGS = {"enable.auto.commit": False, "enable.partition.eof": True}
-_REBALANCE_ERRORS = (
+REBALANCE_ERRORS = (
     "REBALANCE_IN_PROGRESS",
     "ILLEGAL_GENERATION",
     "UNKNOWN_MEMBER_ID",
@@ -54,6 +55,8 @@ class Member:
         self.topic = topic
         self.group = str(settings["group.id"])
         self.partitions: dict[int, Partition] = {}
+        # Offsets to skip, if their partition has no committed offset when assigned.
+        self.skip_on_assignment: dict[int, range] = {}
         self._prefetch = prefetch
         self._owner = owner
         self._consumer: Any = Consumer(settings | _REQUIRED_SETTINGS)
@@ -62,13 +65,14 @@ class Member:
         self._commit_retry_at = 0.0
         self._owner_check_at = 0.0
 
-    def check_group_access(self) -> None:
-        """Raise KafkaException unless the group's offsets can be read."""
+    def check_committed_offsets(self) -> None:
+        """Raise KafkaException if they are unreadable, or Unusable if not valid."""
         try:
-            self.checkpoints(self.topic.partitions)
+            checkpoints = self.checkpoints(self.topic.partitions)
         except KafkaException:
             self._poll(1, 0)  # the request only times out; this raises the cause
             raise
+        check_topic_ids(checkpoints, self.group, self.topic.name, self.topic.id)
 
     def check_owner(self) -> None:
         """Raise Unusable if another consumer has committed offsets in the group."""
@@ -121,15 +125,18 @@ class Member:
         ]
         if not changed:
             return
+        # Kafka would accept an old topic's offset for a new topic of the same name.
+        self.topic.check_identity()
         try:
             self._commit(
-                {partition.number: partition.checkpoint for partition in changed}
+                {partition.number: partition.checkpoint for partition in changed},
+                self.topic.id,
             )
         except KafkaException as error:
             self._commit_retry_at = monotonic() + _COMMIT_RETRY_SECONDS
             reason = error.args[0].str()
             problem = f"cannot commit the offsets of group {self.group}: {reason}"
-            if error.args[0].name() not in _REBALANCE_ERRORS:
+            if error.args[0].name() not in REBALANCE_ERRORS:
                 raise Rejected(problem) from None
             _log.warning("%s", problem)
             return
@@ -150,11 +157,34 @@ class Member:
         _raise_first_error(committed)
         return {entry.partition: Checkpoint.parse(entry) for entry in committed}
 
+    def skip(self, skipped: dict[int, range]) -> None:
+        """Commit the end of each partition's range, and log what that skips."""
+        if not skipped:
+            return
+        self._commit(
+            {number: Checkpoint(offsets.stop) for number, offsets in skipped.items()},
+            self.topic.id,
+        )
+        for number, offsets in skipped.items():
+            if offsets:
+                _log.warning(
+                    "group %s skips offsets %s to %s of %s/%s, because it has no "
+                    "offset there and auto.offset.reset is latest",
+                    self.group,
+                    offsets[0],
+                    offsets[-1],
+                    self.topic.name,
+                    number,
+                )
+
+    def stored_offsets(self, number: int) -> range:
+        """Return the offsets from a partition's first to its last readable record."""
+        partition = TopicPartition(self.topic.name, number)
+        return range(*self._consumer.get_watermark_offsets(partition, TIMEOUT_SECONDS))
+
     def end_offset(self, number: int) -> int:
         """Return the offset that follows a partition's last readable record."""
-        partition = TopicPartition(self.topic.name, number)
-        _, end = self._consumer.get_watermark_offsets(partition, TIMEOUT_SECONDS)
-        return int(end)
+        return self.stored_offsets(number).stop
 
     def first_offset(self, number: int, after: datetime | None = None) -> int:
         """Return the offset of the first record, or the first with a later timestamp.
@@ -191,9 +221,9 @@ class Member:
             timeout = 0
             error = record.error()
             if error is None:
-                self.partitions[record.partition()].add(record)
+                self._partition_of(record).add(record)
             elif error.name() == "_PARTITION_EOF":
-                self.partitions[record.partition()].reach_end(record.offset())
+                self._partition_of(record).reach_end(record.offset())
             elif error.name() == "_MAX_POLL_EXCEEDED":
                 _log.warning("rejoining group %s: %s", self.group, error.str())
             elif (
@@ -204,6 +234,19 @@ class Member:
                 )
             else:
                 raise KafkaException(error)
+
+    def _partition_of(self, record: Any) -> Partition:
+        """Return a record's partition. Raise Unusable if the client has rewound it."""
+        partition = self.partitions[record.partition()]
+        position = partition.fetch_position
+        if record.offset() < position and self.end_offset(partition.number) < position:
+            self.topic.check_identity()
+            del self.partitions[partition.number]
+            # Without this mark, the offset would look valid once the partition has
+            # grown past it, and the records before it would be skipped.
+            self._commit({partition.number: Checkpoint(position)}, TRUNCATED)
+            raise beyond_end(self.group, self.topic.name, partition.number, position)
+        return partition
 
     def _refetch_later(
         self, partition: Partition, batch_offset: int, error: KafkaError
@@ -243,17 +286,22 @@ class Member:
             raise ConnectionError(f"group {self.group} rejected its first commit")
         return messages
 
-    def _commit(self, checkpoints: dict[int, Checkpoint]) -> None:
+    def _commit(self, checkpoints: dict[int, Checkpoint], topic_id: str) -> None:
         offsets = [
             TopicPartition(
                 self.topic.name,
                 number,
                 checkpoint.offset,
-                checkpoint.metadata(self.topic.id, self._owner),
+                checkpoint.metadata(topic_id, self._owner),
             )
             for number, checkpoint in checkpoints.items()
         ]
-        _raise_first_error(self._consumer.commit(offsets=offsets, asynchronous=False))
+        if self._is_subscribed:
+            _raise_first_error(
+                self._consumer.commit(offsets=offsets, asynchronous=False)
+            )
+        else:  # the consumer would send its group.instance.id, and could be fenced
+            _raise_first_error(self.topic.set_offsets(self.group, offsets))
 
     def _set_paused(self, partition: Partition, is_paused: bool) -> None:
         if is_paused != partition.is_paused:
@@ -264,20 +312,25 @@ class Member:
     def _on_assign(self, _consumer: object, assigned: list[TopicPartition]) -> None:
         if not assigned or not self._is_subscribed:
             return
+        for entry in assigned:
+            if entry.topic != self.topic.name:  # a static member's former assignment
+                raise Unusable(
+                    f"group {self.group} assigned topic {entry.topic} instead of "
+                    f"{self.topic.name}. Use another group.instance.id for each topic"
+                )
         checkpoints = self.checkpoints(entry.partition for entry in assigned)
         self.topic.check_identity()
-        # A worker can commit an old topic's offset just after the topic was recreated.
-        resets = {
-            number: Checkpoint(0)
-            for number, checkpoint in checkpoints.items()
-            if checkpoint.is_stale(self.topic.id)
+        check_topic_ids(checkpoints, self.group, self.topic.name, self.topic.id)
+        skipped = {
+            number: offsets
+            for number, offsets in self.skip_on_assignment.items()
+            if number in checkpoints and checkpoints[number].offset < 0
         }
-        if resets:
-            _log.warning(
-                "topic %s was recreated; reading it from the start", self.topic.name
-            )
-            self._commit(resets)
-        for number, checkpoint in (checkpoints | resets).items():
+        self.skip(skipped)
+        checkpoints |= {
+            number: Checkpoint(offsets.stop) for number, offsets in skipped.items()
+        }
+        for number, checkpoint in checkpoints.items():
             self.partitions[number] = Partition(self.topic.id, number, checkpoint)
 
     def _on_revoke(self, _consumer: object, revoked: list[TopicPartition]) -> None:

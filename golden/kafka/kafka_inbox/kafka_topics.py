@@ -7,11 +7,19 @@ from concurrent.futures import Future, wait
 from math import inf
 from typing import Any
 
-from confluent_kafka import KafkaError, KafkaException, TopicCollection, admin
+from confluent_kafka import (
+    ConsumerGroupTopicPartitions,
+    KafkaError,
+    KafkaException,
+    TopicCollection,
+    TopicPartition,
+    admin,
+)
 
 from .deliveries import Unusable
 from .kafka_settings import TIMEOUT_SECONDS
 from .old_records import RETENTION_SECONDS
+from .worker import destinations
 
 # For a topic setting: the spec key that describes it, and its value in milliseconds.
 _SPEC_LIMITS: dict[str, tuple[str, int]] = {
@@ -23,6 +31,10 @@ _FIXES = {
     KafkaError.UNKNOWN_TOPIC_OR_PART: "Create the topic, or correct its name",
     KafkaError.TOPIC_AUTHORIZATION_FAILED: "Grant the worker access to the topic",
 }
+
+
+class MissingTopic(Unusable):
+    """Kafka has answered that a topic does not exist."""
 
 
 class Topic:
@@ -46,9 +58,25 @@ class Topic:
         if str(self._describe(self.name).topic_id) != self.id:
             raise Unusable(f"topic {self.name} was recreated while the worker ran")
 
+    def set_offsets(
+        self, group: str, offsets: list[TopicPartition]
+    ) -> list[TopicPartition]:
+        """Commit offsets for a group without members, and return the results."""
+        request = ConsumerGroupTopicPartitions(group, offsets)
+        futures = self._admin.alter_consumer_group_offsets(
+            [request], request_timeout=TIMEOUT_SECONDS
+        )
+        return list(self._result(futures[group]).topic_partitions)
+
     def check_dead_letter_topic(self) -> None:
-        """Raise Unusable unless the dead-letter topic exists."""
-        self._describe(f"{self.name}.dead")
+        """Raise Unusable unless the dead-letter topic exists, and log its loss."""
+        name = f"{self.name}.dead"
+        try:
+            description = self._describe(name)
+        except MissingTopic:
+            destinations.observe(f"topic {name}", None)
+            raise
+        destinations.observe(f"topic {name}", str(description.topic_id))
 
     def check_retention(self) -> None:
         """Warn if the topic keeps records for longer than the spec assumes."""
@@ -88,9 +116,12 @@ class Topic:
         except KafkaException as error:
             cause = error.args[0]
             fix = _FIXES.get(cause.code(), "Check the address and the credentials")
-            raise Unusable(
+            problem = (
                 f"cannot find topic {name} at {self._servers}: {cause.str()}. {fix}"
-            ) from None
+            )
+            if cause.code() == KafkaError.UNKNOWN_TOPIC_OR_PART:
+                raise MissingTopic(problem) from None
+            raise Unusable(problem) from None
 
     def _result(self, future: Future[Any]) -> Any:
         """Wait for a response, while serving the log and OAuth callbacks."""

@@ -18,8 +18,9 @@ from .kafka_dead_letters import DeadLetterTopic
 from .kafka_member import Member
 from .kafka_partitions import Receipt
 from .kafka_settings import DEFAULTS as DEFAULTS
-from .kafka_settings import client_settings
+from .kafka_settings import client_settings, remove_latest
 from .kafka_settings import settings_of as settings_of
+from .kafka_start import start_at_end
 from .kafka_threads import ClientThread
 from .kafka_topics import Topic
 from .operations.offsets import check_markers, last_markers, unverified_partitions
@@ -34,6 +35,7 @@ class KafkaReceiver(Receiver):
     records_attempts = True
     _member: Member
     _dead_letters: DeadLetterTopic
+    _starts_at_end: bool
 
     def __init__(self, subscription: Subscription) -> None:
         super().__init__(subscription)
@@ -50,6 +52,8 @@ class KafkaReceiver(Receiver):
         try:
             await self._thread.call(self._connect)
             await self._check_markers()
+            if self._starts_at_end:
+                await self._thread.call(start_at_end, self._member)
         except KafkaException as error:
             raise Unusable(
                 f"cannot read topic {self.subscription.source}: {error.args[0].str()}. "
@@ -97,6 +101,10 @@ class KafkaReceiver(Receiver):
         receipt.partition.move_to(receipt.offset, failures_of(message.delivery) + 1)
         await self._thread.call(self._member.commit)
 
+    async def check_destinations(self) -> None:
+        """Look for the dead-letter topic."""
+        await self._thread.call(self._member.topic.check_dead_letter_topic)
+
     def owns(self, message: Message) -> bool:
         """Return False if the partition was revoked after the record was fetched."""
         receipt: Receipt = message.raw
@@ -113,6 +121,7 @@ class KafkaReceiver(Receiver):
         settings = client_settings(
             subscription.url, subscription.name, self.user_settings()
         )
+        self._starts_at_end = remove_latest(settings)
         topic = Topic(subscription.source, settings)
         self._clients.callback(topic.close)
         topic.check_dead_letter_topic()
@@ -122,7 +131,7 @@ class KafkaReceiver(Receiver):
         self._clients.callback(self._dead_letters.close)
         self._member = Member(topic, settings, self.prefetch, subscription.owner)
         self._clients.callback(self._member.close)
-        self._member.check_group_access()
+        self._member.check_committed_offsets()
         self._check_owner()
 
     def _check_owner(self) -> None:

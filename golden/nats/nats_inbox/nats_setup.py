@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from .deliveries import Unusable
 from .nats_connection import NANOSECONDS, Connection, Denied, JetStreamError
 from .nats_messages import dead_letter_stream
+from .worker import destinations
 from .worker.protocol import Subscription
 
 ACK_WAIT_SECONDS = 30  # for a new durable consumer
@@ -57,7 +58,7 @@ async def prepare(connection: Connection, subscription: Subscription) -> Durable
 
 
 async def prepare_dead_letters(connection: Connection, durable: Durable) -> None:
-    """Create the dead-letter stream if it is missing."""
+    """Create the dead-letter stream if it is missing, and log its loss."""
     name = dead_letter_stream(durable.stream, durable.name)
     try:
         info = await find(connection, f"STREAM.INFO.{name}")
@@ -65,13 +66,15 @@ async def prepare_dead_letters(connection: Connection, durable: Durable) -> None
         _log.warning("no permission to check stream %s", name)
         return
     if info is None:
-        await connection.call(
+        destinations.observe(f"stream {name}", None)
+        info = await connection.call(
             f"STREAM.CREATE.{name}",
             name=name,
             subjects=[name],
             num_replicas=durable.replicas,
         )
-    elif (
+    destinations.observe(f"stream {name}", True)
+    if (
         info["config"]["retention"] == "interest"
         and not info["state"]["consumer_count"]
     ):

@@ -26,6 +26,7 @@ from .nats_messages import (
     shortened,
 )
 from .nats_setup import Durable, prepare, prepare_dead_letters
+from .worker import destinations
 from .worker.protocol import Message, Receiver, Rejected, Subscription
 from .worker.supervisor import supervise
 
@@ -106,6 +107,12 @@ class NatsReceiver(Receiver):
         """Correct the count of a message that is held. retry() does so for others."""
         if decision.action in self.held_actions:
             await self._store_failures(message, decision)
+
+    async def check_destinations(self) -> None:
+        """Create the dead-letter stream again if it has been deleted."""
+        name = dead_letter_stream(self._durable.stream, self._durable.name)
+        if destinations.is_observed(f"stream {name}"):  # the permission is optional
+            await prepare_dead_letters(self._connection, self._durable)
 
     async def close(self) -> None:
         """Disconnect."""

@@ -153,6 +153,11 @@ class RabbitReceiver(Receiver):
         if message.has_exact_count:
             self._crashes.clear(message.delivery)
 
+    def check_destinations(self) -> None:
+        """Create the delay and dead-letter queues again if one has been deleted."""
+        if topology.missing_destinations(self._client, self._queue):
+            topology.prepare_destinations(self._client, self._queue)
+
     def stop_receiving(self) -> None:
         """Keep the last acknowledgements from causing further deliveries."""
         self.release([])

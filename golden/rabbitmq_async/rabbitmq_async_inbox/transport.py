@@ -155,6 +155,11 @@ class RabbitReceiver(Receiver):
         if message.has_exact_count:
             await self._crashes.clear(message.delivery)
 
+    async def check_destinations(self) -> None:
+        """Create the delay and dead-letter queues again if one has been deleted."""
+        if await topology.missing_destinations(self._client, self._queue):
+            await topology.prepare_destinations(self._client, self._queue)
+
     async def stop_receiving(self) -> None:
         """Keep the last acknowledgements from causing further deliveries."""
         await self.release([])

@@ -8,6 +8,7 @@ its delivery counter holds the number of failures.
 
 import logging
 from collections.abc import Awaitable, Sequence
+from contextlib import suppress
 from functools import partial
 from time import monotonic
 from typing import Any
@@ -19,6 +20,7 @@ from redis.exceptions import NoPermissionError, ReadOnlyError, ResponseError
 from .decoding import Delivery
 from .deliveries import Decision, Unusable, failures_of
 from .redis_entries import Entry, dead_letter_fields, dead_letter_stream, read_entry
+from .worker import destinations
 from .worker.protocol import Message, Receiver, Rejected
 from .worker.supervisor import supervise
 
@@ -75,6 +77,7 @@ class RedisReceiver(Receiver):
         if not await self._has_group():
             await self._create_group()
         await self._report_trimmed()
+        await self.check_destinations()
 
     async def receive(self, limit: int, timeout: float) -> list[Message]:
         """Return entries that are due for a retry, and otherwise new ones."""
@@ -137,6 +140,14 @@ class RedisReceiver(Receiver):
         """Count one more failure. Settling the entry overwrites the counter."""
         failures = _count_of(message.delivery) + 1
         await self._assign([message], WORKER, retrycount=failures + 1)
+
+    async def check_destinations(self) -> None:
+        """Look for the dead-letter stream, which exists from its first entry on."""
+        stream = dead_letter_stream(self._stream, self._group)
+        with suppress(ResponseError):  # the permission is optional
+            destinations.observe(
+                f"stream {stream}", bool(await self._redis.exists(stream))
+            )
 
     async def close(self) -> None:
         """Disconnect."""
@@ -239,7 +250,9 @@ class RedisReceiver(Receiver):
     async def _copy(self, message: Message, reason: str) -> None:
         fields = dead_letter_fields(self.subscription, message.raw, reason)
         stream = dead_letter_stream(self._stream, self._group)
+        await self.check_destinations()  # XADD would silently create the stream again
         await _settle(self._redis.execute_command("XADD", stream, "*", *fields))
+        await self.check_destinations()
 
     async def _assign(
         self, messages: Sequence[Message], owner: str, **options: int

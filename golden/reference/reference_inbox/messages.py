@@ -10,7 +10,7 @@ class Reference(NamedTuple):
     """The location of a payload that is too large to send through the broker."""
 
     location: str
-    sha256: str | None = None  # The payload's digest, in hexadecimal.
+    sha256: str | None = None  # The payload's digest, in lower-case hexadecimal.
 
     def verify(self, content: bytes) -> bytes:
         """Return `content`, or raise ValueError if it does not match the digest."""

@@ -67,10 +67,12 @@ def note_delivery(
     of the previous attempt.
     """
     letter = build_letter(consumer, key, body, headers)
-    if revert_previous:
-        change_letter(sessions, letter, _revert_count)
-    before, failure = change_letter(sessions, letter, _count_in_advance)
-    if _may_run(before):
+    # Use one transaction: reverting alone could delete the only copy of the message.
+    revert: Transition = _revert_count if revert_previous else lambda status: status
+    before, failure = change_letter(
+        sessions, letter, lambda status: _count_in_advance(revert(status))
+    )
+    if _may_run(revert(before)):
         # Even if the row is dead: its cause, such as a wrong spec, may have been fixed.
         return Failure(failure.attempts, False, failure.letter)
     return failure

@@ -2,26 +2,17 @@
 """Converts a message's headers to and from the columns of its dead letter."""
 
 import json
-import re
 from base64 import b64decode, b64encode
-from collections.abc import Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
 from decimal import Decimal
 from typing import Any
 from uuid import UUID
 
+from .credentials import is_credential, mask, secrets_in
 from .envelope import Envelope, Headers, Origin
 from .text import as_text
 
-# Patterns for the lower-case names of headers that hold credentials.
-_CREDENTIALS = (
-    r"authorization|cookie|credential|passw(or)?d|secret|jwt",
-    r"(api|access|auth|functions|private|subscription)[-_]?key",
-    r"(^|[-_])auth(entication)?$",
-    r"(?<!idempotency[-_])token$",
-    r"signature|hmac|-sig$",  # These let anyone post the same event again.
-)
-_CREDENTIAL = re.compile("|".join(_CREDENTIALS))
 _KEY_FIELDS = ("webhook_id",)
 _ENVELOPE = "x-inbox-envelope"  # its name among the stored headers
 # Prefixes of the headers that a worker or broker changes between deliveries.
@@ -35,23 +26,44 @@ _COUNTERS = (
 )
 # The Kafka worker adds these, but they describe the producer's record.
 _RECORD_HEADERS = ("x-inbox-record-key", "x-inbox-tombstone")
+_HEADERS_IN_PATHS: tuple[str, ...] = ()
 
 
 def without_credentials(headers: Mapping[str, object]) -> dict[str, object]:
-    """Return the headers that can be stored."""
-    named = {as_text(name): value for name, value in headers.items()}
-    kept = {name: value for name, value in named.items() if not _is_credential(name)}
+    """Return the headers that can be stored or printed."""
+    named = [(as_text(name), value) for name, value in headers.items()]
     if not isinstance(headers, Headers):
-        return kept
-    pairs = tuple(
-        pair
-        for pair in headers.envelope.headers
-        if not _is_credential(as_text(pair[0]))
+        return dict(_clean(named, secrets_in(named)))
+    envelope = headers.envelope
+    secrets = secrets_in(
+        [*named, *((as_text(name), value) for name, value in envelope.headers)]
     )
-    properties = without_credentials(headers.envelope.properties)
+    pairs = tuple(_clean(envelope.headers, secrets))
+    properties = {
+        name: value
+        for name, value in envelope.properties.items()
+        if _is_needed(name) or not is_credential(name)
+    }
     return Headers(
-        kept, headers.envelope._replace(headers=pairs, properties=properties)
+        dict(_clean(named, secrets)),
+        envelope._replace(headers=pairs, properties=properties),
     )
+
+
+def _clean(
+    headers: Iterable[tuple[str, object]], secrets: Sequence[str]
+) -> Iterator[tuple[str, object]]:
+    for name, value in headers:
+        if _is_needed(as_text(name)):
+            yield name, value
+        elif not is_credential(as_text(name)):
+            yield name, mask(value, secrets)
+
+
+def printable_headers(row: Mapping[str, Any]) -> str:
+    """Return a row's raw headers. An earlier release may have stored a credential."""
+    headers = without_credentials(stored_headers(row))
+    return json.dumps(headers) if row["raw_headers"] is None else write_headers(headers)
 
 
 def producer_headers(headers: Mapping[str, object]) -> dict[str, object]:
@@ -117,10 +129,14 @@ def changed_headers(row: Mapping[str, Any], raw_headers: str) -> set[str]:
     }
 
 
-def _is_credential(name: str) -> bool:
+def _is_needed(name: str) -> bool:
+    """Return whether a replay reads this header, so that it must stay as it is."""
     name = name.lower()
-    is_key = name.replace("-", "_") in _KEY_FIELDS
-    return not is_key and _CREDENTIAL.search(name) is not None
+    # A NATS dead letter that is sent back has its `Nats-*` headers under this prefix.
+    is_in_path = (
+        name in _HEADERS_IN_PATHS or name.removeprefix("x-inbox-") in _HEADERS_IN_PATHS
+    )
+    return is_in_path or name.replace("-", "_") in _KEY_FIELDS
 
 
 def _encode(value: Any) -> object:

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any
 
+from ..dead_letters import WAITING
 from ..text import printable
 from .state import LetterRow, MarkerRow, State, Status
 
@@ -103,6 +104,8 @@ def _describe_letter(letter: LetterRow, status: Status, marker_text: str) -> str
         case _:
             failures = letter.attempts + (letter.retries or 0)
             cause = f"It has failed {failures} times."
-            if failures == 0:
+            if letter.reason == WAITING:
+                cause = "It was stored with its batch, and no attempt has started."
+            elif failures == 0:
                 cause = "It failed with a transient or setup error."
             return f"{marker_text} {cause} {see}".lstrip()

@@ -14,6 +14,7 @@ import sqlalchemy as sa
 from ..dead_letters import ATOMICITY_ERRORS, DEAD, column, stored_key
 from ..failures import MAX_FAILURES
 from ..letter_keys import removed_fields
+from ..shared_bodies import IS_MESSAGE, read_shared_body
 from ..statements import inbox
 from . import ago, read
 from .keys import STORED_NAMES
@@ -153,6 +154,13 @@ def matches(key: Key) -> sa.ColumnElement[bool]:
     return sa.and_(*(inbox.c[name] == value for name, value in key.items()))
 
 
+def read_clock(connection: sa.Connection) -> datetime:
+    """Return the database's current time."""
+    (row,) = read(connection, sa.select(ago(connection.dialect.name, 0).label("now")))
+    now: datetime = row["now"]
+    return now
+
+
 def find_messages(
     connection: sa.Connection,
     *,
@@ -164,8 +172,7 @@ def find_messages(
 
     Without a `key`, the markers of applied messages get no status of their own.
     """
-    (clock,) = read(connection, sa.select(ago(connection.dialect.name, 0).label("now")))
-    now = clock["now"]
+    now = read_clock(connection)
     markers: list[MarkerRow] = []
     if key is not None:
         markers = read_markers(connection, matches(key))
@@ -220,10 +227,16 @@ def select_letters(
     connection: sa.Connection, fields: Sequence[str], ids: Sequence[int] | None = None
 ) -> list[dict[str, Any]]:
     """Read `fields` from the dead letters with these ids, or from all of them."""
-    query = sa.select(*(column[field].label(field) for field in fields))
+    query = sa.select(
+        *(column[field].label(field) for field in sorted({"identity", *fields}))
+    ).where(IS_MESSAGE)
     if ids is not None:
         query = query.where(column.id.in_(ids))
-    return read(connection, query.order_by(column.id))
+    rows = read(connection, query.order_by(column.id))
+    for row in rows:
+        if row.get("body") == b"":
+            row["body"] = read_shared_body(connection, row["identity"])
+    return [{field: row[field] for field in fields} for row in rows]
 
 
 def _read_letters(

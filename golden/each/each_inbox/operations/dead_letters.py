@@ -19,7 +19,9 @@ from typing import Any
 import sqlalchemy as sa
 
 from ..dead_letters import DEAD, column, has_body, letters
+from ..letter_headers import printable_headers, without_credentials
 from ..runtime import Sessions
+from ..shared_bodies import release_bodies
 from ..text import printable
 from . import (
     EXIT_UNHEALTHY,
@@ -32,7 +34,7 @@ from . import (
 from .claims import resolve_claim
 from .redaction import Redactor
 from .replay import replay
-from .state import MarkerRow, State, find_messages, select_letters
+from .state import MarkerRow, State, find_messages, read_clock, select_letters
 
 HELP = "list, show, replay, drop or check failed messages"
 _NONE_FOUND = "No dead letters found."
@@ -156,6 +158,8 @@ async def _show(sessions: Sessions, options: Namespace) -> CommandResult:
     )
     paragraphs: list[str] = []
     for row in rows:
+        if options.body:  # An earlier release may have stored a credential.
+            row["headers"] = json.dumps(without_credentials(json.loads(row["headers"])))
         redactor = Redactor(options.redact)
         for field in content_fields:
             row[field] = redactor.decode(row[field])
@@ -198,7 +202,7 @@ def _raw_json(row: _Row) -> dict[str, object]:
         raise CommandError(
             f"the body of {row['id']} was too large to store. Get it from the broker."
         )
-    headers = json.loads(row["raw_headers"] or row["headers"])
+    headers = json.loads(printable_headers(row))
     return {
         "id": row["id"],
         "headers": headers,
@@ -207,6 +211,7 @@ def _raw_json(row: _Row) -> dict[str, object]:
 
 
 async def _replay(sessions: Sessions, options: Namespace) -> CommandResult:
+    options.started_at = await in_transaction(sessions, read_clock)
     ids = options.ids
     if options.all:
         statuses = await in_transaction(sessions, find_messages)
@@ -218,6 +223,7 @@ async def _replay(sessions: Sessions, options: Namespace) -> CommandResult:
     results = {
         letter_id: await replay(sessions, letter_id, options) for letter_id in ids
     }
+    await in_transaction(sessions, release_bodies)
     texts = {letter_id: result.text for letter_id, result in results.items()}
     lines = [f"{letter_id}: {text}" for letter_id, text in texts.items()]
     succeeded = all(result.succeeded for result in results.values())
@@ -226,6 +232,7 @@ async def _replay(sessions: Sessions, options: Namespace) -> CommandResult:
 
 async def _drop(sessions: Sessions, options: Namespace) -> CommandResult:
     dropped = await in_transaction(sessions, partial(_delete, ids=options.ids))
+    await in_transaction(sessions, release_bodies)
     found_all = len(dropped) == len(options.ids)
     return CommandResult({"dropped": dropped}, f"{len(dropped)} dropped", found_all)
 
@@ -269,6 +276,7 @@ def _delete(connection: sa.Connection, ids: Sequence[int]) -> list[int]:
 
 def _complete_claims(connection: sa.Connection, dropped_ids: Sequence[int]) -> None:
     """Mark the claims of dropped messages as done, so that no later copy runs."""
+    started_at = read_clock(connection)
     dropped: dict[int, MarkerRow] = {}
     still_needed: set[int] = set()
     for status in find_messages(connection):
@@ -287,4 +295,6 @@ def _complete_claims(connection: sa.Connection, dropped_ids: Sequence[int]) -> N
             note = marker.reason or "its dead letter was dropped"
             if marker.state == "in progress" and marker.leased_until is None:
                 note = "its dead letter was dropped, and the effect did not happen"
-            resolve_claim(connection, marker.consumer, marker.key, "done", note)
+            resolve_claim(
+                connection, marker.consumer, marker.key, "done", started_at, note
+            )

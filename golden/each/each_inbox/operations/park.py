@@ -14,7 +14,7 @@ from . import CommandResult, in_transaction
 from .claims import NewState, resolve_claim
 from .descriptions import describe_all, summarize
 from .keys import add_key, check_consumer, key_of, stored_name
-from .state import find_messages
+from .state import find_messages, read_clock
 
 HELP = "hold a message for manual review"
 
@@ -46,7 +46,9 @@ def change_state(
     """Change the state of the message's claim, and report what happens next."""
     consumer = options.consumer
     key = key_of(options)
-    changed = resolve_claim(connection, consumer, key, state, options.reason)
+    changed = resolve_claim(
+        connection, consumer, key, state, read_clock(connection), options.reason
+    )
     statuses = find_messages(connection, key=key, consumer=consumer)
     if not statuses:
         check_consumer(consumer)

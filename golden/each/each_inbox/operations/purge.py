@@ -23,6 +23,7 @@ from ..classifier import diagnose
 from ..dead_letters import column
 from ..faults import Fault
 from ..runtime import Sessions
+from ..shared_bodies import IS_MESSAGE
 from ..statements import inbox
 from . import (
     SECONDS_PER_DAY,
@@ -98,7 +99,10 @@ class NeededMarkers:
 
         fields = [column[name].label(name) for name in ("id", "consumer", "first_at")]
         now = ago(self._dialect, 0).label("now")
-        keyless = {row["id"]: row for row in read(connection, sa.select(*fields, now))}
+        keyless = {
+            row["id"]: row
+            for row in read(connection, sa.select(*fields, now).where(IS_MESSAGE))
+        }
         if not keyless:
             return
         for status in find_messages(connection):

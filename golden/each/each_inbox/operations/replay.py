@@ -4,7 +4,7 @@
 from argparse import Namespace
 from collections.abc import Callable
 from contextlib import suppress
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Any, NamedTuple
 
@@ -14,16 +14,17 @@ from ..consumers import FINGERPRINTS, consume_ledger, consume_receipts
 from ..dead_letters import (
     ATOMICITY_ERRORS,
     Failure,
+    Letter,
     MismatchLetter,
     PastFailures,
     build_letter,
     column,
-    copy_letter,
     has_body,
-    letters,
     replay_failure,
+    split_letter,
     stored_headers,
     stored_key,
+    write_with_retries,
 )
 from ..decoding import (
     ITEM_HEADER,
@@ -74,6 +75,10 @@ _AMBIGUOUS = ReplayResult(
 _INCOMPARABLE = ReplayResult(
     "its key was processed, but the marker has no comparable fingerprint. "
     "If this content was not applied, publish it with a new id. Then drop it."
+)
+_ATTEMPTED_SINCE = ReplayResult(
+    "still parked, because an attempt ended after this command began. "
+    "Check again whether the effect happened."
 )
 _REPLAY_RESULTS = {
     Outcome.PROCESSED: ReplayResult("handled", succeeded=True),
@@ -133,8 +138,8 @@ async def replay(
 ) -> ReplayResult:
     """Run the consumer, whose transaction also deletes the dead letter."""
     found = await in_transaction(sessions, partial(_load, letter_id=letter_id))
-    if found is None:
-        return _NOT_FOUND
+    if found is None:  # With --all, a delivery may have finished it in the meantime.
+        return _NOT_FOUND._replace(succeeded=options.all)
     letter, status = found
     if rejection := _check_replayable(letter, status, options):
         return rejection
@@ -193,32 +198,34 @@ async def _replay_letter(
         )
         if kept:
             return _INCOMPARABLE
+    if outcome is Outcome.PARKED and options.not_done:
+        return _ATTEMPTED_SINCE
     return _REPLAY_RESULTS[outcome]
 
 
 async def _replay_items(
     sessions: Sessions, letter: _Row, items: list[Item], options: Namespace
 ) -> ReplayResult:
-    """Give each item its own dead letter and replay it, then delete the original."""
+    """Give each item its own dead letter in place of the original, and replay it."""
     consumer = _SPEC_NAMES[letter["consumer"]]
-    kept: list[str] = []
+    item_letters: list[Letter] = []
     for item in items:
         key = None
         with suppress(Undecodable):
             key = key_of(item)
-        content = build_letter(
-            consumer, key, item.delivery.body, item.delivery.headers
-        ).content
-        item_id = await in_transaction(
-            sessions, partial(copy_letter, letter_id=letter["id"], content=content)
+        item_letters.append(
+            build_letter(consumer, key, item.delivery.body, item.delivery.headers)
         )
-        if item_id is None:
-            return _NOT_FOUND
+    item_ids = await write_with_retries(
+        sessions, partial(split_letter, identity=letter["identity"], items=item_letters)
+    )
+    if item_ids is None:
+        return _NOT_FOUND
+    kept: list[str] = []
+    for item_id in item_ids:
         result = await replay(sessions, item_id, options)
         if not result.succeeded:
             kept.append(f"  new dead letter {item_id}: {result.text}")
-    delete = sa.delete(letters).where(column.identity == letter["identity"])
-    await in_transaction(sessions, lambda connection: connection.execute(delete))
     summary = f"handled {len(items) - len(kept)} of {len(items)} items"
     return ReplayResult("\n".join([summary, *kept]), succeeded=not kept)
 
@@ -318,6 +325,7 @@ async def _deliver(
                 claimant=claimant,
                 key=key,
                 item=item,
+                started_at=options.started_at,
             ),
         )
     handled = await _CONSUMERS[consumer](sessions, key, item, noted)
@@ -327,7 +335,12 @@ async def _deliver(
 
 
 def _release_own_claim(
-    connection: sa.Connection, consumer: str, claimant: str, key: MessageKey, item: Item
+    connection: sa.Connection,
+    consumer: str,
+    claimant: str,
+    key: MessageKey,
+    item: Item,
+    started_at: datetime,
 ) -> None:
     """Release the key's claim, unless it was made for other content."""
     # An undecodable body raises here, before the claim is changed.
@@ -341,4 +354,4 @@ def _release_own_claim(
             for marker in markers
         ):
             return
-    resolve_claim(connection, claimant, key.columns(), "in progress")
+    resolve_claim(connection, claimant, key.columns(), "in progress", started_at)

@@ -144,6 +144,13 @@ class Receiver(ABC):
         """Undo record_attempt(), unless settling the message does that anyway."""
         return
 
+    async def check_destinations(self) -> None:
+        """Log the loss of a dead-letter or delay queue. It is called regularly.
+
+        Rejected and Unusable are only logged, so that other messages can continue.
+        """
+        return
+
     def owns(self, message: Message) -> bool:
         """Return False if a rebalance or a lost lock has taken the message away."""
         return True

@@ -12,15 +12,16 @@ from ..consumers import consume_ledger, consume_search
 from ..dead_letters import (
     ATOMICITY_ERRORS,
     Failure,
+    Letter,
     MismatchLetter,
     build_letter,
     column,
-    copy_letter,
     has_body,
-    letters,
     replay_failure,
+    split_letter,
     stored_headers,
     stored_key,
+    write_with_retries,
 )
 from ..decoding import (
     Delivery,
@@ -116,8 +117,8 @@ _ACCEPTING_CONSUMERS = ["ledger"]
 def replay(sessions: Sessions, letter_id: int, options: Namespace) -> ReplayResult:
     """Run the consumer, whose transaction also deletes the dead letter."""
     found = in_transaction(sessions, partial(_load, letter_id=letter_id))
-    if found is None:
-        return _NOT_FOUND
+    if found is None:  # With --all, a delivery may have finished it in the meantime.
+        return _NOT_FOUND._replace(succeeded=options.all)
     letter, status = found
     if rejection := _check_replayable(letter, status, options):
         return rejection
@@ -180,26 +181,26 @@ def _replay_letter(
 def _replay_items(
     sessions: Sessions, letter: _Row, items: list[Item], options: Namespace
 ) -> ReplayResult:
-    """Give each item its own dead letter and replay it, then delete the original."""
+    """Give each item its own dead letter in place of the original, and replay it."""
     consumer = _SPEC_NAMES[letter["consumer"]]
-    kept: list[str] = []
+    item_letters: list[Letter] = []
     for item in items:
         key = None
         with suppress(Undecodable):
             key = key_of(item)
-        content = build_letter(
-            consumer, key, item.delivery.body, item.delivery.headers
-        ).content
-        item_id = in_transaction(
-            sessions, partial(copy_letter, letter_id=letter["id"], content=content)
+        item_letters.append(
+            build_letter(consumer, key, item.delivery.body, item.delivery.headers)
         )
-        if item_id is None:
-            return _NOT_FOUND
+    item_ids = write_with_retries(
+        sessions, partial(split_letter, identity=letter["identity"], items=item_letters)
+    )
+    if item_ids is None:
+        return _NOT_FOUND
+    kept: list[str] = []
+    for item_id in item_ids:
         result = replay(sessions, item_id, options)
         if not result.succeeded:
             kept.append(f"  new dead letter {item_id}: {result.text}")
-    delete = sa.delete(letters).where(column.identity == letter["identity"])
-    in_transaction(sessions, lambda connection: connection.execute(delete))
     summary = f"handled {len(items) - len(kept)} of {len(items)} items"
     return ReplayResult("\n".join([summary, *kept]), succeeded=not kept)
 

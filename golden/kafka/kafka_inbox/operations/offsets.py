@@ -85,8 +85,6 @@ def check_markers(member: Member, markers: dict[int, LastMarker]) -> None:
     topic = member.topic
     # Read the offsets again: another worker may have just written the first marker.
     for number, checkpoint in member.checkpoints(markers).items():
-        if checkpoint.is_stale(topic.id):
-            raise Unusable(f"topic {topic.name} was recreated: its id changed. {_FIX}")
         _check_end(topic.name, member.end_offset(number), markers[number])
         if checkpoint.topic_id is None:
             _check_rereading(member, checkpoint, markers[number])

@@ -3,6 +3,7 @@
 
 import time
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 from uuid import uuid4
 
 import sqlalchemy as sa
@@ -24,12 +25,13 @@ from . import SKIP_LOCKED_HINT, ago, driver_message
 _CONSUMER = "probe"
 _EFFECT = "probe's effect"
 _HOLD_SECONDS = 0.2
-# A newer marker with a higher id may simply belong to a concurrent consumer.
+# A newer row with a higher id may simply belong to a concurrent consumer.
 _CONCURRENT_SECONDS = 60
+_SEQUENCE_LAGS = "the id sequence of table {} is behind the highest id"
 
 
 class _Rollback(Exception):
-    """Raised by the test handler, so that its transaction never commits."""
+    """Raised at the end of a test, so that its transaction never commits."""
 
 
 class _TestMessage:
@@ -87,21 +89,25 @@ class _TestMessage:
         stored = rows.mappings().first()
         if stored is None:
             self.faults.append("the marker cannot be read back: check for a trigger")
-        elif connection.scalar(_select_higher_id(dialect, stored["id"])):
-            self.faults.append(
-                "the sequence is behind the table: set it to the highest id"
-            )
+        else:
+            ids = inbox.c["id"]
+            times = inbox.c["received_at"]
+            if connection.scalar(
+                _select_higher_id(dialect, ids, times, stored[ids.name])
+            ):
+                self.faults.append(_SEQUENCE_LAGS.format(inbox.name))
         connection.execute(CLAIM[dialect], {**marker, "consumer": _EFFECT})
         self._active_sessions.remove(session)
         raise _Rollback
 
 
-def _select_higher_id(dialect: str, new_id: int) -> sa.Executable:
-    """Select an older marker with a higher id, which shows that the sequence lags."""
-    marker_id = inbox.c["id"]
-    is_older = inbox.c["received_at"] < ago(dialect, _CONCURRENT_SECONDS)
-    query = sa.select(marker_id).where(marker_id > new_id, is_older)
-    query = query.with_hint(inbox, SKIP_LOCKED_HINT, "mssql")
+def _select_higher_id(
+    dialect: str, ids: sa.Column[Any], times: sa.Column[Any], new_id: int
+) -> sa.Executable:
+    """Select an older row with a higher id, which shows that the sequence lags."""
+    is_older = times < ago(dialect, _CONCURRENT_SECONDS)
+    query = sa.select(ids).where(ids > new_id, is_older)
+    query = query.with_hint(ids.table, SKIP_LOCKED_HINT, "mssql")
     return query.limit(1)
 
 

@@ -17,6 +17,31 @@ class Probe(NamedTuple):
     only_if: str = ""  # The check applies only where this query returns a row.
 
 
+# The sentence that describes a row of each check. {0} is the row's first value, and
+# {row} is all of them. The rows of the other checks start with a sentence.
+DESCRIPTIONS = {
+    "version": "the server has version {0}",
+    "replication": "the server reports {row}",
+    "galera": "the server reports {row}",
+    "key": "table {0} needs a unique key on ({1}), but {2}",
+    "key-name": "the unique key of table {0} is named {1} instead of {2}",
+    "other-key": "table {0} has the unique key {1}, which is not in the spec",
+    "diversion": "table {0} has the {1} {2}",
+    "trigger": "table {0} has the trigger {1}, which changes or deletes the inbox's rows",
+    "constraint": "table {0} has {1}, which is not in the spec",
+    "inheritance": "table {0} has the child table {1}",
+    "unlogged": "table {0} is not durable",
+    "engine": "table {0} uses {1} instead of plain InnoDB",
+    "sequence": "the id sequence of table {0} {1}, {2}",
+    "row-security": "table {0} has row-level security that applies to this user",
+    "sql-mode": "sql_mode is '{0}', which is not strict",
+    "durability": "{0} is {1}",
+    "waiting": "{0} is {1}",
+    "partition": "table {0} lacks a hash partition, and has only these: {1}",
+    "citus": "table {0} is not in the Citus metadata",
+    "old-markers": "the oldest marker was received at {0}",
+    "purge-script": "an installed purge script is outdated ({row})",
+}
 # The consequence of each failed check.
 CONSEQUENCES = {
     "version": "This version is not supported, so statements and checks can fail",
@@ -24,13 +49,17 @@ CONSEQUENCES = {
     "replication": "A failover can lose acknowledged messages and repeat external calls",
     "galera": "Two nodes can run a message's handler at once, but only one commits",
     "pooler": "In transaction mode, clients can share settings and prepared statements",
-    "key": "Uniqueness is not enforced, so redeliveries are processed again",
+    "key": "Uniqueness is not enforced, so messages fail or are processed again",
+    "key-name": "It works, but migrations and `classify` identify it by name",
     "other-key": "Another unique key can reject new messages",
-    "diversion": "It can discard a marker, so that its message is always rejected",
-    "unlogged": "A crash empties the table, so redeliveries are processed again",
-    "engine": "A marker survives a rollback, so its message is lost",
-    "sequence": "It generates ids that already exist, so new messages are rejected",
-    "row-security": "Markers hidden from this user cause messages to be rejected",
+    "diversion": "It can discard a row, so that its message is rejected or lost",
+    "trigger": "Messages can be rejected, lost or processed again",
+    "constraint": "If it rejects a row, that row's message fails",
+    "inheritance": "Unique keys do not cover its rows, so messages are processed again",
+    "unlogged": "A crash empties it, so messages are lost or processed again",
+    "engine": "Its changes survive a rollback, so messages are lost",
+    "sequence": "It cannot generate unused ids, so new rows are rejected",
+    "row-security": "Rows hidden from this user cause messages to be rejected",
     "sql-mode": "Long values are truncated, so different values can become equal",
     "durability": "A crash can lose the effects of acknowledged messages",
     "rights": "This user lacks a required privilege, so messages fail",
@@ -41,8 +70,15 @@ CONSEQUENCES = {
     "citus": "It commits apart from Citus tables, so a crash can repeat an effect",
     "delivery": "Messages can be rejected, lost or processed twice",
 }
-# These checks find deliberate trade-offs, and do not change the exit code.
-WARNINGS: list[str] = ["replication", "galera", "pooler"]
+# What these checks find is often deliberate, and does not change the exit code.
+WARNINGS: list[str] = [
+    "replication",
+    "galera",
+    "pooler",
+    "key-name",
+    "trigger",
+    "constraint",
+]
 # If one of these checks cannot run, nothing shows that deduplication works.
 ESSENTIAL = ["version", "key", "engine", "unlogged"]
 # In a query, this is replaced with the process id that the driver was given.
@@ -96,23 +132,6 @@ WHERE pg_backend_pid()::text <> '<announced pid>'""",
             "Disable named prepared statements, and migrate on a direct connection",
         ),
         Probe(
-            "key",
-            """
-SELECT COALESCE((
-    SELECT concat_ws(', ', pg_get_indexdef(indexrelid), CASE WHEN NOT indisvalid THEN 'INVALID' END,
-        CASE WHEN NOT indimmediate THEN 'DEFERRABLE' END)
-    FROM pg_index WHERE indexrelid = to_regclass('"ix_inbox_message_id_consumer"')
-), 'missing') WHERE NOT EXISTS (
-        SELECT FROM pg_index WHERE indexrelid = to_regclass('"ix_inbox_message_id_consumer"') AND indisvalid AND indisready
-        AND indrelid = to_regclass('"inbox"') AND indisunique AND indimmediate
-        AND indpred IS NULL AND indexprs IS NULL AND indnkeyatts = 2 AND ARRAY(
-            SELECT attname::text FROM unnest(indkey) WITH ORDINALITY AS part (number, place)
-            JOIN pg_attribute ON attrelid = indrelid AND attnum = number ORDER BY place
-        ) = ARRAY['message_id', 'consumer']
-    )""",
-            'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
-        ),
-        Probe(
             "rights",
             """
 INSERT INTO "inbox" ("message_id", "consumer", "received_at")
@@ -120,8 +139,34 @@ SELECT "message_id", "consumer", "received_at" FROM "inbox" WHERE 1 = 0""",
             'GRANT SELECT, INSERT ON "inbox"',
         ),
         Probe(
+            "key",
+            """
+SELECT 'inbox', 'message_id, consumer', COALESCE('has ' || pg_get_indexdef(named.indexrelid)
+    || CASE WHEN NOT indisvalid THEN ' (INVALID)' WHEN NOT indimmediate THEN ' (DEFERRABLE)' ELSE '' END, 'has none')
+FROM to_regclass('"ix_inbox_message_id_consumer"') AS key
+LEFT JOIN pg_index AS named ON indexrelid = key AND indrelid = to_regclass('"inbox"')
+WHERE NOT EXISTS (SELECT FROM pg_index WHERE indrelid = to_regclass('"inbox"') AND indisunique AND indisvalid
+    AND indimmediate AND indpred IS NULL AND indnkeyatts = 2
+    AND indnkeyatts = (SELECT COUNT(*) FROM pg_attribute WHERE attrelid = indrelid
+        AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1]) AND attname IN ('message_id', 'consumer'))
+    AND indexrelid = COALESCE(named.indexrelid, indexrelid))""",
+            'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
+        ),
+        Probe(
+            "key-name",
+            """
+SELECT 'inbox', MIN(indexrelid::regclass::text), 'ix_inbox_message_id_consumer'
+FROM pg_index WHERE indrelid = to_regclass('"inbox"') AND indisunique AND indisvalid
+    AND indimmediate AND indpred IS NULL AND indnkeyatts = 2
+    AND indnkeyatts = (SELECT COUNT(*) FROM pg_attribute WHERE attrelid = indrelid
+        AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1]) AND attname IN ('message_id', 'consumer'))
+HAVING bool_and(indexrelid IS DISTINCT FROM to_regclass('"ix_inbox_message_id_consumer"'))""",
+            'ALTER INDEX {1} RENAME TO "ix_inbox_message_id_consumer"',
+        ),
+        Probe(
             "other-key",
             """
+SELECT 'inbox', found.* FROM (
 SELECT indexrelid::regclass, pg_get_indexdef(indexrelid) FROM pg_index, LATERAL (SELECT ARRAY(
     SELECT attname::text FROM pg_attribute
     WHERE attrelid = indrelid AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1])
@@ -130,51 +175,104 @@ WHERE indrelid = to_regclass('"inbox"') AND indexrelid IS DISTINCT FROM to_regcl
     AND (indisunique OR indisexclusion) AND names <@ ARRAY['message_id', 'consumer']
     AND NOT (names @> ARRAY['message_id', 'consumer'] AND indimmediate AND NOT EXISTS (
         SELECT FROM pg_collation WHERE oid = ANY (indcollation) AND NOT collisdeterministic
-    ))""",
-            "DROP INDEX {0}",
+    ))
+) AS found""",
+            "DROP INDEX {1}",
         ),
         Probe(
             "diversion",
             """
-SELECT 'trigger', tgname FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
-WHERE tgrelid = to_regclass('"inbox"') AND tgenabled IN ('O', 'A')
+SELECT tgrelid::regclass::text, 'trigger', quote_ident(tgname)
+FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
+WHERE tgenabled IN ('O', 'A') AND ARRAY[tgrelid::regclass, pg_partition_root(tgrelid)]
+        && ARRAY['"inbox"'::regclass]
+    AND NOT EXISTS (SELECT FROM pg_depend
+        WHERE classid = pg_trigger.tableoid AND objid = pg_trigger.oid AND deptype = 'P')
     AND tgtype & 7 = 7 AND prosrc ~* '\\mreturn\\s+null\\M' -- for each row, before insert
 UNION ALL
-SELECT 'rule', rulename FROM pg_rewrite
-WHERE ev_class = to_regclass('"inbox"') AND ev_enabled IN ('O', 'A') AND ev_type IN ('2', '3') -- update, insert""",
-            'DROP {0} "{1}" ON "inbox"',
+SELECT ev_class::regclass::text, 'rule', quote_ident(rulename) FROM pg_rewrite
+WHERE ev_class = ANY (ARRAY['"inbox"'::regclass])
+    AND ev_enabled IN ('O', 'A') AND ev_type IN ('2', '3') -- update, insert""",
+            "DROP {1} {2} ON {0}",
+        ),
+        Probe(
+            "trigger",
+            """
+SELECT tgrelid::regclass::text, quote_ident(tgname)
+FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
+WHERE tgenabled IN ('O', 'A') AND ARRAY[tgrelid::regclass, pg_partition_root(tgrelid)]
+        && ARRAY['"inbox"'::regclass]
+    AND NOT EXISTS (SELECT FROM pg_depend
+        WHERE classid = pg_trigger.tableoid AND objid = pg_trigger.oid AND deptype = 'P')
+    AND (prosrc ~* '\\m(delete\\s+from|update|truncate)\\s+((only|table)\\s+)?(\\S+\\.)?"?(inbox|%[is])\\M'
+        OR prosrc ~* '(;|--[^\\n]*\\n|\\m(begin|then|else))\\s*new\\."?(message_id|consumer)"?\\s*:?=')""",
+            "DROP TRIGGER {1} ON {0}",
+        ),
+        Probe(
+            "constraint",
+            """
+SELECT conrelid::regclass::text, 'the constraint ' || conname, quote_ident(conname) FROM pg_constraint
+WHERE contype IN ('c', 'f') AND conislocal AND ARRAY[conrelid::regclass, pg_partition_root(conrelid)]
+        && ARRAY['"inbox"'::regclass]
+    AND (conrelid <> to_regclass('"inbox"') OR EXISTS (SELECT FROM pg_attribute
+        WHERE attrelid = conrelid AND attnum = ANY (conkey) AND attname IN ('id', 'consumer', 'received_at', 'processed_at', 'message_id')))""",
+            "ALTER TABLE {0} DROP CONSTRAINT {2}",
+        ),
+        Probe(
+            "inheritance",
+            """
+SELECT inhparent::regclass::text, inhrelid::regclass::text FROM pg_inherits
+WHERE inhparent = ANY (ARRAY['"inbox"'::regclass])
+    AND pg_partition_root(inhparent) IS NULL""",
+            "Move its rows back, then run ALTER TABLE {1} NO INHERIT {0}",
         ),
         Probe(
             "unlogged",
-            "SELECT 'UNLOGGED' FROM pg_class WHERE oid = to_regclass('\"inbox\"') AND relpersistence = 'u'",
-            'ALTER TABLE "inbox" SET LOGGED',
+            """
+SELECT oid::regclass::text FROM pg_class
+WHERE relpersistence = 'u' AND relkind = 'r' AND ARRAY[oid::regclass, pg_partition_root(oid)]
+        && ARRAY['"inbox"'::regclass]""",
+            "ALTER TABLE {0} SET LOGGED",
         ),
         Probe(
             "sequence",
             """
-SELECT CASE WHEN has_sequence_privilege(name, 'SELECT') THEN name END, highest
+SELECT CASE WHEN has_sequence_privilege(name, 'SELECT') THEN 'inbox' END, 'is behind the highest id', highest, name
 FROM (SELECT pg_get_serial_sequence('"inbox"', 'id') AS name,
     (SELECT MAX("id") FROM "inbox") AS highest) AS ids
 WHERE CASE WHEN has_sequence_privilege(name, 'SELECT')
     THEN highest > COALESCE(pg_sequence_last_value(name::regclass), 0) ELSE name IS NOT NULL END""",
-            "SELECT setval('{0}', {1})",
+            "SELECT setval('{3}', {2})",
+        ),
+        Probe(
+            "sequence",
+            """
+SELECT attrelid::regclass::text, 'has reached its limit', highest, seqrelid::regclass::text FROM pg_sequence
+JOIN pg_depend ON classid = 'pg_class'::regclass AND objid = seqrelid AND deptype IN ('a', 'i')
+JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid,
+LEAST(seqmax, CASE attlen WHEN 2 THEN 32767 WHEN 4 THEN 2147483647 END) AS highest
+WHERE attrelid = ANY (ARRAY['"inbox"'::regclass])
+    AND CASE WHEN has_sequence_privilege(seqrelid, 'SELECT') THEN pg_sequence_last_value(seqrelid) >= highest END""",
+            "Make the id a bigint, and run ALTER SEQUENCE {3} AS bigint NO MAXVALUE",
         ),
         Probe(
             "row-security",
-            "SELECT 'ROW LEVEL SECURITY' FROM pg_class WHERE oid = to_regclass('\"inbox\"') AND row_security_active(oid)",
-            'ALTER TABLE "inbox" DISABLE ROW LEVEL SECURITY',
+            """
+SELECT name::text FROM unnest(ARRAY['"inbox"'::regclass]) AS name
+WHERE row_security_active(name::oid)""",
+            "ALTER TABLE {0} DISABLE ROW LEVEL SECURITY",
         ),
         Probe(
             "durability",
             """
-SELECT name, CASE name WHEN 'fsync' THEN 'SYSTEM' ELSE 'ROLE CURRENT_USER' END FROM pg_settings
+SELECT name, setting, CASE name WHEN 'fsync' THEN 'SYSTEM' ELSE 'ROLE CURRENT_USER' END FROM pg_settings
 WHERE name IN ('fsync', 'synchronous_commit') AND setting = 'off'""",
-            "ALTER {1} SET {0} = on",
+            "ALTER {2} SET {0} = on",
         ),
         Probe(
             "waiting",
             """
-SELECT 'lock_timeout = 0'
+SELECT 'lock_timeout', 0
 WHERE current_setting('lock_timeout') = '0' AND current_setting('statement_timeout') = '0'""",
             "ALTER ROLE CURRENT_USER SET lock_timeout = '5s'",
         ),
@@ -188,24 +286,17 @@ WHERE EXISTS (SELECT FROM pg_extension WHERE extname = 'citus')
             "DO $inbox$ DECLARE description text := obj_description(to_regclass('\"inbox\"'), 'pg_class'); last_id bigint; BEGIN LOCK TABLE \"inbox\"; last_id := nextval(pg_get_serial_sequence('\"inbox\"', 'id')); PERFORM citus_add_local_table_to_metadata('\"inbox\"'); PERFORM setval(pg_get_serial_sequence('\"inbox\"', 'id'), last_id); EXECUTE 'COMMENT ON TABLE \"inbox\" IS ' || quote_nullable(description); END $inbox$",
         ),
         Probe(
-            "unlogged",
-            """
-SELECT relid::text FROM pg_partition_tree(to_regclass('"inbox"'))
-JOIN pg_class ON oid = relid WHERE level > 0 AND relpersistence = 'u'""",
-            "ALTER TABLE {0} SET LOGGED",
-        ),
-        Probe(
             "partition",
             """
-SELECT 'the attached partitions are ' || COALESCE(
+SELECT partrelid::regclass::text, COALESCE(
     string_agg(relname, ', ' ORDER BY length(relname), relname), 'none')
 FROM pg_partitioned_table LEFT JOIN pg_inherits ON inhparent = partrelid
 LEFT JOIN pg_class ON oid = inhrelid
-WHERE partrelid = to_regclass('"inbox"') AND partstrat = 'h'
+WHERE partrelid = ANY (ARRAY['"inbox"'::regclass]) AND partstrat = 'h'
 GROUP BY partrelid HAVING COALESCE(round(sum(
     1 / substring(pg_get_expr(relpartbound, oid) FROM '[0-9]+')::numeric
 ), 9), 0) < 1""",
-            "Restore the missing one with its markers, and ATTACH it",
+            "Restore the missing one with its rows, and ATTACH it",
         ),
         Probe(
             "old-markers",
@@ -237,18 +328,6 @@ WHERE CAST(substr(sqlite_version(), 3) AS INTEGER) < 35""",
             "Upgrade to SQLite 3.35 or later",
         ),
         Probe(
-            "key",
-            """
-SELECT COALESCE((SELECT sql FROM sqlite_master WHERE type = 'index' AND name = 'ix_inbox_message_id_consumer' COLLATE NOCASE), 'missing')
-WHERE NOT EXISTS (
-    SELECT 1 FROM pragma_index_list('inbox') AS kept WHERE "unique" AND NOT partial
-        AND 'message_id, consumer' COLLATE NOCASE =
-            (SELECT group_concat(COALESCE(name, ''), ', ') FROM pragma_index_info(kept.name))
-        AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(kept.name) WHERE key AND coll <> 'BINARY')
-)""",
-            'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
-        ),
-        Probe(
             "rights",
             """
 INSERT INTO "inbox" ("message_id", "consumer", "received_at")
@@ -256,27 +335,70 @@ SELECT "message_id", "consumer", "received_at" FROM "inbox" WHERE 1 = 0""",
             "Make the database file and its directory writable",
         ),
         Probe(
+            "key",
+            """
+SELECT 'inbox', 'message_id, consumer', COALESCE((
+    SELECT 'has ' || sql FROM sqlite_master WHERE type = 'index' AND name = 'ix_inbox_message_id_consumer' COLLATE NOCASE
+), 'has none') WHERE NOT EXISTS (
+    SELECT 1 FROM pragma_index_list('inbox') AS kept WHERE "unique" AND NOT partial AND (
+        SELECT COUNT(*) = 2 AND SUM(name COLLATE NOCASE IN ('message_id', 'consumer') AND coll = 'BINARY') = 2
+        FROM pragma_index_xinfo(kept.name) WHERE key))""",
+            'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
+        ),
+        Probe(
             "other-key",
             """
+SELECT 'inbox', found.* FROM (
 SELECT name, (SELECT group_concat(COALESCE(name, 'an expression'), ', ') FROM pragma_index_info(kept.name))
 FROM pragma_index_list('inbox') AS kept WHERE "unique" AND name <> 'ix_inbox_message_id_consumer'
     AND NOT EXISTS (SELECT 1 FROM pragma_index_info(kept.name) WHERE name NOT IN ('message_id', 'consumer'))
-    AND (SELECT COUNT(name) FROM pragma_index_xinfo(kept.name) WHERE key AND coll = 'BINARY') < 2""",
-            'DROP INDEX "{0}"',
+    AND (SELECT COUNT(name) FROM pragma_index_xinfo(kept.name) WHERE key AND coll = 'BINARY') < 2
+) AS found""",
+            'DROP INDEX "{1}"',
         ),
         Probe(
             "diversion",
             """
-SELECT name FROM sqlite_master
-WHERE type = 'trigger' AND tbl_name = 'inbox' COLLATE NOCASE AND sql LIKE '%INSERT%ON%RAISE%(%IGNORE%)%'""",
-            'DROP TRIGGER "{0}"',
+SELECT tbl_name, 'trigger', name FROM sqlite_master
+WHERE type = 'trigger' AND tbl_name COLLATE NOCASE IN ('inbox')
+    AND sql LIKE '%INSERT%ON%RAISE%(%IGNORE%)%'""",
+            'DROP TRIGGER "{2}"',
+        ),
+        Probe(
+            "trigger",
+            """
+SELECT tbl_name, name FROM sqlite_master
+WHERE type = 'trigger' AND tbl_name COLLATE NOCASE IN ('inbox') AND EXISTS (
+    SELECT 1 FROM (SELECT 'DELETE FROM ' || tbl_name AS start
+        UNION SELECT 'UPDATE ' || tbl_name || '?*SET ' || part.name
+        FROM pragma_index_list(tbl_name) AS kept, pragma_index_info(kept.name) AS part WHERE "unique")
+    WHERE UPPER(REPLACE(REPLACE(sql, '"', ''), '`', '')) GLOB '*' || UPPER(start) || '[^A-Z0-9_]*')""",
+            'DROP TRIGGER "{1}"',
+        ),
+        Probe(
+            "constraint",
+            """
+SELECT name, 'a CHECK constraint' FROM sqlite_master
+WHERE type = 'table' AND name COLLATE NOCASE IN ('inbox') AND UPPER(sql) GLOB '*[^A-Z0-9_]CHECK[ (]*'
+UNION SELECT name, 'a foreign key' FROM sqlite_master, pragma_foreign_key_list(name)
+WHERE type = 'table' AND name COLLATE NOCASE IN ('inbox')
+    AND (name <> 'inbox' OR "from" IN ('id', 'consumer', 'received_at', 'processed_at', 'message_id'))""",
+            "Rebuild the table without it",
+        ),
+        Probe(
+            "sequence",
+            """
+SELECT name, 'has reached its limit', seq FROM sqlite_sequence
+WHERE name IN ('inbox') AND seq = 9223372036854775807""",
+            "Renumber the rows, and lower the table's value in sqlite_sequence",
+            "SELECT 1 FROM sqlite_master WHERE name = 'sqlite_sequence'",
         ),
         Probe(
             "durability",
             """
-SELECT 'synchronous', 'FULL' FROM pragma_synchronous WHERE synchronous = 0
-UNION ALL SELECT 'journal_mode', 'WAL' FROM pragma_journal_mode WHERE journal_mode = 'off'""",
-            "PRAGMA {0} = {1}",
+SELECT 'synchronous', 'OFF', 'FULL' FROM pragma_synchronous WHERE synchronous = 0
+UNION ALL SELECT 'journal_mode', 'OFF', 'WAL' FROM pragma_journal_mode WHERE journal_mode = 'off'""",
+            "PRAGMA {0} = {2}",
         ),
         Probe(
             "old-markers",
@@ -319,26 +441,6 @@ SELECT 1 WHERE CAST(SERVERPROPERTY('IsHadrEnabled') AS INT) = 1
     AND CAST(SERVERPROPERTY('EngineEdition') AS INT) <= 4""",
         ),
         Probe(
-            "key",
-            """
-SELECT COALESCE((
-    SELECT CONCAT_WS(', ', IIF(is_unique = 1, 'UNIQUE', 'INDEX'), IIF(is_disabled = 1, 'off', NULL),
-        IIF(has_filter = 1, 'filtered', NULL), IIF(ignore_dup_key = 1, 'IGNORE_DUP_KEY', NULL))
-    FROM sys.indexes WHERE object_id = OBJECT_ID(N'[inbox]') AND name = N'ix_inbox_message_id_consumer'
-), 'missing') WHERE NOT EXISTS (
-    SELECT 1 FROM sys.indexes WHERE object_id = OBJECT_ID(N'[inbox]') AND name = N'ix_inbox_message_id_consumer'
-        AND is_unique = 1 AND is_unique_constraint = 0 AND is_disabled = 0
-        AND has_filter = 0 AND ignore_dup_key = 0 AND (
-            SELECT STRING_AGG(COL_NAME(part.object_id, part.column_id), N', ')
-                WITHIN GROUP (ORDER BY part.key_ordinal)
-            FROM sys.index_columns AS part
-            WHERE part.object_id = indexes.object_id AND part.index_id = indexes.index_id
-                AND part.key_ordinal > 0
-        ) = N'message_id, consumer' COLLATE Latin1_General_100_BIN2
-)""",
-            "SET XACT_ABORT ON; BEGIN TRANSACTION; ALTER TABLE [inbox] DROP CONSTRAINT IF EXISTS [ix_inbox_message_id_consumer]; DROP INDEX IF EXISTS [ix_inbox_message_id_consumer] ON [inbox]; CREATE UNIQUE INDEX [ix_inbox_message_id_consumer] ON [inbox] ([message_id], [consumer]); COMMIT",
-        ),
-        Probe(
             "rights",
             """
 INSERT INTO [inbox] ([message_id], [consumer], [received_at])
@@ -346,34 +448,103 @@ SELECT [message_id], [consumer], [received_at] FROM [inbox] WHERE 1 = 0""",
             "GRANT SELECT, INSERT ON [inbox]",
         ),
         Probe(
+            "key",
+            """
+SELECT 'inbox', 'message_id, consumer', COALESCE('has ' + named.name + CASE
+    WHEN named.is_unique = 0 THEN ', which is not unique' WHEN named.is_disabled = 1 THEN ', which is disabled'
+    WHEN named.has_filter = 1 THEN ', which is filtered' WHEN named.ignore_dup_key = 1 THEN ' with IGNORE_DUP_KEY'
+    ELSE ' on other columns' END, 'has none')
+FROM (SELECT 1 AS one) AS once
+LEFT JOIN sys.indexes AS named ON named.object_id = OBJECT_ID('[inbox]') AND named.name = 'ix_inbox_message_id_consumer'
+WHERE NOT EXISTS (SELECT 1 FROM sys.indexes WHERE object_id = OBJECT_ID('[inbox]') AND is_unique = 1 AND is_disabled = 0
+    AND has_filter = 0 AND ignore_dup_key = 0 AND 2 = (
+        SELECT SUM(IIF(COL_NAME(part.object_id, column_id) IN ('message_id', 'consumer'), 1, 2 + 1)) FROM sys.index_columns AS part
+        WHERE part.object_id = indexes.object_id AND part.index_id = indexes.index_id AND key_ordinal > 0)
+    AND index_id = COALESCE(named.index_id, index_id))""",
+            "SET XACT_ABORT ON; BEGIN TRANSACTION; ALTER TABLE [inbox] DROP CONSTRAINT IF EXISTS [ix_inbox_message_id_consumer]; DROP INDEX IF EXISTS [ix_inbox_message_id_consumer] ON [inbox]; CREATE UNIQUE INDEX [ix_inbox_message_id_consumer] ON [inbox] ([message_id], [consumer]); COMMIT",
+        ),
+        Probe(
+            "key-name",
+            """
+SELECT 'inbox', name, 'ix_inbox_message_id_consumer' FROM sys.indexes WHERE object_id = OBJECT_ID('[inbox]') AND is_unique = 1 AND is_disabled = 0
+    AND has_filter = 0 AND ignore_dup_key = 0 AND 2 = (
+        SELECT SUM(IIF(COL_NAME(part.object_id, column_id) IN ('message_id', 'consumer'), 1, 2 + 1)) FROM sys.index_columns AS part
+        WHERE part.object_id = indexes.object_id AND part.index_id = indexes.index_id AND key_ordinal > 0)
+    AND INDEXPROPERTY(object_id, 'ix_inbox_message_id_consumer', 'IndexID') IS NULL""",
+            "DECLARE @key nvarchar(776) = N'[inbox]' + N'.[{1}]'; EXEC sp_rename @key, N'ix_inbox_message_id_consumer', N'INDEX'",
+        ),
+        Probe(
             "other-key",
             """
+SELECT 'inbox', found.* FROM (
 SELECT name FROM sys.indexes
 WHERE object_id = OBJECT_ID('[inbox]') AND is_unique = 1 AND is_disabled = 0 AND name <> 'ix_inbox_message_id_consumer' AND (
     SELECT SUM(CASE WHEN COL_NAME(part.object_id, part.column_id) IN ('message_id', 'consumer') THEN 1 ELSE 2 END)
     FROM sys.index_columns AS part
     WHERE part.object_id = indexes.object_id AND part.index_id = indexes.index_id AND part.key_ordinal > 0
-) < 2""",
-            "ALTER TABLE [inbox] DROP CONSTRAINT IF EXISTS [{0}]; DROP INDEX IF EXISTS [{0}] ON [inbox]",
+) < 2
+) AS found""",
+            "ALTER TABLE [inbox] DROP CONSTRAINT IF EXISTS [{1}]; DROP INDEX IF EXISTS [{1}] ON [inbox]",
         ),
         Probe(
             "diversion",
             """
-SELECT triggers.name FROM sys.triggers AS triggers
+SELECT OBJECT_NAME(parent_id), 'trigger', triggers.name FROM sys.triggers AS triggers
 JOIN sys.trigger_events AS events ON events.object_id = triggers.object_id
-WHERE parent_id = OBJECT_ID('[inbox]') AND is_instead_of_trigger = 1 AND is_disabled = 0
-    AND events.type_desc = 'INSERT'
+WHERE parent_id IN (SELECT OBJECT_ID(path) FROM (VALUES ('[inbox]')) AS own (path))
+    AND is_instead_of_trigger = 1 AND is_disabled = 0 AND events.type_desc = 'INSERT'
 UNION ALL
-SELECT name FROM sys.indexes WHERE object_id = OBJECT_ID('[inbox]') AND ignore_dup_key = 1""",
-            "DROP TRIGGER [{0}], or ALTER INDEX [{0}] ON [inbox] SET (IGNORE_DUP_KEY = OFF)",
+SELECT OBJECT_NAME(object_id), 'IGNORE_DUP_KEY index', name FROM sys.indexes
+WHERE object_id IN (SELECT OBJECT_ID(path) FROM (VALUES ('[inbox]')) AS own (path)) AND ignore_dup_key = 1""",
+            "DROP TRIGGER [{2}], or ALTER INDEX [{2}] ON [{0}] SET (IGNORE_DUP_KEY = OFF)",
+        ),
+        Probe(
+            "trigger",
+            """
+SELECT OBJECT_NAME(parent_id), name FROM sys.triggers
+CROSS APPLY (SELECT UPPER(REPLACE(OBJECT_DEFINITION(object_id), '[', '')) AS body) AS source
+WHERE parent_id IN (SELECT OBJECT_ID(path) FROM (VALUES ('[inbox]')) AS own (path)) AND is_disabled = 0
+    AND (body LIKE '%[^A-Z]AS[^A-Z]%DELETE%[^A-Z0-9_]' + UPPER(OBJECT_NAME(parent_id)) + '[^A-Z0-9_]%'
+        OR EXISTS (SELECT 1 FROM (VALUES ('message_id'), ('consumer')) AS keys (name)
+            WHERE body LIKE '%[^A-Z]SET ' + UPPER(keys.name) + '[^A-Z0-9_]%'))""",
+            "DROP TRIGGER [{1}]",
+        ),
+        Probe(
+            "constraint",
+            """
+SELECT DISTINCT OBJECT_NAME(table_id), 'the constraint ' + name, name FROM (
+    SELECT parent_object_id AS table_id, parent_column_id AS column_id, name, is_disabled FROM sys.check_constraints
+    UNION ALL SELECT part.parent_object_id, parent_column_id, name, is_disabled FROM sys.foreign_keys
+    JOIN sys.foreign_key_columns AS part ON constraint_object_id = object_id
+) AS found WHERE table_id IN (SELECT OBJECT_ID(path) FROM (VALUES ('[inbox]')) AS own (path)) AND is_disabled = 0
+    AND (table_id <> OBJECT_ID('[inbox]') OR column_id = 0 OR COL_NAME(table_id, column_id) IN ('id', 'consumer', 'received_at', 'processed_at', 'message_id'))""",
+            "ALTER TABLE [{0}] DROP CONSTRAINT [{2}]",
+        ),
+        Probe(
+            "unlogged",
+            """
+SELECT name FROM sys.tables
+WHERE object_id IN (SELECT OBJECT_ID(path) FROM (VALUES ('[inbox]')) AS own (path))
+    AND durability_desc = 'SCHEMA_ONLY'""",
+            "Rebuild the table with DURABILITY = SCHEMA_AND_DATA",
         ),
         Probe(
             "sequence",
             """
-SELECT IDENT_CURRENT('[inbox]'), highest
+SELECT 'inbox', 'is behind the highest id', highest
 FROM (SELECT MAX([id]) AS highest FROM [inbox] WITH (READPAST, READCOMMITTEDLOCK)) AS ids
 WHERE highest > IDENT_CURRENT('[inbox]')""",
             "DBCC CHECKIDENT ('[inbox]', RESEED)",
+        ),
+        Probe(
+            "sequence",
+            """
+SELECT OBJECT_NAME(object_id), 'has reached its limit', highest FROM sys.identity_columns
+JOIN (VALUES (1, 255), (2, 32767), (4, 2147483647), (8, 9223372036854775807)) AS limits (size, highest)
+    ON size = max_length
+WHERE object_id IN (SELECT OBJECT_ID(path) FROM (VALUES ('[inbox]')) AS own (path))
+    AND CAST(last_value AS decimal(38)) >= highest""",
+            "Make the id a bigint, or renumber the rows",
         ),
         Probe(
             "durability",
@@ -384,7 +555,7 @@ WHERE database_id = DB_ID() AND delayed_durability_desc = 'FORCED'""",
         ),
         Probe(
             "waiting",
-            "SELECT 'LOCK_TIMEOUT = -1' WHERE @@LOCK_TIMEOUT = -1",
+            "SELECT 'LOCK_TIMEOUT', -1 WHERE @@LOCK_TIMEOUT = -1",
             "SET LOCK_TIMEOUT 5000, for each connection",
         ),
         Probe(
@@ -445,16 +616,6 @@ WHERE variable_name = 'wsrep_on' AND variable_value = 'ON'""",
             "Connect all consumers to one node to avoid the retries",
         ),
         Probe(
-            "key",
-            """
-SELECT COALESCE((
-    SELECT CONCAT(IF(MAX(non_unique) = 1, 'INDEX', 'UNIQUE'), ' ', GROUP_CONCAT(COALESCE(column_name, 'an expression'), COALESCE(CONCAT('(', sub_part, ')'), '') ORDER BY seq_in_index))
-    FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = 'inbox' AND index_name = 'ix_inbox_message_id_consumer'
-), 'missing') FROM DUAL
-WHERE NOT EXISTS (SELECT 1 FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = 'inbox' AND index_name = 'ix_inbox_message_id_consumer' HAVING MAX(non_unique) = 0 AND COUNT(*) = 2 AND GROUP_CONCAT(IF(sub_part IS NULL, column_name, NULL) ORDER BY seq_in_index) = 'message_id,consumer')""",
-            "CREATE UNIQUE INDEX `ix_inbox_message_id_consumer` ON `inbox` (`message_id`, `consumer`)",
-        ),
-        Probe(
             "rights",
             """
 INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`)
@@ -462,26 +623,85 @@ SELECT `message_id`, `consumer`, `received_at` FROM `inbox` WHERE 1 = 0""",
             "GRANT SELECT, INSERT ON `inbox`",
         ),
         Probe(
+            "key",
+            """
+SELECT 'inbox', 'message_id, consumer', COALESCE(CONCAT('has ', kind, ' ', 'ix_inbox_message_id_consumer', ' (', parts, ')'), 'has none') FROM (
+    SELECT IF(MAX(non_unique) = 1, 'INDEX', 'UNIQUE') AS kind, GROUP_CONCAT(COALESCE(column_name, 'an expression'),
+        COALESCE(CONCAT('(', sub_part, ')'), '') ORDER BY seq_in_index SEPARATOR ', ') AS parts
+    FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox' AND index_name = 'ix_inbox_message_id_consumer'
+) AS named WHERE NOT EXISTS (SELECT 1 FROM (
+    SELECT index_name FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox' AND non_unique = 0 GROUP BY index_name
+    HAVING COUNT(*) = 2 AND SUM(column_name IN ('message_id', 'consumer') AND sub_part IS NULL) = 2
+) AS working WHERE parts IS NULL OR index_name = 'ix_inbox_message_id_consumer')""",
+            "CREATE UNIQUE INDEX `ix_inbox_message_id_consumer` ON `inbox` (`message_id`, `consumer`)",
+        ),
+        Probe(
+            "key-name",
+            """
+SELECT 'inbox', MIN(index_name), 'ix_inbox_message_id_consumer' FROM (
+    SELECT index_name FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox' AND non_unique = 0 GROUP BY index_name
+    HAVING COUNT(*) = 2 AND SUM(column_name IN ('message_id', 'consumer') AND sub_part IS NULL) = 2
+) AS working HAVING SUM(index_name = 'ix_inbox_message_id_consumer') = 0""",
+            "ALTER TABLE `inbox` RENAME INDEX `{1}` TO `ix_inbox_message_id_consumer`",
+        ),
+        Probe(
             "other-key",
             """
+SELECT 'inbox', found.* FROM (
 SELECT index_name FROM information_schema.statistics
 WHERE table_schema = DATABASE() AND table_name = 'inbox' AND non_unique = 0 AND index_name <> 'ix_inbox_message_id_consumer'
 GROUP BY index_name
 HAVING COUNT(CASE WHEN column_name NOT IN ('message_id', 'consumer') THEN 1 END) = 0
-    AND COUNT(CASE WHEN sub_part IS NULL THEN column_name END) < 2""",
-            "ALTER TABLE `inbox` DROP INDEX `{0}`",
+    AND COUNT(CASE WHEN sub_part IS NULL THEN column_name END) < 2
+) AS found""",
+            "ALTER TABLE `inbox` DROP INDEX `{1}`",
+        ),
+        Probe(
+            "trigger",
+            """
+SELECT event_object_table, trigger_name FROM information_schema.triggers
+WHERE event_object_schema = DATABASE() AND event_object_table IN ('inbox')
+    AND LOWER(action_statement) REGEXP LOWER('(set|,)[[:space:]]*new[.]`?(message_id|consumer)`?[[:space:]]*:?=')""",
+            "DROP TRIGGER `{1}`",
+        ),
+        Probe(
+            "constraint",
+            """
+SELECT table_name, CONCAT('the constraint ', constraint_name), constraint_name FROM (
+    SELECT table_name, constraint_name, check_clause AS clause
+    FROM information_schema.table_constraints NATURAL JOIN information_schema.check_constraints
+    WHERE table_schema = DATABASE() AND constraint_schema = DATABASE()
+    UNION ALL SELECT table_name, constraint_name, CONCAT('`', column_name, '`') FROM information_schema.key_column_usage
+    WHERE table_schema = DATABASE() AND referenced_table_name IS NOT NULL
+) AS found WHERE table_name IN ('inbox')
+    AND (table_name <> 'inbox' OR clause REGEXP '[`"](id|consumer|received_at|processed_at|message_id)[`"]')""",
+            "ALTER TABLE `{0}` DROP CONSTRAINT `{2}`",
         ),
         Probe(
             "engine",
             """
-SELECT table_type, engine FROM information_schema.tables
-WHERE table_schema = DATABASE() AND table_name = 'inbox'
+SELECT table_name, IF(table_type = 'BASE TABLE', engine, table_type) FROM information_schema.tables
+WHERE table_schema = DATABASE() AND table_name IN ('inbox')
     AND (table_type <> 'BASE TABLE' OR engine <> 'InnoDB')""",
-            "ALTER TABLE `inbox` ENGINE=InnoDB",
+            "ALTER TABLE `{0}` ENGINE=InnoDB",
+        ),
+        Probe(
+            "sequence",
+            """
+SELECT 'inbox', 'has reached its limit', highest FROM (
+    SELECT ~0 >> (column_type NOT LIKE '%unsigned%') + CASE data_type
+        WHEN 'tinyint' THEN 56 WHEN 'smallint' THEN 48 WHEN 'mediumint' THEN 40 WHEN 'int' THEN 32 ELSE 0 END AS highest
+    FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = 'inbox' AND column_name = 'id'
+) AS id_type WHERE highest <= (SELECT MAX(`id`) FROM `inbox`) OR highest <= (
+    SELECT auto_increment FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 'inbox')""",
+            "ALTER TABLE `inbox` MODIFY `id` BIGINT NOT NULL AUTO_INCREMENT, or renumber the rows",
         ),
         Probe(
             "sql-mode",
-            "SELECT 'sql_mode', @@sql_mode FROM DUAL WHERE @@sql_mode NOT LIKE '%STRICT%'",
+            "SELECT @@sql_mode FROM DUAL WHERE @@sql_mode NOT LIKE '%STRICT%'",
             "SET GLOBAL sql_mode = CONCAT(@@GLOBAL.sql_mode, ',STRICT_TRANS_TABLES')",
         ),
         Probe(
@@ -559,16 +779,6 @@ WHERE variable_name = 'wsrep_on' AND variable_value = 'ON'""",
             "Connect all consumers to one node to avoid the retries",
         ),
         Probe(
-            "key",
-            """
-SELECT COALESCE((
-    SELECT CONCAT(IF(MAX(non_unique) = 1, 'INDEX', 'UNIQUE'), ' ', GROUP_CONCAT(COALESCE(column_name, 'an expression'), COALESCE(CONCAT('(', sub_part, ')'), '') ORDER BY seq_in_index))
-    FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = 'inbox' AND index_name = 'ix_inbox_message_id_consumer'
-), 'missing') FROM DUAL
-WHERE NOT EXISTS (SELECT 1 FROM information_schema.statistics WHERE table_schema = DATABASE() AND table_name = 'inbox' AND index_name = 'ix_inbox_message_id_consumer' HAVING MAX(non_unique) = 0 AND COUNT(*) = 2 AND GROUP_CONCAT(IF(sub_part IS NULL, column_name, NULL) ORDER BY seq_in_index) = 'message_id,consumer')""",
-            "CREATE UNIQUE INDEX `ix_inbox_message_id_consumer` ON `inbox` (`message_id`, `consumer`)",
-        ),
-        Probe(
             "rights",
             """
 INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`)
@@ -576,26 +786,85 @@ SELECT `message_id`, `consumer`, `received_at` FROM `inbox` WHERE 1 = 0""",
             "GRANT SELECT, INSERT ON `inbox`",
         ),
         Probe(
+            "key",
+            """
+SELECT 'inbox', 'message_id, consumer', COALESCE(CONCAT('has ', kind, ' ', 'ix_inbox_message_id_consumer', ' (', parts, ')'), 'has none') FROM (
+    SELECT IF(MAX(non_unique) = 1, 'INDEX', 'UNIQUE') AS kind, GROUP_CONCAT(COALESCE(column_name, 'an expression'),
+        COALESCE(CONCAT('(', sub_part, ')'), '') ORDER BY seq_in_index SEPARATOR ', ') AS parts
+    FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox' AND index_name = 'ix_inbox_message_id_consumer'
+) AS named WHERE NOT EXISTS (SELECT 1 FROM (
+    SELECT index_name FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox' AND non_unique = 0 GROUP BY index_name
+    HAVING COUNT(*) = 2 AND SUM(column_name IN ('message_id', 'consumer') AND sub_part IS NULL) = 2
+) AS working WHERE parts IS NULL OR index_name = 'ix_inbox_message_id_consumer')""",
+            "CREATE UNIQUE INDEX `ix_inbox_message_id_consumer` ON `inbox` (`message_id`, `consumer`)",
+        ),
+        Probe(
+            "key-name",
+            """
+SELECT 'inbox', MIN(index_name), 'ix_inbox_message_id_consumer' FROM (
+    SELECT index_name FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox' AND non_unique = 0 GROUP BY index_name
+    HAVING COUNT(*) = 2 AND SUM(column_name IN ('message_id', 'consumer') AND sub_part IS NULL) = 2
+) AS working HAVING SUM(index_name = 'ix_inbox_message_id_consumer') = 0""",
+            "ALTER TABLE `inbox` RENAME INDEX `{1}` TO `ix_inbox_message_id_consumer`",
+        ),
+        Probe(
             "other-key",
             """
+SELECT 'inbox', found.* FROM (
 SELECT index_name FROM information_schema.statistics
 WHERE table_schema = DATABASE() AND table_name = 'inbox' AND non_unique = 0 AND index_name <> 'ix_inbox_message_id_consumer'
 GROUP BY index_name
 HAVING COUNT(CASE WHEN column_name NOT IN ('message_id', 'consumer') THEN 1 END) = 0
-    AND COUNT(CASE WHEN sub_part IS NULL THEN column_name END) < 2""",
-            "ALTER TABLE `inbox` DROP INDEX `{0}`",
+    AND COUNT(CASE WHEN sub_part IS NULL THEN column_name END) < 2
+) AS found""",
+            "ALTER TABLE `inbox` DROP INDEX `{1}`",
+        ),
+        Probe(
+            "trigger",
+            """
+SELECT event_object_table, trigger_name FROM information_schema.triggers
+WHERE event_object_schema = DATABASE() AND event_object_table IN ('inbox')
+    AND LOWER(action_statement) REGEXP LOWER('(set|,)[[:space:]]*new[.]`?(message_id|consumer)`?[[:space:]]*:?=')""",
+            "DROP TRIGGER `{1}`",
+        ),
+        Probe(
+            "constraint",
+            """
+SELECT table_name, CONCAT('the constraint ', constraint_name), constraint_name FROM (
+    SELECT table_name, constraint_name, check_clause AS clause
+    FROM information_schema.table_constraints NATURAL JOIN information_schema.check_constraints
+    WHERE table_schema = DATABASE() AND constraint_schema = DATABASE()
+    UNION ALL SELECT table_name, constraint_name, CONCAT('`', column_name, '`') FROM information_schema.key_column_usage
+    WHERE table_schema = DATABASE() AND referenced_table_name IS NOT NULL
+) AS found WHERE table_name IN ('inbox')
+    AND (table_name <> 'inbox' OR clause REGEXP '[`"](id|consumer|received_at|processed_at|message_id)[`"]')""",
+            "ALTER TABLE `{0}` DROP CONSTRAINT `{2}`",
         ),
         Probe(
             "engine",
             """
-SELECT table_type, engine FROM information_schema.tables
-WHERE table_schema = DATABASE() AND table_name = 'inbox'
+SELECT table_name, IF(table_type = 'BASE TABLE', engine, table_type) FROM information_schema.tables
+WHERE table_schema = DATABASE() AND table_name IN ('inbox')
     AND (table_type <> 'BASE TABLE' OR engine <> 'InnoDB')""",
-            "ALTER TABLE `inbox` ENGINE=InnoDB",
+            "ALTER TABLE `{0}` ENGINE=InnoDB",
+        ),
+        Probe(
+            "sequence",
+            """
+SELECT 'inbox', 'has reached its limit', highest FROM (
+    SELECT ~0 >> (column_type NOT LIKE '%unsigned%') + CASE data_type
+        WHEN 'tinyint' THEN 56 WHEN 'smallint' THEN 48 WHEN 'mediumint' THEN 40 WHEN 'int' THEN 32 ELSE 0 END AS highest
+    FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = 'inbox' AND column_name = 'id'
+) AS id_type WHERE highest <= (SELECT MAX(`id`) FROM `inbox`) OR highest <= (
+    SELECT auto_increment FROM information_schema.tables WHERE table_schema = DATABASE() AND table_name = 'inbox')""",
+            "ALTER TABLE `inbox` MODIFY `id` BIGINT NOT NULL AUTO_INCREMENT, or renumber the rows",
         ),
         Probe(
             "sql-mode",
-            "SELECT 'sql_mode', @@sql_mode FROM DUAL WHERE @@sql_mode NOT LIKE '%STRICT%'",
+            "SELECT @@sql_mode FROM DUAL WHERE @@sql_mode NOT LIKE '%STRICT%'",
             "SET GLOBAL sql_mode = CONCAT(@@GLOBAL.sql_mode, ',STRICT_TRANS_TABLES')",
         ),
         Probe(

@@ -26,7 +26,7 @@ _HOLD_SECONDS = 0.2
 
 
 class _Rollback(Exception):
-    """Raised by the test handler, so that its transaction never commits."""
+    """Raised at the end of a test, so that its transaction never commits."""
 
 
 class _TestMessage:

@@ -5,6 +5,7 @@ Run it as the consumers' database user. It changes no data, and exits with 1 if
 it finds a problem. `inboxgen explain probe` lists the checks.
 """
 
+import re
 from argparse import ArgumentParser, Namespace
 from functools import partial
 from typing import Any, NamedTuple
@@ -16,7 +17,7 @@ from ..runtime import Sessions
 from ..statements import inbox
 from . import CommandResult, driver_message, in_transaction
 from .live import try_deliveries
-from .probes import CONSEQUENCES, ESSENTIAL, PROBES, WARNINGS, Probe
+from .probes import CONSEQUENCES, DESCRIPTIONS, ESSENTIAL, PROBES, WARNINGS, Probe
 
 HELP = "check the database for problems, and print a fix for each"
 _READ_ONLY = "the server is read-only"
@@ -26,7 +27,7 @@ class Problem(NamedTuple):
     """A failed check. The field names are keys of the JSON output."""
 
     fault: str  # The name of the check.
-    found: str  # The offending object or value.
+    found: str  # What the check found, in a sentence.
     why: str  # The consequence.
     mend: str  # The fix, if one is known.
 
@@ -119,11 +120,16 @@ def _probes_for(connection: sa.Connection) -> list[Probe]:
 
 def _problem(probe: Probe, row: tuple[Any, ...]) -> Problem:
     """Describe a row that a check returned, and insert its values into the fix."""
-    values = [str(value) for value in row]
-    fix = probe.fix
-    for index, value in enumerate(values):
-        fix = fix.replace("{" + str(index) + "}", value)
-    return Problem(probe.name, ", ".join(values), CONSEQUENCES[probe.name], fix)
+    values = {"{" + str(index) + "}": str(value) for index, value in enumerate(row)}
+    values["{row}"] = ": ".join(values.values())
+
+    def fill(template: str) -> str:
+        return re.sub(
+            r"\{\w+\}", lambda match: values.get(match[0], match[0]), template
+        )
+
+    found = fill(DESCRIPTIONS.get(probe.name, "{0}"))
+    return Problem(probe.name, found, CONSEQUENCES[probe.name], fill(probe.fix))
 
 
 def _execute(connection: sa.Connection, probe: Probe) -> list[tuple[Any, ...]]:

@@ -17,18 +17,33 @@ class Probe(NamedTuple):
     only_if: str = ""  # The check applies only where this query returns a row.
 
 
+# The sentence that describes a row of each check. {0} is the row's first value, and
+# {row} is all of them. The rows of the other checks start with a sentence.
+DESCRIPTIONS = {
+    "version": "the server has version {0}",
+    "key": "table {0} needs a unique key on ({1}), but {2}",
+    "other-key": "table {0} has the unique key {1}, which is not in the spec",
+    "diversion": "table {0} has the {1} {2}",
+    "trigger": "table {0} has the trigger {1}, which changes or deletes the inbox's rows",
+    "constraint": "table {0} has {1}, which is not in the spec",
+    "sequence": "the id sequence of table {0} {1}, {2}",
+    "durability": "{0} is {1}",
+}
 # The consequence of each failed check.
 CONSEQUENCES = {
     "version": "This version is not supported, so statements and checks can fail",
-    "key": "Uniqueness is not enforced, so redeliveries are processed again",
+    "key": "Uniqueness is not enforced, so messages fail or are processed again",
     "other-key": "Another unique key can reject new messages",
-    "diversion": "It can discard a marker, so that its message is always rejected",
+    "diversion": "It can discard a row, so that its message is rejected or lost",
+    "trigger": "Messages can be rejected, lost or processed again",
+    "constraint": "If it rejects a row, that row's message fails",
+    "sequence": "It cannot generate unused ids, so new rows are rejected",
     "durability": "A crash can lose the effects of acknowledged messages",
     "rights": "This user lacks a required privilege, so messages fail",
     "delivery": "Messages can be rejected, lost or processed twice",
 }
-# These checks find deliberate trade-offs, and do not change the exit code.
-WARNINGS: list[str] = []
+# What these checks find is often deliberate, and does not change the exit code.
+WARNINGS: list[str] = ["trigger", "constraint"]
 # If one of these checks cannot run, nothing shows that deduplication works.
 ESSENTIAL = ["version", "key"]
 PROBES = {
@@ -41,18 +56,6 @@ WHERE CAST(substr(sqlite_version(), 3) AS INTEGER) < 35""",
             "Upgrade to SQLite 3.35 or later",
         ),
         Probe(
-            "key",
-            """
-SELECT COALESCE((SELECT sql FROM sqlite_master WHERE type = 'index' AND name = 'ix_inbox_message_id_consumer' COLLATE NOCASE), 'missing')
-WHERE NOT EXISTS (
-    SELECT 1 FROM pragma_index_list('inbox') AS kept WHERE "unique" AND NOT partial
-        AND 'message_id, consumer' COLLATE NOCASE =
-            (SELECT group_concat(COALESCE(name, ''), ', ') FROM pragma_index_info(kept.name))
-        AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(kept.name) WHERE key AND coll <> 'BINARY')
-)""",
-            'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
-        ),
-        Probe(
             "rights",
             """
 INSERT INTO "inbox" ("message_id", "consumer", "received_at")
@@ -60,27 +63,70 @@ SELECT "message_id", "consumer", "received_at" FROM "inbox" WHERE 1 = 0""",
             "Make the database file and its directory writable",
         ),
         Probe(
+            "key",
+            """
+SELECT 'inbox', 'message_id, consumer', COALESCE((
+    SELECT 'has ' || sql FROM sqlite_master WHERE type = 'index' AND name = 'ix_inbox_message_id_consumer' COLLATE NOCASE
+), 'has none') WHERE NOT EXISTS (
+    SELECT 1 FROM pragma_index_list('inbox') AS kept WHERE "unique" AND NOT partial AND (
+        SELECT COUNT(*) = 2 AND SUM(name COLLATE NOCASE IN ('message_id', 'consumer') AND coll = 'BINARY') = 2
+        FROM pragma_index_xinfo(kept.name) WHERE key))""",
+            'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
+        ),
+        Probe(
             "other-key",
             """
+SELECT 'inbox', found.* FROM (
 SELECT name, (SELECT group_concat(COALESCE(name, 'an expression'), ', ') FROM pragma_index_info(kept.name))
 FROM pragma_index_list('inbox') AS kept WHERE "unique" AND name <> 'ix_inbox_message_id_consumer'
     AND NOT EXISTS (SELECT 1 FROM pragma_index_info(kept.name) WHERE name NOT IN ('message_id', 'consumer'))
-    AND (SELECT COUNT(name) FROM pragma_index_xinfo(kept.name) WHERE key AND coll = 'BINARY') < 2""",
-            'DROP INDEX "{0}"',
+    AND (SELECT COUNT(name) FROM pragma_index_xinfo(kept.name) WHERE key AND coll = 'BINARY') < 2
+) AS found""",
+            'DROP INDEX "{1}"',
         ),
         Probe(
             "diversion",
             """
-SELECT name FROM sqlite_master
-WHERE type = 'trigger' AND tbl_name = 'inbox' COLLATE NOCASE AND sql LIKE '%INSERT%ON%RAISE%(%IGNORE%)%'""",
-            'DROP TRIGGER "{0}"',
+SELECT tbl_name, 'trigger', name FROM sqlite_master
+WHERE type = 'trigger' AND tbl_name COLLATE NOCASE IN ('inbox')
+    AND sql LIKE '%INSERT%ON%RAISE%(%IGNORE%)%'""",
+            'DROP TRIGGER "{2}"',
+        ),
+        Probe(
+            "trigger",
+            """
+SELECT tbl_name, name FROM sqlite_master
+WHERE type = 'trigger' AND tbl_name COLLATE NOCASE IN ('inbox') AND EXISTS (
+    SELECT 1 FROM (SELECT 'DELETE FROM ' || tbl_name AS start
+        UNION SELECT 'UPDATE ' || tbl_name || '?*SET ' || part.name
+        FROM pragma_index_list(tbl_name) AS kept, pragma_index_info(kept.name) AS part WHERE "unique")
+    WHERE UPPER(REPLACE(REPLACE(sql, '"', ''), '`', '')) GLOB '*' || UPPER(start) || '[^A-Z0-9_]*')""",
+            'DROP TRIGGER "{1}"',
+        ),
+        Probe(
+            "constraint",
+            """
+SELECT name, 'a CHECK constraint' FROM sqlite_master
+WHERE type = 'table' AND name COLLATE NOCASE IN ('inbox') AND UPPER(sql) GLOB '*[^A-Z0-9_]CHECK[ (]*'
+UNION SELECT name, 'a foreign key' FROM sqlite_master, pragma_foreign_key_list(name)
+WHERE type = 'table' AND name COLLATE NOCASE IN ('inbox')
+    AND (name <> 'inbox' OR "from" IN ('id', 'consumer', 'received_at', 'processed_at', 'message_id'))""",
+            "Rebuild the table without it",
+        ),
+        Probe(
+            "sequence",
+            """
+SELECT name, 'has reached its limit', seq FROM sqlite_sequence
+WHERE name IN ('inbox') AND seq = 9223372036854775807""",
+            "Renumber the rows, and lower the table's value in sqlite_sequence",
+            "SELECT 1 FROM sqlite_master WHERE name = 'sqlite_sequence'",
         ),
         Probe(
             "durability",
             """
-SELECT 'synchronous', 'FULL' FROM pragma_synchronous WHERE synchronous = 0
-UNION ALL SELECT 'journal_mode', 'WAL' FROM pragma_journal_mode WHERE journal_mode = 'off'""",
-            "PRAGMA {0} = {1}",
+SELECT 'synchronous', 'OFF', 'FULL' FROM pragma_synchronous WHERE synchronous = 0
+UNION ALL SELECT 'journal_mode', 'OFF', 'WAL' FROM pragma_journal_mode WHERE journal_mode = 'off'""",
+            "PRAGMA {0} = {2}",
         ),
     ],
 }

@@ -17,18 +17,43 @@ class Probe(NamedTuple):
     only_if: str = ""  # The check applies only where this query returns a row.
 
 
+# The sentence that describes a row of each check. {0} is the row's first value, and
+# {row} is all of them. The rows of the other checks start with a sentence.
+DESCRIPTIONS = {
+    "version": "the server has version {0}",
+    "replication": "the server reports {row}",
+    "key": "table {0} needs a unique key on ({1}), but {2}",
+    "key-name": "the unique key of table {0} is named {1} instead of {2}",
+    "other-key": "table {0} has the unique key {1}, which is not in the spec",
+    "diversion": "table {0} has the {1} {2}",
+    "trigger": "table {0} has the trigger {1}, which changes or deletes the inbox's rows",
+    "constraint": "table {0} has {1}, which is not in the spec",
+    "inheritance": "table {0} has the child table {1}",
+    "unlogged": "table {0} is not durable",
+    "sequence": "the id sequence of table {0} {1}, {2}",
+    "row-security": "table {0} has row-level security that applies to this user",
+    "durability": "{0} is {1}",
+    "waiting": "{0} is {1}",
+    "partition": "table {0} lacks a hash partition, and has only these: {1}",
+    "citus": "table {0} is not in the Citus metadata",
+    "purge-script": "an installed purge script is outdated ({row})",
+}
 # The consequence of each failed check.
 CONSEQUENCES = {
     "version": "This version is not supported, so statements and checks can fail",
     "standby": "This server accepts no writes, so every delivery fails",
     "replication": "A failover can lose acknowledged messages and repeat external calls",
     "pooler": "In transaction mode, clients can share settings and prepared statements",
-    "key": "Uniqueness is not enforced, so redeliveries are processed again",
+    "key": "Uniqueness is not enforced, so messages fail or are processed again",
+    "key-name": "It works, but migrations and `classify` identify it by name",
     "other-key": "Another unique key can reject new messages",
-    "diversion": "It can discard a marker, so that its message is always rejected",
-    "unlogged": "A crash empties the table, so redeliveries are processed again",
-    "sequence": "It generates ids that already exist, so new messages are rejected",
-    "row-security": "Markers hidden from this user cause messages to be rejected",
+    "diversion": "It can discard a row, so that its message is rejected or lost",
+    "trigger": "Messages can be rejected, lost or processed again",
+    "constraint": "If it rejects a row, that row's message fails",
+    "inheritance": "Unique keys do not cover its rows, so messages are processed again",
+    "unlogged": "A crash empties it, so messages are lost or processed again",
+    "sequence": "It cannot generate unused ids, so new rows are rejected",
+    "row-security": "Rows hidden from this user cause messages to be rejected",
     "durability": "A crash can lose the effects of acknowledged messages",
     "rights": "This user lacks a required privilege, so messages fail",
     "waiting": "A lock wait can outlast the broker's acknowledgement timeout",
@@ -37,8 +62,8 @@ CONSEQUENCES = {
     "citus": "It commits apart from Citus tables, so a crash can repeat an effect",
     "delivery": "Messages can be rejected, lost or processed twice",
 }
-# These checks find deliberate trade-offs, and do not change the exit code.
-WARNINGS: list[str] = ["replication", "pooler"]
+# What these checks find is often deliberate, and does not change the exit code.
+WARNINGS: list[str] = ["replication", "pooler", "key-name", "trigger", "constraint"]
 # If one of these checks cannot run, nothing shows that deduplication works.
 ESSENTIAL = ["version", "key", "unlogged"]
 # In a query, this is replaced with the process id that the driver was given.
@@ -92,23 +117,6 @@ WHERE pg_backend_pid()::text <> '<announced pid>'""",
             "Disable named prepared statements, and migrate on a direct connection",
         ),
         Probe(
-            "key",
-            """
-SELECT COALESCE((
-    SELECT concat_ws(', ', pg_get_indexdef(indexrelid), CASE WHEN NOT indisvalid THEN 'INVALID' END,
-        CASE WHEN NOT indimmediate THEN 'DEFERRABLE' END)
-    FROM pg_index WHERE indexrelid = to_regclass('"ix_inbox_message_id_consumer"')
-), 'missing') WHERE NOT EXISTS (
-        SELECT FROM pg_index WHERE indexrelid = to_regclass('"ix_inbox_message_id_consumer"') AND indisvalid AND indisready
-        AND indrelid = to_regclass('"inbox"') AND indisunique AND indimmediate
-        AND indpred IS NULL AND indexprs IS NULL AND indnkeyatts = 2 AND ARRAY(
-            SELECT attname::text FROM unnest(indkey) WITH ORDINALITY AS part (number, place)
-            JOIN pg_attribute ON attrelid = indrelid AND attnum = number ORDER BY place
-        ) = ARRAY['message_id', 'consumer']
-    )""",
-            'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
-        ),
-        Probe(
             "rights",
             """
 INSERT INTO "inbox" ("message_id", "consumer", "received_at")
@@ -116,8 +124,34 @@ SELECT "message_id", "consumer", "received_at" FROM "inbox" WHERE 1 = 0""",
             'GRANT SELECT, INSERT ON "inbox"',
         ),
         Probe(
+            "key",
+            """
+SELECT 'inbox', 'message_id, consumer', COALESCE('has ' || pg_get_indexdef(named.indexrelid)
+    || CASE WHEN NOT indisvalid THEN ' (INVALID)' WHEN NOT indimmediate THEN ' (DEFERRABLE)' ELSE '' END, 'has none')
+FROM to_regclass('"ix_inbox_message_id_consumer"') AS key
+LEFT JOIN pg_index AS named ON indexrelid = key AND indrelid = to_regclass('"inbox"')
+WHERE NOT EXISTS (SELECT FROM pg_index WHERE indrelid = to_regclass('"inbox"') AND indisunique AND indisvalid
+    AND indimmediate AND indpred IS NULL AND indnkeyatts = 2
+    AND indnkeyatts = (SELECT COUNT(*) FROM pg_attribute WHERE attrelid = indrelid
+        AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1]) AND attname IN ('message_id', 'consumer'))
+    AND indexrelid = COALESCE(named.indexrelid, indexrelid))""",
+            'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
+        ),
+        Probe(
+            "key-name",
+            """
+SELECT 'inbox', MIN(indexrelid::regclass::text), 'ix_inbox_message_id_consumer'
+FROM pg_index WHERE indrelid = to_regclass('"inbox"') AND indisunique AND indisvalid
+    AND indimmediate AND indpred IS NULL AND indnkeyatts = 2
+    AND indnkeyatts = (SELECT COUNT(*) FROM pg_attribute WHERE attrelid = indrelid
+        AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1]) AND attname IN ('message_id', 'consumer'))
+HAVING bool_and(indexrelid IS DISTINCT FROM to_regclass('"ix_inbox_message_id_consumer"'))""",
+            'ALTER INDEX {1} RENAME TO "ix_inbox_message_id_consumer"',
+        ),
+        Probe(
             "other-key",
             """
+SELECT 'inbox', found.* FROM (
 SELECT indexrelid::regclass, pg_get_indexdef(indexrelid) FROM pg_index, LATERAL (SELECT ARRAY(
     SELECT attname::text FROM pg_attribute
     WHERE attrelid = indrelid AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1])
@@ -126,51 +160,104 @@ WHERE indrelid = to_regclass('"inbox"') AND indexrelid IS DISTINCT FROM to_regcl
     AND (indisunique OR indisexclusion) AND names <@ ARRAY['message_id', 'consumer']
     AND NOT (names @> ARRAY['message_id', 'consumer'] AND indimmediate AND NOT EXISTS (
         SELECT FROM pg_collation WHERE oid = ANY (indcollation) AND NOT collisdeterministic
-    ))""",
-            "DROP INDEX {0}",
+    ))
+) AS found""",
+            "DROP INDEX {1}",
         ),
         Probe(
             "diversion",
             """
-SELECT 'trigger', tgname FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
-WHERE tgrelid = to_regclass('"inbox"') AND tgenabled IN ('O', 'A')
+SELECT tgrelid::regclass::text, 'trigger', quote_ident(tgname)
+FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
+WHERE tgenabled IN ('O', 'A') AND ARRAY[tgrelid::regclass, pg_partition_root(tgrelid)]
+        && ARRAY['"inbox"'::regclass]
+    AND NOT EXISTS (SELECT FROM pg_depend
+        WHERE classid = pg_trigger.tableoid AND objid = pg_trigger.oid AND deptype = 'P')
     AND tgtype & 7 = 7 AND prosrc ~* '\\mreturn\\s+null\\M' -- for each row, before insert
 UNION ALL
-SELECT 'rule', rulename FROM pg_rewrite
-WHERE ev_class = to_regclass('"inbox"') AND ev_enabled IN ('O', 'A') AND ev_type IN ('2', '3') -- update, insert""",
-            'DROP {0} "{1}" ON "inbox"',
+SELECT ev_class::regclass::text, 'rule', quote_ident(rulename) FROM pg_rewrite
+WHERE ev_class = ANY (ARRAY['"inbox"'::regclass])
+    AND ev_enabled IN ('O', 'A') AND ev_type IN ('2', '3') -- update, insert""",
+            "DROP {1} {2} ON {0}",
+        ),
+        Probe(
+            "trigger",
+            """
+SELECT tgrelid::regclass::text, quote_ident(tgname)
+FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
+WHERE tgenabled IN ('O', 'A') AND ARRAY[tgrelid::regclass, pg_partition_root(tgrelid)]
+        && ARRAY['"inbox"'::regclass]
+    AND NOT EXISTS (SELECT FROM pg_depend
+        WHERE classid = pg_trigger.tableoid AND objid = pg_trigger.oid AND deptype = 'P')
+    AND (prosrc ~* '\\m(delete\\s+from|update|truncate)\\s+((only|table)\\s+)?(\\S+\\.)?"?(inbox|%[is])\\M'
+        OR prosrc ~* '(;|--[^\\n]*\\n|\\m(begin|then|else))\\s*new\\."?(message_id|consumer)"?\\s*:?=')""",
+            "DROP TRIGGER {1} ON {0}",
+        ),
+        Probe(
+            "constraint",
+            """
+SELECT conrelid::regclass::text, 'the constraint ' || conname, quote_ident(conname) FROM pg_constraint
+WHERE contype IN ('c', 'f') AND conislocal AND ARRAY[conrelid::regclass, pg_partition_root(conrelid)]
+        && ARRAY['"inbox"'::regclass]
+    AND (conrelid <> to_regclass('"inbox"') OR EXISTS (SELECT FROM pg_attribute
+        WHERE attrelid = conrelid AND attnum = ANY (conkey) AND attname IN ('id', 'consumer', 'received_at', 'processed_at', 'message_id')))""",
+            "ALTER TABLE {0} DROP CONSTRAINT {2}",
+        ),
+        Probe(
+            "inheritance",
+            """
+SELECT inhparent::regclass::text, inhrelid::regclass::text FROM pg_inherits
+WHERE inhparent = ANY (ARRAY['"inbox"'::regclass])
+    AND pg_partition_root(inhparent) IS NULL""",
+            "Move its rows back, then run ALTER TABLE {1} NO INHERIT {0}",
         ),
         Probe(
             "unlogged",
-            "SELECT 'UNLOGGED' FROM pg_class WHERE oid = to_regclass('\"inbox\"') AND relpersistence = 'u'",
-            'ALTER TABLE "inbox" SET LOGGED',
+            """
+SELECT oid::regclass::text FROM pg_class
+WHERE relpersistence = 'u' AND relkind = 'r' AND ARRAY[oid::regclass, pg_partition_root(oid)]
+        && ARRAY['"inbox"'::regclass]""",
+            "ALTER TABLE {0} SET LOGGED",
         ),
         Probe(
             "sequence",
             """
-SELECT CASE WHEN has_sequence_privilege(name, 'SELECT') THEN name END, highest
+SELECT CASE WHEN has_sequence_privilege(name, 'SELECT') THEN 'inbox' END, 'is behind the highest id', highest, name
 FROM (SELECT pg_get_serial_sequence('"inbox"', 'id') AS name,
     (SELECT MAX("id") FROM "inbox") AS highest) AS ids
 WHERE CASE WHEN has_sequence_privilege(name, 'SELECT')
     THEN highest > COALESCE(pg_sequence_last_value(name::regclass), 0) ELSE name IS NOT NULL END""",
-            "SELECT setval('{0}', {1})",
+            "SELECT setval('{3}', {2})",
+        ),
+        Probe(
+            "sequence",
+            """
+SELECT attrelid::regclass::text, 'has reached its limit', highest, seqrelid::regclass::text FROM pg_sequence
+JOIN pg_depend ON classid = 'pg_class'::regclass AND objid = seqrelid AND deptype IN ('a', 'i')
+JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid,
+LEAST(seqmax, CASE attlen WHEN 2 THEN 32767 WHEN 4 THEN 2147483647 END) AS highest
+WHERE attrelid = ANY (ARRAY['"inbox"'::regclass])
+    AND CASE WHEN has_sequence_privilege(seqrelid, 'SELECT') THEN pg_sequence_last_value(seqrelid) >= highest END""",
+            "Make the id a bigint, and run ALTER SEQUENCE {3} AS bigint NO MAXVALUE",
         ),
         Probe(
             "row-security",
-            "SELECT 'ROW LEVEL SECURITY' FROM pg_class WHERE oid = to_regclass('\"inbox\"') AND row_security_active(oid)",
-            'ALTER TABLE "inbox" DISABLE ROW LEVEL SECURITY',
+            """
+SELECT name::text FROM unnest(ARRAY['"inbox"'::regclass]) AS name
+WHERE row_security_active(name::oid)""",
+            "ALTER TABLE {0} DISABLE ROW LEVEL SECURITY",
         ),
         Probe(
             "durability",
             """
-SELECT name, CASE name WHEN 'fsync' THEN 'SYSTEM' ELSE 'ROLE CURRENT_USER' END FROM pg_settings
+SELECT name, setting, CASE name WHEN 'fsync' THEN 'SYSTEM' ELSE 'ROLE CURRENT_USER' END FROM pg_settings
 WHERE name IN ('fsync', 'synchronous_commit') AND setting = 'off'""",
-            "ALTER {1} SET {0} = on",
+            "ALTER {2} SET {0} = on",
         ),
         Probe(
             "waiting",
             """
-SELECT 'lock_timeout = 0'
+SELECT 'lock_timeout', 0
 WHERE current_setting('lock_timeout') = '0' AND current_setting('statement_timeout') = '0'""",
             "ALTER ROLE CURRENT_USER SET lock_timeout = '5s'",
         ),
@@ -184,24 +271,17 @@ WHERE EXISTS (SELECT FROM pg_extension WHERE extname = 'citus')
             "DO $inbox$ DECLARE description text := obj_description(to_regclass('\"inbox\"'), 'pg_class'); last_id bigint; BEGIN LOCK TABLE \"inbox\"; last_id := nextval(pg_get_serial_sequence('\"inbox\"', 'id')); PERFORM citus_add_local_table_to_metadata('\"inbox\"'); PERFORM setval(pg_get_serial_sequence('\"inbox\"', 'id'), last_id); EXECUTE 'COMMENT ON TABLE \"inbox\" IS ' || quote_nullable(description); END $inbox$",
         ),
         Probe(
-            "unlogged",
-            """
-SELECT relid::text FROM pg_partition_tree(to_regclass('"inbox"'))
-JOIN pg_class ON oid = relid WHERE level > 0 AND relpersistence = 'u'""",
-            "ALTER TABLE {0} SET LOGGED",
-        ),
-        Probe(
             "partition",
             """
-SELECT 'the attached partitions are ' || COALESCE(
+SELECT partrelid::regclass::text, COALESCE(
     string_agg(relname, ', ' ORDER BY length(relname), relname), 'none')
 FROM pg_partitioned_table LEFT JOIN pg_inherits ON inhparent = partrelid
 LEFT JOIN pg_class ON oid = inhrelid
-WHERE partrelid = to_regclass('"inbox"') AND partstrat = 'h'
+WHERE partrelid = ANY (ARRAY['"inbox"'::regclass]) AND partstrat = 'h'
 GROUP BY partrelid HAVING COALESCE(round(sum(
     1 / substring(pg_get_expr(relpartbound, oid) FROM '[0-9]+')::numeric
 ), 9), 0) < 1""",
-            "Restore the missing one with its markers, and ATTACH it",
+            "Restore the missing one with its rows, and ATTACH it",
         ),
         Probe(
             "purge-script",
@@ -224,18 +304,6 @@ WHERE CAST(substr(sqlite_version(), 3) AS INTEGER) < 35""",
             "Upgrade to SQLite 3.35 or later",
         ),
         Probe(
-            "key",
-            """
-SELECT COALESCE((SELECT sql FROM sqlite_master WHERE type = 'index' AND name = 'ix_inbox_message_id_consumer' COLLATE NOCASE), 'missing')
-WHERE NOT EXISTS (
-    SELECT 1 FROM pragma_index_list('inbox') AS kept WHERE "unique" AND NOT partial
-        AND 'message_id, consumer' COLLATE NOCASE =
-            (SELECT group_concat(COALESCE(name, ''), ', ') FROM pragma_index_info(kept.name))
-        AND NOT EXISTS (SELECT 1 FROM pragma_index_xinfo(kept.name) WHERE key AND coll <> 'BINARY')
-)""",
-            'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
-        ),
-        Probe(
             "rights",
             """
 INSERT INTO "inbox" ("message_id", "consumer", "received_at")
@@ -243,27 +311,70 @@ SELECT "message_id", "consumer", "received_at" FROM "inbox" WHERE 1 = 0""",
             "Make the database file and its directory writable",
         ),
         Probe(
+            "key",
+            """
+SELECT 'inbox', 'message_id, consumer', COALESCE((
+    SELECT 'has ' || sql FROM sqlite_master WHERE type = 'index' AND name = 'ix_inbox_message_id_consumer' COLLATE NOCASE
+), 'has none') WHERE NOT EXISTS (
+    SELECT 1 FROM pragma_index_list('inbox') AS kept WHERE "unique" AND NOT partial AND (
+        SELECT COUNT(*) = 2 AND SUM(name COLLATE NOCASE IN ('message_id', 'consumer') AND coll = 'BINARY') = 2
+        FROM pragma_index_xinfo(kept.name) WHERE key))""",
+            'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
+        ),
+        Probe(
             "other-key",
             """
+SELECT 'inbox', found.* FROM (
 SELECT name, (SELECT group_concat(COALESCE(name, 'an expression'), ', ') FROM pragma_index_info(kept.name))
 FROM pragma_index_list('inbox') AS kept WHERE "unique" AND name <> 'ix_inbox_message_id_consumer'
     AND NOT EXISTS (SELECT 1 FROM pragma_index_info(kept.name) WHERE name NOT IN ('message_id', 'consumer'))
-    AND (SELECT COUNT(name) FROM pragma_index_xinfo(kept.name) WHERE key AND coll = 'BINARY') < 2""",
-            'DROP INDEX "{0}"',
+    AND (SELECT COUNT(name) FROM pragma_index_xinfo(kept.name) WHERE key AND coll = 'BINARY') < 2
+) AS found""",
+            'DROP INDEX "{1}"',
         ),
         Probe(
             "diversion",
             """
-SELECT name FROM sqlite_master
-WHERE type = 'trigger' AND tbl_name = 'inbox' COLLATE NOCASE AND sql LIKE '%INSERT%ON%RAISE%(%IGNORE%)%'""",
-            'DROP TRIGGER "{0}"',
+SELECT tbl_name, 'trigger', name FROM sqlite_master
+WHERE type = 'trigger' AND tbl_name COLLATE NOCASE IN ('inbox')
+    AND sql LIKE '%INSERT%ON%RAISE%(%IGNORE%)%'""",
+            'DROP TRIGGER "{2}"',
+        ),
+        Probe(
+            "trigger",
+            """
+SELECT tbl_name, name FROM sqlite_master
+WHERE type = 'trigger' AND tbl_name COLLATE NOCASE IN ('inbox') AND EXISTS (
+    SELECT 1 FROM (SELECT 'DELETE FROM ' || tbl_name AS start
+        UNION SELECT 'UPDATE ' || tbl_name || '?*SET ' || part.name
+        FROM pragma_index_list(tbl_name) AS kept, pragma_index_info(kept.name) AS part WHERE "unique")
+    WHERE UPPER(REPLACE(REPLACE(sql, '"', ''), '`', '')) GLOB '*' || UPPER(start) || '[^A-Z0-9_]*')""",
+            'DROP TRIGGER "{1}"',
+        ),
+        Probe(
+            "constraint",
+            """
+SELECT name, 'a CHECK constraint' FROM sqlite_master
+WHERE type = 'table' AND name COLLATE NOCASE IN ('inbox') AND UPPER(sql) GLOB '*[^A-Z0-9_]CHECK[ (]*'
+UNION SELECT name, 'a foreign key' FROM sqlite_master, pragma_foreign_key_list(name)
+WHERE type = 'table' AND name COLLATE NOCASE IN ('inbox')
+    AND (name <> 'inbox' OR "from" IN ('id', 'consumer', 'received_at', 'processed_at', 'message_id'))""",
+            "Rebuild the table without it",
+        ),
+        Probe(
+            "sequence",
+            """
+SELECT name, 'has reached its limit', seq FROM sqlite_sequence
+WHERE name IN ('inbox') AND seq = 9223372036854775807""",
+            "Renumber the rows, and lower the table's value in sqlite_sequence",
+            "SELECT 1 FROM sqlite_master WHERE name = 'sqlite_sequence'",
         ),
         Probe(
             "durability",
             """
-SELECT 'synchronous', 'FULL' FROM pragma_synchronous WHERE synchronous = 0
-UNION ALL SELECT 'journal_mode', 'WAL' FROM pragma_journal_mode WHERE journal_mode = 'off'""",
-            "PRAGMA {0} = {1}",
+SELECT 'synchronous', 'OFF', 'FULL' FROM pragma_synchronous WHERE synchronous = 0
+UNION ALL SELECT 'journal_mode', 'OFF', 'WAL' FROM pragma_journal_mode WHERE journal_mode = 'off'""",
+            "PRAGMA {0} = {2}",
         ),
     ],
 }

@@ -58,7 +58,13 @@ def check_delivery_limit(
 
 
 def check_dead_letter_queue(queue: Queue, *, has_default_limit: bool) -> None:
-    """Warn if inspecting a dead letter can delete it."""
+    """Warn if a dead letter can expire, or if inspecting it can delete it."""
+    for argument in ("x-expires", "x-message-ttl"):
+        if argument in queue.arguments:
+            _warn_once(
+                f"queue {queue.name} has {argument}, so its dead letters can expire. "
+                "Move its messages elsewhere, then delete the queue."
+            )
     limit = queue.arguments.get("x-delivery-limit")
     if queue.is_classic or limit == (UNLIMITED if has_default_limit else None):
         return

@@ -6,13 +6,14 @@ from collections.abc import Sequence
 from time import monotonic
 
 from ..decoding import describe_error
-from ..deliveries import Action, Decision
+from ..deliveries import Action, Decision, Unusable
 from . import tasks
 from .backlog import Backlog
 from .history import History
 from .protocol import Message, Receiver, Rejected
 
 _MAINTENANCE_SECONDS = 0.25
+_DESTINATION_CHECK_SECONDS = 10
 _REJECTED_SECONDS = 2  # until a rejected settlement is repeated
 _RELEASE_SECONDS = 5  # the longest that prefetched messages wait for a slow handler
 _UNHEALTHY_SECONDS = 90  # after a rejected acknowledgement, unless another succeeds
@@ -42,6 +43,7 @@ class Channel:
         self._running: Sequence[Message] = ()
         self._running_since = 0.0
         self._renewed_at = 0.0
+        self._destinations_checked_at = monotonic()
 
     @property
     def is_blocked(self) -> bool:
@@ -62,6 +64,7 @@ class Channel:
             self._check()
             self._acknowledge()
             self._renew()
+            self._check_destinations()
             self.receiver.blocked_groups = self.backlog.blocked_groups()
             if alone:
                 messages = self.receiver.receive_one()
@@ -241,6 +244,15 @@ class Channel:
             self.receiver.renew(list(self.backlog))
         except Exception as error:  # the marker still prevents a second effect
             self._warn("cannot renew the lock on a message", error)
+
+    def _check_destinations(self) -> None:
+        if monotonic() < self._destinations_checked_at + _DESTINATION_CHECK_SECONDS:
+            return
+        try:
+            self.receiver.check_destinations()
+        except (Rejected, Unusable) as error:
+            self._warn("failed messages may have no destination", error)
+        self._destinations_checked_at = monotonic()
 
     def _release_prefetched(self) -> None:
         """Let other loops and workers have the messages behind a slow handler."""

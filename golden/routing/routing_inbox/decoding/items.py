@@ -87,20 +87,17 @@ def items_of(delivery: Delivery) -> list[Item]:
     """Split a delivery into its messages. Raise Undecodable if it has no valid list."""
     if media_type_of(delivery) != cloudevents.BATCH_MEDIA_TYPE:
         return [Item(delivery)]
-    elements = cloudevents.parse_events(delivery, Decimal)
-    opened = elements.opened()
-    if (
-        isinstance(opened, (list, tuple))
-        and len(cast("list[object]", opened)) > MAX_ITEMS
-    ):
-        raise TooLarge(f"{elements.path} has more than {MAX_ITEMS} items")
-    return [_item(delivery, element) for element in elements.elements()]
+    events = cloudevents.parse_events(delivery, Decimal)
+    opened = events.opened()
+    if isinstance(opened, list) and len(cast("list[object]", opened)) > MAX_ITEMS:
+        raise TooLarge(f"{events.path} has more than {MAX_ITEMS} items")
+    return [
+        _with_body(delivery, write_json([event.raw])) for event in events.elements()
+    ]
 
 
-def _item(delivery: Delivery, element: Value) -> Item:
-    """Rewrite the delivery as if its list had only this element."""
-    body: object = [element.raw]
-    envelope = delivery.envelope._replace(body=write_json(body))
+def _with_body(delivery: Delivery, body: bytes) -> Item:
+    envelope = delivery.envelope._replace(body=body)
     return Item(Delivery.of(envelope, delivery.headers, delivery.lost))
 
 

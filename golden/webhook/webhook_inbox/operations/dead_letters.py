@@ -18,8 +18,10 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from ..dead_letters import DEAD, column, has_body, letters
+from ..dead_letters import DEAD, IN_FLIGHT, WORKER_CRASHED, column, has_body, letters
+from ..letter_headers import printable_headers, without_credentials
 from ..runtime import Sessions
+from ..shared_bodies import release_bodies
 from ..text import printable
 from . import (
     EXIT_UNHEALTHY,
@@ -31,7 +33,7 @@ from . import (
 )
 from .redaction import Redactor
 from .replay import replay
-from .state import find_messages, select_letters
+from .state import State, find_messages, select_letters
 
 HELP = "list, show, replay, drop or check failed messages"
 _NONE_FOUND = "No dead letters found."
@@ -80,9 +82,7 @@ def add_arguments(parser: ArgumentParser) -> None:
         help="show: hide the value of this field (repeatable)",
     )
     parser.add_argument(
-        "--all",
-        action="store_true",
-        help="replay: select all messages that are dead or need review",
+        "--all", action="store_true", help="replay: select all stored messages"
     )
     parser.add_argument(
         "--max",
@@ -140,6 +140,8 @@ async def _show(sessions: Sessions, options: Namespace) -> CommandResult:
     )
     paragraphs: list[str] = []
     for row in rows:
+        if options.body:  # An earlier release may have stored a credential.
+            row["headers"] = json.dumps(without_credentials(json.loads(row["headers"])))
         redactor = Redactor(options.redact)
         for field in content_fields:
             row[field] = redactor.decode(row[field])
@@ -182,7 +184,7 @@ def _raw_json(row: _Row) -> dict[str, object]:
         raise CommandError(
             f"the body of {row['id']} was too large to store. Get it from the broker."
         )
-    headers = json.loads(row["raw_headers"] or row["headers"])
+    headers = json.loads(printable_headers(row))
     return {
         "id": row["id"],
         "headers": headers,
@@ -194,14 +196,22 @@ async def _replay(sessions: Sessions, options: Namespace) -> CommandResult:
     ids = options.ids
     if options.all:
         statuses = await in_transaction(sessions, find_messages)
-        ids = [
-            status.letter.id
+        # A provider may never resend a message, so a failing one needs a replay too.
+        rows = [
+            status.letter
             for status in statuses
-            if status.letter and (status.alerts or status.letter.state == DEAD)
+            if status.letter
+            and (status.state is not State.RUNNING or status.letter.state == DEAD)
         ]
+        # A message that crashed the server may crash this command too, so it goes last.
+        rows.sort(
+            key=lambda row: (row.reason in (IN_FLIGHT, WORKER_CRASHED), row.first_at)
+        )
+        ids = [row.id for row in rows]
     results = {
         letter_id: await replay(sessions, letter_id, options) for letter_id in ids
     }
+    await in_transaction(sessions, release_bodies)
     texts = {letter_id: result.text for letter_id, result in results.items()}
     lines = [f"{letter_id}: {text}" for letter_id, text in texts.items()]
     succeeded = all(result.succeeded for result in results.values())
@@ -210,6 +220,7 @@ async def _replay(sessions: Sessions, options: Namespace) -> CommandResult:
 
 async def _drop(sessions: Sessions, options: Namespace) -> CommandResult:
     dropped = await in_transaction(sessions, partial(_delete, ids=options.ids))
+    await in_transaction(sessions, release_bodies)
     found_all = len(dropped) == len(options.ids)
     return CommandResult({"dropped": dropped}, f"{len(dropped)} dropped", found_all)
 

@@ -19,7 +19,9 @@ from typing import Any
 import sqlalchemy as sa
 
 from ..dead_letters import DEAD, column, has_body, letters
+from ..letter_headers import printable_headers, without_credentials
 from ..runtime import Sessions
+from ..shared_bodies import release_bodies
 from ..text import printable
 from . import (
     EXIT_UNHEALTHY,
@@ -143,6 +145,8 @@ def _show(sessions: Sessions, options: Namespace) -> CommandResult:
     rows = in_transaction(sessions, partial(_find, fields=fields, ids=options.ids))
     paragraphs: list[str] = []
     for row in rows:
+        if options.body:  # An earlier release may have stored a credential.
+            row["headers"] = json.dumps(without_credentials(json.loads(row["headers"])))
         redactor = Redactor(options.redact)
         for field in content_fields:
             row[field] = redactor.decode(row[field])
@@ -185,7 +189,7 @@ def _raw_json(row: _Row) -> dict[str, object]:
         raise CommandError(
             f"the body of {row['id']} was too large to store. Get it from the broker."
         )
-    headers = json.loads(row["raw_headers"] or row["headers"])
+    headers = json.loads(printable_headers(row))
     return {
         "id": row["id"],
         "headers": headers,
@@ -203,6 +207,7 @@ def _replay(sessions: Sessions, options: Namespace) -> CommandResult:
             if status.letter and (status.alerts or status.letter.state == DEAD)
         ]
     results = {letter_id: replay(sessions, letter_id, options) for letter_id in ids}
+    in_transaction(sessions, release_bodies)
     texts = {letter_id: result.text for letter_id, result in results.items()}
     lines = [f"{letter_id}: {text}" for letter_id, text in texts.items()]
     succeeded = all(result.succeeded for result in results.values())
@@ -211,6 +216,7 @@ def _replay(sessions: Sessions, options: Namespace) -> CommandResult:
 
 def _drop(sessions: Sessions, options: Namespace) -> CommandResult:
     dropped = in_transaction(sessions, partial(_delete, ids=options.ids))
+    in_transaction(sessions, release_bodies)
     found_all = len(dropped) == len(options.ids)
     return CommandResult({"dropped": dropped}, f"{len(dropped)} dropped", found_all)
 

@@ -102,8 +102,8 @@ _ACCEPTING_CONSUMERS = ["credit"]
 def replay(sessions: Sessions, letter_id: int, options: Namespace) -> ReplayResult:
     """Run the consumer, whose transaction also deletes the dead letter."""
     found = in_transaction(sessions, partial(_load, letter_id=letter_id))
-    if found is None:
-        return _NOT_FOUND
+    if found is None:  # With --all, a delivery may have finished it in the meantime.
+        return _NOT_FOUND._replace(succeeded=options.all)
     letter, status = found
     if rejection := _check_replayable(letter, status, options):
         return rejection

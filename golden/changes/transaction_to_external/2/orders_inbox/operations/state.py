@@ -128,6 +128,13 @@ def matches(key: Key) -> sa.ColumnElement[bool]:
     return sa.and_(*(inbox.c[name] == value for name, value in key.items()))
 
 
+def read_clock(connection: sa.Connection) -> datetime:
+    """Return the database's current time."""
+    (row,) = read(connection, sa.select(ago(connection.dialect.name, 0).label("now")))
+    now: datetime = row["now"]
+    return now
+
+
 def find_messages(
     connection: sa.Connection,
     *,
@@ -138,8 +145,7 @@ def find_messages(
 
     Without a `key`, the markers of applied messages get no status of their own.
     """
-    (clock,) = read(connection, sa.select(ago(connection.dialect.name, 0).label("now")))
-    now = clock["now"]
+    now = read_clock(connection)
     markers: list[MarkerRow] = []
     if key is not None:
         markers = read_markers(connection, matches(key))
