@@ -93,9 +93,10 @@ def _undecided(table: Table, candidates: list[Key], unique: list[Key]) -> Adopti
         elif _is_unfit(column) and any(column in key for key in candidates):
             facts.append(f"{column.name} may differ on redelivery")
     reasons = f": {'; '.join(facts)}" if facts else ""
+    choices = [column.name for column in table.columns if not _is_unfit(column)] or _names(tuple(table.columns))
     message = (
         f"cannot tell which column holds the message id{reasons}. "
-        f"Pass --key with one of: {', '.join(column.name for column in table.columns)}. "
+        f"Pass --key with one of: {', '.join(choices)}. "
         "Repeat it for a composite id."
     )
     if documents := [column.name for column in table.columns if holds_document(column)]:

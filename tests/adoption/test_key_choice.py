@@ -53,6 +53,11 @@ def test_other_ways_to_generate_a_column(adopt, dialect, script):
     assert "the database generates EventId" in adopt(script, dialect).err
 
 
+def test_unfit_columns_are_not_offered_as_the_key(adopt):
+    script = "CREATE TABLE t (event_id uuid DEFAULT gen_random_uuid(), note text, processed_at timestamptz)"
+    assert "Pass --key with one of: note. " in adopt(script, "postgresql").err
+
+
 def test_default_of_a_domain_counts(request, adopt, adopt_live):
     url = url_of(request, "postgresql")
     statements = (
