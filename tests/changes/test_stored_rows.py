@@ -178,3 +178,15 @@ def test_renaming_the_table_and_its_state_column_keeps_open_claims(tmp_path, url
     tree.generate(spec=spec + "table: {name: markers, was: inbox}\nnames: {state: status}\n")
     tree.migrate(url, "upgrade head", "check", f"downgrade {first}", "upgrade head")
     assert count(url, "markers", "status = 'parked' AND claim_idempotency_key = 'stored'") == 1
+
+
+@pytest.mark.parametrize(("field", "has_note"), [("id", False), ("name", True)])
+def test_replacing_an_index_needs_no_replay_before_the_deployment(tree, field, has_note):
+    spec = HEAD + (
+        "broker: {kind: webhook, client: flask}\ndead_letters: true\nconsumers: {a: {handles: Chat}}\n"
+        "producer: {each: body.entry.INDEX.messages, key: {message_id: body.id}}\n"
+        "messages: {Chat: {account: {type: string, from: whole_body.entry.INDEX.FIELD}}}\n"
+    )
+    tree.generate(spec=spec.replace("INDEX", "0").replace("FIELD", "id"))
+    output = tree.generate(spec=spec.replace("INDEX", "*").replace("FIELD", field))
+    assert ("before you deploy" in output) is has_note
