@@ -61,3 +61,11 @@ def test_retried_transaction_runs_its_job_once(app, queue, sent):
                 send("receipt")
             end()
     assert sent == ["receipt"]
+
+
+def test_job_can_be_queued_before_the_first_statement(app, queue, sent):
+    with app.session() as session:
+        queue(session)("early")
+        assert app.deliver(session)
+        session.commit()
+    assert sent == ["early"]
