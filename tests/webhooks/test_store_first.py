@@ -97,8 +97,10 @@ def test_a_crash_leaves_every_unfinished_item_for_replay(server):
 
     server.errors.clear()
     assert "it has no key" in server.command("dead-letters replay --all").out
-    assert (server.effects, server.listed()) == (Counter("abcd"), [("", "waiting", 0)])
+    assert (server.effects, server.listed()) == (Counter("abcd"), [("", "failed", 1)])
     (keyless,) = server.command("dead-letters list --json").data
+    assert keyless["state"] == "dead"
+    assert "id" in keyless["error"]
     assert server.command(f"dead-letters drop {keyless['id']}").code == 0
     assert server.rows == []
 
@@ -129,7 +131,8 @@ def test_an_item_that_always_crashes_does_not_condemn_the_others(server):
         server.command("dead-letters replay --all")
     assert server.effects == Counter("b")
     assert server.post_batch("a", "b", None, traceparent="3") == 204
-    assert server.listed() == [("", "failed", 1), ("a", "died", 3)]
+    # The replay has dead-lettered the item without a key, so an equal one may be another message.
+    assert server.listed() == [("", "failed", 1), ("", "failed", 1), ("a", "died", 3)]
 
 
 @on_every_database
