@@ -427,7 +427,7 @@ class PastFailures:
             is_proven = column.error_class.is_(None) | ~_BROKE_ATOMICITY
             is_proven &= column.reason != MISMATCH
             delete = _delete_statement(self._noted).where(is_proven)
-            in_transaction(
+            write_with_retries(
                 self._sessions, lambda connection: connection.execute(delete)
             )
         return handled

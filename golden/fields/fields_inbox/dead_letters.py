@@ -555,7 +555,7 @@ class PastFailures:
                         partial(self._is_covered, key=key, fingerprint=fingerprint),
                     )
             delete = _delete_statement(self._noted).where(is_proven)
-            in_transaction(
+            write_with_retries(
                 self._sessions, lambda connection: connection.execute(delete)
             )
         return handled

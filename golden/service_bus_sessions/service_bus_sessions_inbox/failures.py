@@ -129,9 +129,9 @@ def _choose_transition(error: Exception | Outcome) -> tuple[Transition, Values]:
     if isinstance(error, PermanentFailure):
         return partial(
             _count_failure, reason=PERMANENT, is_permanent=True
-        ), _error_details(error)
+        ), error_details(error)
     if is_timeout_or_conflict(error):
-        return _count_retry, _error_details(error)
+        return _count_retry, error_details(error)
     if _is_outage(error):
         # The message's own error, if it has had one, is more useful to an operator.
         return _keep_uncounted, {
@@ -141,7 +141,7 @@ def _choose_transition(error: Exception | Outcome) -> tuple[Transition, Values]:
     transition = partial(
         _count_failure, reason=HANDLER_FAILED, is_permanent=is_permanent
     )
-    return transition, _error_details(error)
+    return transition, error_details(error)
 
 
 def _is_outage(error: Exception) -> bool:
@@ -151,7 +151,7 @@ def _is_outage(error: Exception) -> bool:
     return classify(error) is Verdict.TRANSIENT
 
 
-def _error_details(error: BaseException) -> Values:
+def error_details(error: BaseException) -> Values:
     """Return the error's class and text in a form that every database accepts."""
     if isinstance(error, StatementError) and error.orig:
         # Use the driver's error: SQLAlchemy's text includes the parameters.

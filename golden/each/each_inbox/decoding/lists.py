@@ -32,7 +32,7 @@ class Search:
         total = self._skipped + len(self.items)
         return Undecodable(
             f"an index in `producer.each` skips {self._skipped} of {total} items. "
-            "Replace the index with `*`."
+            "Replace the index with `*`"
         )
 
     def _visit(self, value: Value, steps: Sequence[str], is_skipped: bool) -> None:

@@ -5,6 +5,7 @@ An item is always decoded from that body, so a replay reads the same key and fie
 """
 
 from collections.abc import Sequence
+from typing import cast
 
 from .bodies import MAX_DECOMPRESSED_BYTES
 from .errors import TooLarge, Undecodable
@@ -31,13 +32,13 @@ def bodies_of(items: Sequence[Value]) -> list[bytes]:
             outer = chain[depth]
             name = chain[depth + 1].name
             if EACH[depth] == "*" and is_list(outer):
-                body = [body]
+                body = cast("object", [body])
                 continue
             if outer not in kept:
                 kept[outer] = _fields_to_keep(outer, name, depth)
             fields, size = kept[outer]
             copied_bytes += size
-            body = {**fields, name: body}
+            body = cast("object", {**fields, name: body})
         if copied_bytes > MAX_DECOMPRESSED_BYTES:
             limit = f"{MAX_DECOMPRESSED_BYTES} bytes"
             raise TooLarge(f"the items read more than {limit} from `whole_body`")
