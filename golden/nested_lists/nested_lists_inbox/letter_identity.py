@@ -25,7 +25,7 @@ def _substitute_key(headers: Mapping[str, object]) -> Mapping[str, object]:
 def former_identities(
     consumer: str, key: MessageKey | None, body: bytes, headers: Mapping[str, object]
 ) -> list[bytes]:
-    """Return the identities that earlier releases gave this message, the latest first."""
+    """Return the identities that earlier releases gave this message, latest first."""
     parts = (
         {"headers": [write_headers(producer_headers(headers))]}
         if key is None
