@@ -38,8 +38,9 @@ from inboxgen.model import (
 from inboxgen.model.indexes import TableIndex, added_indexes
 from inboxgen.names import default_name
 
-# The marker table's comment. Do not reword it: it is stored in databases and hashed into lock files.
-COMMENT = "A handled message: keep it while it may come again, or it is applied twice."
+# The marker table's comments. Do not reword them: databases store them, and lock files hash the legacy one.
+_COMMENT = "Processed messages. Deleting a row lets its message be processed again."
+LEGACY_COMMENT = "A handled message: keep it while it may come again, or it is applied twice."
 
 # SQLAlchemy 2.0 emits MySQL's table options in the order of a set, which depends on the hash seed.
 _TABLE_OPTIONS = re.compile(r"\n\)(?:(?P<comment>COMMENT='.*') )?(?P<engine>ENGINE=\w+)")
@@ -57,6 +58,11 @@ def column_types(inbox: Inbox, dialect: Dialect) -> dict[str, TypeEngine[Any]]:
         table.processed_at: types.instant(),
         **{column.column: types.key_type(column.type) for column in inbox.optional_columns},
     }
+
+
+def table_comment(inbox: Inbox) -> str:
+    """Return the marker table's comment."""
+    return LEGACY_COMMENT if inbox.keeps_legacy("plain_table_comment") else _COMMENT
 
 
 def build_table(inbox: Inbox, dialect: Dialect) -> Table:
@@ -87,7 +93,7 @@ def build_table(inbox: Inbox, dialect: Dialect) -> Table:
         *(_unique_key(key, dialect) for key in dedup_keys(inbox)),
         *_indexes(inbox, names.name, dialect),
         schema=quoted_name(names.schema, quote=True) if names.schema else None,
-        comment=COMMENT,
+        comment=table_comment(inbox),
         **DATABASES[dialect].layout_options(inbox),
         **DATABASES[dialect].table_options,
         **DATABASES[dialect].id_options,
@@ -207,7 +213,7 @@ def index_statements(table: Table, dialect: Dialect) -> tuple[str, ...]:
 def create_statements(inbox: Inbox, dialect: Dialect) -> tuple[str, ...]:
     """Return the statements, without terminators, that create the current schema in an empty database."""
     table = build_table(inbox, dialect)
-    set_comment = DATABASES[dialect].describe(inbox, COMMENT)
+    set_comment = DATABASES[dialect].describe(inbox, table_comment(inbox))
     statements = [compile_ddl(CreateTable(table), dialect), *index_statements(table, dialect), *set_comment]
     for names in inbox.side_tables:
         statements.append(create_side_table(inbox, names, dialect))

@@ -16,7 +16,7 @@ from inboxgen.dialects.steps import OutsideTransaction, Steps
 from inboxgen.model import Inbox, OptionalColumn, SideTable, Table
 from inboxgen.model.indexes import indexes_only_in
 from inboxgen.model.upgrades import SCHEMA_UPGRADES
-from inboxgen.schema import COMMENT
+from inboxgen.schema import LEGACY_COMMENT
 
 
 def upgrade_schema(inbox: Inbox, missing: tuple[str, ...], pending: Change | None = None) -> Migration | None:
@@ -61,7 +61,8 @@ def _add(database: AltersInPlace | RebuildsTable, old: Inbox, new: Inbox) -> Ste
             selected = database.columns(column.column for column in columns)
             statements.append(f"SELECT {selected} FROM {database.in_schema(new.table, table)} WHERE 1 = 0")
     if any(SCHEMA_UPGRADES[name].table_comment for name in old.missing_upgrades) and not was_adopted(new):
-        statements += database.ensure_comment(new, COMMENT)
+        # Only trees from 0.2 or earlier lack this upgrade, and they keep the legacy comment.
+        statements += database.ensure_comment(new, LEGACY_COMMENT)
     return _steps(database, statements, alters_columns=bool(new_columns))
 
 

@@ -104,6 +104,8 @@ BEHAVIOR_CHANGES: dict[str, KeepLegacy] = {
     "other_sessions": KeepLegacy.FOREVER,
     # Without `producer` or `limits.body`, a FastAPI webhook accepts a body of any size.
     "webhook_body_limit": KeepLegacy.FOREVER,
+    # Existing tables keep their comment, because `alembic check` compares it with the model's.
+    "plain_table_comment": KeepLegacy.FOREVER,
 }
 """Templates choose between the two behaviors with `inbox.keeps_legacy(name)`."""
 

@@ -1,6 +1,7 @@
 """Trees and data from released versions are upgraded, and the released code keeps working next to the new code."""
 
 import pytest
+import sqlalchemy as sa
 
 from tests.upgrades.programs import (
     deliver,
@@ -133,3 +134,17 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
     else:
         assert run(replay_all, old, url) == (1, [replayed])
     assert run(stored_letters, old, url) == [(state, body)]
+
+
+@pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
+@pytest.mark.parametrize(("is_new", "start"), [(False, "A handled message"), (True, "Processed messages")])
+def test_only_a_new_tree_gets_the_plain_comment(is_new, start, url, tmp_path):
+    spec = Tree(RELEASED / CALLER).spec
+    tree = Tree(tmp_path) if is_new else Tree.copy_of(CALLER, tmp_path)
+    tree.generate("--init-alembic", spec=spec)
+    tree.generate(spec=spec.replace("postgresql, ", "").replace(", mariadb", ""))
+    tree.generate(spec=spec)
+    assert tree.revisions() == ["create_inbox"]
+    tree.migrate(url)
+    comment = sa.inspect(sa.create_engine(url, poolclass=sa.NullPool)).get_table_comment("inbox")
+    assert comment["text"].startswith(start)

@@ -9,7 +9,7 @@ from inboxgen.changes import was_adopted
 from inboxgen.dialects import databases_of
 from inboxgen.model import LETTER_TYPES, OPTIONAL_IN_LETTERS, DedupKey, Dialect, Inbox, KeyType, Kind, SideTable
 from inboxgen.model.indexes import TableIndex, added_indexes
-from inboxgen.schema import COMMENT, column_defaults, dedup_keys, index_predicates
+from inboxgen.schema import column_defaults, dedup_keys, index_predicates, table_comment
 from inboxgen.targets.package.columns import column_type, id_type, timestamp_type
 from inboxgen.targets.rendering.render import python_literal
 
@@ -169,7 +169,7 @@ class ModelsContext:
     @property
     def table_comment(self) -> str | None:
         """The marker table's comment. SQLite does not support comments."""
-        return None if self.inbox.dialects == (Dialect.SQLITE,) else COMMENT
+        return None if self.inbox.dialects == (Dialect.SQLITE,) else table_comment(self.inbox)
 
     @property
     def id_columns(self) -> list[tuple[str, str]]:

@@ -12,7 +12,7 @@ from inboxgen.model import Dialect, Inbox
 from inboxgen.model.upgrades import SCHEMA_UPGRADES
 from inboxgen.repository.fingerprint import sha256
 from inboxgen.repository.lock import Lock
-from inboxgen.schema import COMMENT, create_statements
+from inboxgen.schema import LEGACY_COMMENT, create_statements
 from inboxgen.spec import from_normal_form, normal_form, schema_of
 
 # Release 0.1 hashed a different spelling of the same schema. These substitutions reproduce it.
@@ -101,7 +101,8 @@ def restore_dialects_to_upgrade(inbox: Inbox, lock: Lock) -> Lock:
 
 def recorded_schema(lock: Lock) -> Inbox:
     """Return the recorded inbox, with the parts of the previous schema that remain until `--settled`."""
-    recorded = from_normal_form(lock.spec)
+    # Stored hashes have the legacy comment, so it is used for every tree.
+    recorded = replace(from_normal_form(lock.spec), legacy_behaviors=("plain_table_comment",))
     change = unsettled_change(lock)
     return replace(recorded, leftover=change.between.leftover) if change else recorded
 
@@ -118,6 +119,6 @@ def _in_legacy_spelling(statements: Iterable[str]) -> list[str]:
     for statement in statements:
         for pattern, replacement in _LEGACY_SPELLING:
             statement = re.sub(pattern, replacement, statement)
-        if COMMENT not in statement:
+        if LEGACY_COMMENT not in statement:
             legacy.append(statement)
     return legacy
