@@ -115,6 +115,7 @@ def test_retention_defines_expiry_without_a_broker(tmp_path: Path, sqlite_url: U
         (("CREATE INDEX by_time ON inbox (received_at)",), "index, by_time"),
         (("CREATE TRIGGER told AFTER INSERT ON Inbox BEGIN SELECT 1; END",), "trigger, told"),
         (("ALTER TABLE inbox ADD COLUMN tenant TEXT",), "column, tenant"),
+        (("CREATE VIEW recent AS SELECT * FROM Inbox",), "view, recent"),
     ],
 )
 @pytest.mark.parametrize("change", ["index_to_alternate_key", "rename_table"])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import glob
 from collections.abc import Iterable, Sequence
 
 from inboxgen.dialects.alter import RebuildsTable
@@ -11,10 +12,14 @@ from inboxgen.model import Inbox, OptionalColumn
 from inboxgen.model.indexes import TableIndex
 
 # Finds what DROP TABLE would destroy. With foreign keys enabled, that can include rows of other tables.
+# A view on the table would make renaming the copy fail.
 _DEPENDENT_OBJECTS = """\
 SELECT type, name FROM sqlite_master
 WHERE tbl_name = {table} COLLATE NOCASE AND sql IS NOT NULL
     AND (type = 'trigger' OR (type = 'index' AND name NOT IN ({indexes})))
+UNION ALL
+SELECT type, name FROM sqlite_master
+WHERE type = 'view' AND lower(sql) || ' ' GLOB lower({mention})
 UNION ALL
 SELECT 'column', name FROM pragma_table_info({table}) WHERE name NOT IN ({columns})
 UNION ALL
@@ -49,7 +54,10 @@ class Alter(RebuildsTable):
 
     def unknown_objects(self, table: str, indexes: Iterable[str], columns: Iterable[str]) -> str:
         return _DEPENDENT_OBJECTS.format(
-            table=text(table), indexes=", ".join(map(text, indexes)) or "''", columns=", ".join(map(text, columns))
+            mention=text(f"*[^a-z0-9_]{glob.escape(table)}[^a-z0-9_]*"),
+            table=text(table),
+            indexes=", ".join(map(text, indexes)) or "''",
+            columns=", ".join(map(text, columns)),
         )
 
     def keep_sequence(self, old: str, new: str) -> tuple[str, ...]:
