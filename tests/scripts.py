@@ -41,7 +41,8 @@ def body(script: str, dialect: Dialect) -> str:
         assert held[::2] == held[1::2] == [] or (set(held[::2]), set(held[1::2])) == ({"BEGIN;\n"}, {"COMMIT;\n"})
         return "".join(line for line in lines if line not in held and not _HOLDS.match(line))
     if dialect in MYSQL_DIALECTS:
-        return _COMPOUND.sub(r"\1", "".join(line for line in lines if "@inbox_script" not in line))
+        own_lines = (line for line in lines if "@inbox_script" not in line and not line.startswith("SET NAMES "))
+        return _COMPOUND.sub(r"\1", "".join(own_lines))
     held = [line for line in lines if "inboxgen_step" in line or line in ("BEGIN IMMEDIATE;\n", "COMMIT;\n")]
     assert not held or held[-1] == "COMMIT;\n", held
     return "".join(line for line in lines if line not in held)

@@ -60,5 +60,9 @@ def _no_needed_markers(inbox: Inbox, database: Database) -> Check:
     )
     # SQLite before 3.39 rejects HAVING without GROUP BY.
     return Check(
-        f"SELECT total FROM (\n{query}) AS counted WHERE total > 0", advice, heading="Marker count", unless="drop_inbox"
+        f"SELECT total FROM (\n{query}) AS counted WHERE total > 0",
+        advice,
+        heading="Marker count",
+        unless="drop_inbox",
+        table=database.table_name(inbox),
     )

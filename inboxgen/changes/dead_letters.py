@@ -25,7 +25,13 @@ def count_dead_letters(inbox: Inbox, table: LetterTable, database: Database, con
 def no_letters_before_table_drop(inbox: Inbox, table: LetterTable, database: Database, unless: str = "") -> Check:
     """Return the check that dropping the dead-letter table loses no message."""
     advice = f"{table.name} holds unprocessed messages. Replay or drop them first"
-    return Check(count_dead_letters(inbox, table, database), advice, _COUNTS_HEADING, unless)
+    return Check(
+        count_dead_letters(inbox, table, database),
+        advice,
+        _COUNTS_HEADING,
+        unless,
+        table=database.in_schema(inbox.table, table.name),
+    )
 
 
 def no_letters_before_removal(inbox: Inbox, columns: Sequence[KeyColumn], database: Database) -> tuple[Check, ...]:
@@ -63,8 +69,9 @@ def _no_letters(inbox: Inbox, database: Database, predicates: Sequence[str], adv
         return ()
     condition = " OR ".join(f"{database.quoted(table.message_key)} {predicate}" for predicate in predicates)
     query = count_dead_letters(inbox, table, database, condition)
+    name = database.in_schema(inbox.table, table.name)
     message = f"{table.name} has dead letters {advice}"
-    return (Check(query, message, _COUNTS_HEADING, unless="keep_dead_letters"),)
+    return (Check(query, message, _COUNTS_HEADING, unless="keep_dead_letters", table=name),)
 
 
 def _fields(columns: Sequence[KeyColumn]) -> str:

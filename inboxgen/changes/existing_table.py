@@ -96,6 +96,7 @@ def existing_row_checks(inbox: Inbox, database: Database) -> tuple[Check, ...]:
         f"{table.processed_at} where the message was processed, and process or move out the other rows",
         heading="Consumers and row counts",
         unless="adopt_unprocessed",
+        table=database.table_name(inbox),
     )
     unknown = Check(
         count_by_consumer(inbox, database, has_unknown_consumer(inbox, database)),
@@ -103,6 +104,7 @@ def existing_row_checks(inbox: Inbox, database: Database) -> tuple[Check, ...]:
         "processed again. Set `stored_as` of each consumer to its stored value, and run `inboxgen new --amend`",
         heading="Values and row counts",
         unless="adopt_unknown_consumers",
+        table=database.table_name(inbox),
     )
     return unprocessed, unknown
 

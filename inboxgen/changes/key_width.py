@@ -83,14 +83,14 @@ def _values_fit(inbox: Inbox, pairs: Pairs, database: Database) -> tuple[Check, 
                 f"{inbox.table.name} has markers whose {column.column} contains non-ASCII characters. Delete them "
                 f"once their messages can no longer be redelivered, or keep the current type{claims}"
             )
-            checks.append(Check(query, advice, heading="Values"))
+            checks.append(Check(query, advice, heading="Values", table=database.table_name(inbox)))
         length = database.length(before.type.kind, name)
         query = f"SELECT {name}, {length}\nFROM {database.table_name(inbox)}\nWHERE {length} > {max_length}"
         advice = (
             f"{inbox.table.name} has markers whose {column.column} is longer than {max_length}. Delete them once their "
             f"messages can no longer be redelivered, or keep the current length{claims}"
         )
-        checks.append(Check(query, advice, heading="Values and lengths"))
+        checks.append(Check(query, advice, heading="Values and lengths", table=database.table_name(inbox)))
     return tuple(checks)
 
 

@@ -185,6 +185,7 @@ def no_duplicates(inbox: Inbox, key: DedupKey, database: Database) -> Check:
         f"{inbox.table.name} has more than one marker with the same {names}. Review each group: if it represents a "
         "single message, delete all but the oldest marker",
         heading="Keys and row counts",
+        table=database.table_name(inbox),
     )
 
 
@@ -203,7 +204,7 @@ def _idempotency_keys_stored(inbox: Inbox, database: Database) -> tuple[Check, .
         f"{inbox.table.name} has open claims without a stored idempotency key. Run sweep with the code from before "
         "this key change, or their external effects could happen twice"
     )
-    return (Check(query, advice, heading="Consumers and row counts"),)
+    return (Check(query, advice, heading="Consumers and row counts", table=database.table_name(inbox)),)
 
 
 def _no_recent_markers(inbox: Inbox, columns: tuple[KeyColumn, ...], database: Database) -> Check:
@@ -234,7 +235,7 @@ def _no_recent_markers(inbox: Inbox, columns: tuple[KeyColumn, ...], database: D
     else:
         reason += "Set `broker:` or `retention:` in the spec to define when they expire"
         heading = "Count and newest timestamp"
-    return Check(query, reason, heading, unless="settle_inbox")
+    return Check(query, reason, heading, unless="settle_inbox", table=database.table_name(inbox))
 
 
 KINDS = (

@@ -107,6 +107,7 @@ def _no_incomplete_claims(old: Inbox, new: Inbox, database: Database) -> tuple[C
             f"{old.table.name} has incomplete claims. Without the column {state.column}, they would count as "
             "processed messages. Complete, release or delete them first",
             heading="States and row counts",
+            table=database.table_name(old),
         ),
     )
 

@@ -17,6 +17,7 @@ class Check:
 
     `heading` introduces the rows after the advice. Scripts cannot list rows, so their errors omit it.
     `unless` names an Alembic `-x` argument that overrides the check when it is set to the table's name.
+    `table` is the quoted name of the table whose rows the query reads, if it reads more than the catalog.
 
     If one of a revision's checks `verifies_columns`, an online run reports all failed checks instead of the first. A
     check that `reads_rows` is skipped if the columns are wrong, because its result would mislead.
@@ -28,6 +29,7 @@ class Check:
     unless: str = ""
     verifies_columns: bool = False
     reads_rows: bool = False
+    table: str = ""
 
 
 @dataclass(frozen=True, slots=True)

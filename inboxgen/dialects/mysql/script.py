@@ -5,6 +5,9 @@ from __future__ import annotations
 from inboxgen.dialects.script import Script, ScriptWrapper
 from inboxgen.dialects.steps import Steps
 
+# The client's default follows its locale, so it can read names and backfill values as Latin-1.
+_SET_CHARACTER_SET = "SET NAMES utf8mb4;"
+
 
 class ClientScript(Script):
     """Builds scripts for `mysql` and `mariadb`. They also stop writing if the client reconnects."""
@@ -21,4 +24,11 @@ class ClientScript(Script):
     def wrapper(self, steps: Steps, version: str | None = None) -> ScriptWrapper:
         guard = f"SET SESSION {self.read_only} = IF(@@error_count = 0 AND @inbox_script, @@{self.read_only}, 1);"
         header = "-- An error makes this session read-only. Reconnect before you run the script again."
-        return ScriptWrapper(f"{header}\nSET @inbox_script = {self.true};", guard, guard)
+        return ScriptWrapper(f"{_SET_CHARACTER_SET}\n{header}\nSET @inbox_script = {self.true};", guard, guard)
+
+    def standalone_wrapper(self, steps: Steps) -> ScriptWrapper:
+        """Leave a single ASCII statement alone, so that a driver can still execute the file."""
+        wrapper = super().standalone_wrapper(steps)
+        if wrapper.begin or all(statement.isascii() for statement in steps.statements):
+            return wrapper
+        return ScriptWrapper(_SET_CHARACTER_SET)

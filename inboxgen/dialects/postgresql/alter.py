@@ -68,7 +68,7 @@ class Alter(Catalog, AltersInPlace):
 
     def drop_key(self, inbox: Inbox, key: DedupKey, other: DedupKey) -> list[str]:
         if key.uniqueness is Uniqueness.INDEX:
-            drop = f"DROP INDEX IF EXISTS {self.in_schema(inbox.table, key.name)}"
+            (drop,) = self.drop_index(inbox, TableIndex(key.name, inbox.table.name, key.columns))
         else:
             drop = f"ALTER TABLE {self.table_name(inbox)} DROP CONSTRAINT IF EXISTS {self.quoted(key.name)}"
         return [self._require_key(inbox, other), drop]
@@ -147,7 +147,16 @@ class Alter(Catalog, AltersInPlace):
         ]
 
     def drop_index(self, inbox: Inbox, index: TableIndex) -> list[str]:
-        return [f"DROP INDEX IF EXISTS {self.in_schema(inbox.table, index.name)}"]
+        """Drop the index if this table has it. After an earlier run, its name can resolve to another schema's."""
+        name = self.in_schema(inbox.table, index.name)
+        table = self.in_schema(inbox.table, index.table)
+        return [
+            "DO $inbox$\nBEGIN\n"
+            f"    IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass({text(name)})\n"
+            f"        AND indrelid = to_regclass({text(table)})) THEN\n"
+            f"        DROP INDEX IF EXISTS {name};\n"
+            "    END IF;\nEND\n$inbox$"
+        ]
 
     def ensure_comment(self, inbox: Inbox, comment: str) -> list[str]:
         (describe,) = self.describe(inbox, comment)

@@ -22,6 +22,7 @@ from inboxgen.changes import (
 )
 from inboxgen.changes.added_names import avoiding_names_of
 from inboxgen.changes.creation import create_inbox, drop_inbox
+from inboxgen.changes.hidden_rows import requiring_all_rows
 from inboxgen.changes.rejections import rejection
 from inboxgen.changes.stored_rows import reject_misread_rows, waiting_message_notes
 from inboxgen.changes.upgrade import adopt_and_upgrade, upgrade_schema
@@ -241,6 +242,7 @@ def _render_files(
     inbox: Inbox, migration: Migration, revision: str, parent: str | None, folder: str | None, *, number: int
 ) -> tuple[RenderedFile, ...]:
     """Render a revision's files. `folder` is Alembic's version directory, or None without Alembic."""
+    migration = requiring_all_rows(migration)
     if inbox.mssql_online:
         migration = _online_on_sql_server(migration)
     stamps = (revision, parent or f"{inbox.migrations.branch}@base".lstrip("@")) if folder is not None else None
