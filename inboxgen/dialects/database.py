@@ -265,6 +265,10 @@ class Database(Grants, Script):
         """Return the statement that waits for current writers and blocks new ones, if the checks do not do so."""
         return ""
 
+    def no_hidden_rows(self, table: str) -> Check | None:
+        """Return the check that the session sees every row of the quoted `table`, if policies can hide some."""
+        return None
+
     def describe(self, inbox: Inbox, comment: str) -> tuple[str, ...]:
         """Set the comment of a new table, if CREATE TABLE cannot."""
         return ()

@@ -103,6 +103,13 @@ class PostgreSQL(Partitions, ClientScript):
         part = "partition" if inbox.table.partitioning else "Citus shard"
         return f"{inbox.table.hash_column}: its hash selects the {part}, so every unique key includes it."
 
+    def no_hidden_rows(self, table: str) -> Check:
+        return Check(
+            f"SELECT {text(table)} WHERE row_security_active(to_regclass({text(table)}))",
+            "Row-level security may hide rows from this revision's checks. Run it as a role with BYPASSRLS",
+            heading="Table",
+        )
+
     def exclusive_lock(self, inbox: Inbox) -> str:
         return f"LOCK TABLE {self.table_name(inbox)} IN ACCESS EXCLUSIVE MODE"
 
