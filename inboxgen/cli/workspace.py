@@ -146,9 +146,13 @@ def prepare(
     )
     metadata_problem = None
     if environment:
-        folder = environment.script_folder
-        separate_schema = inbox.table.schema is not None
-        metadata_problem = missing_metadata(workspace.repository, folder, inbox.module, separate_schema=separate_schema)
+        metadata_problem = missing_metadata(
+            workspace.repository,
+            environment.script_folder,
+            inbox.module,
+            separate_schema=inbox.table.schema is not None,
+            sections=environment.own_sections,
+        )
     amend_notes = replaced(lock.pending_revisions, tree.head, tree.upgrade) if amend and lock else ()
     plan = make_plan(
         tree.files,
@@ -209,8 +213,10 @@ def _environment(workspace: Workspace, inbox: Inbox, init_alembic: bool) -> Alem
     if _init_was_interrupted(workspace.lock):
         return None
     root = workspace.repository.root
+    lock = workspace.lock
+    recorded = [entry.path for entry in (*lock.entries, *lock.pending)] if lock else []
     # With --init-alembic, an environment in a sibling directory is assumed to belong to another service.
-    environment = find_environment(root, inbox.migrations, search_project=not init_alembic)
+    environment = find_environment(root, inbox.migrations, search_project=not init_alembic, recorded=recorded)
     if environment is None and init_alembic:
         reject_unlisted_revisions(root, SCRIPT_FOLDER)
     if environment:

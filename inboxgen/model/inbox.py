@@ -86,6 +86,7 @@ class Migrations:
     enabled: bool = True
     ini: str = ""
     branch: str = ""
+    section: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import MutableMapping
+from collections.abc import MutableMapping, Sequence
 from typing import Any
 
 import tomlkit
 
 from inboxgen.repository.exclusions import Exclusion
-from inboxgen.repository.metadata import wrapper_import, wrapper_name
+from inboxgen.repository.metadata import section_condition, wrapper_import, wrapper_name
 from inboxgen.repository.syntax import parse_or_empty
 
 
-def add_metadata(text: str, module: str) -> str:
-    """Wrap the `target_metadata` argument of each `context.configure` in an env.py."""
+def add_metadata(text: str, module: str, sections: Sequence[str] = ()) -> str:
+    """Wrap the `target_metadata` argument of each `context.configure` in an env.py, for `sections` or for all."""
     tree = parse_or_empty(text)
     calls = [node for node in ast.walk(tree) if isinstance(node, ast.Call)]
     values = [
@@ -34,7 +34,8 @@ def add_metadata(text: str, module: str) -> str:
     if not import_line or any(b"sys.path" in line for line in lines[import_line:]):
         return text
     for value in reversed(values):
-        _insert(lines, value.end_lineno or 0, value.end_col_offset or 0, ")")
+        condition = section_condition(ast.unparse(value), sections)
+        _insert(lines, value.end_lineno or 0, value.end_col_offset or 0, f"){condition}")
         _insert(lines, value.lineno, value.col_offset, f"{wrapper_name(module)}(")
     lines.insert(import_line, f"{wrapper_import(module)}\n".encode())
     return b"".join(lines).decode()

@@ -6,7 +6,9 @@ Autogenerate emits `drop_table` for every table that is not in the target metada
 from __future__ import annotations
 
 import ast
+import json
 import re
+from collections.abc import Sequence
 
 from inboxgen.diagnostics import Diagnostic, Location
 from inboxgen.repository.diagnostics import metadata_diagnostic
@@ -17,11 +19,17 @@ ENV = "env.py"
 
 
 def missing_metadata(
-    repository: Repository, script_folder: str, module: str, *, separate_schema: bool = False
+    repository: Repository,
+    script_folder: str,
+    module: str,
+    *,
+    separate_schema: bool = False,
+    sections: Sequence[str] = (),
 ) -> Diagnostic | None:
     """Return a diagnostic if env.py does not mention the package `module`. A mention in a comment counts.
 
     `separate_schema` means that the inbox is in a separate schema, which Alembic inspects only with `include_schemas`.
+    See `wrapped_metadata` for `sections`.
     """
     path = f"{script_folder}/{ENV}"
     text = read_file(repository.locate(path)).text
@@ -31,18 +39,32 @@ def missing_metadata(
     if separate_schema and "include_schemas" not in text:
         return None
     statement = wrapper_import(module)
-    wrapper = wrapper_name(module)
     current = _target_metadata(text)
     if current is None and (argument := _metadata_argument(text)):
-        wrapped = f"{wrapper}({ast.unparse(argument)})"
+        wrapped = wrapped_metadata(ast.unparse(argument), module, sections)
         fix = f"`{statement}`, then pass `target_metadata={wrapped}` to each `context.configure`"
         return metadata_diagnostic(Location(repository.shown(path)), "", fix)
     if current is None or isinstance(current, ast.Dict):  # The multidb template has a dict of metadata.
-        fix = f"`{statement}`, then pass `{wrapper}(your_metadata)` to `context.configure` for the inbox's database"
+        wrapped = wrapped_metadata("your_metadata", module, sections)
+        fix = f"`{statement}`, then pass `{wrapped}` to `context.configure` for the inbox's database"
         return metadata_diagnostic(Location(repository.shown(path)), "", fix)
-    fix = f"`{statement}`, then `target_metadata = {wrapper}({ast.unparse(current)})`"
+    fix = f"`{statement}`, then `target_metadata = {wrapped_metadata(ast.unparse(current), module, sections)}`"
     source = text.split("\n")[current.lineno - 1]
     return metadata_diagnostic(Location(repository.shown(path), current.lineno, current.col_offset + 1), source, fix)
+
+
+def wrapped_metadata(expression: str, module: str, sections: Sequence[str]) -> str:
+    """Return code that adds the inbox to the metadata `expression`, only for the INI `sections` if there are any."""
+    return f"{wrapper_name(module)}({expression}){section_condition(expression, sections)}"
+
+
+def section_condition(otherwise: str, sections: Sequence[str]) -> str:
+    """Return the end of a conditional expression that yields `otherwise` outside `sections`, if there are any."""
+    if not sections:
+        return ""
+    names = ", ".join(json.dumps(name, ensure_ascii=False) for name in sections)
+    comparison = f"== {names}" if len(sections) == 1 else f"in ({names})"
+    return f" if context.config.config_ini_section {comparison} else {otherwise}"
 
 
 def wrapper_name(module: str) -> str:

@@ -197,6 +197,8 @@ class Migrations(Section):
     """The directory of Alembic's `env.py`, or its configuration file, relative to the spec. Detected by default."""
     branch: Annotated[str, Field(pattern=formats.NAME.pattern)] | None = None
     """An Alembic branch label for the generated revisions."""
+    section: Text | None = None
+    """The section of the ini file, as in `alembic -n SECTION`. Needed if several histories share one `env.py`."""
 
 
 Entity = Annotated[

@@ -180,4 +180,4 @@ def migrations(spec: Spec, report: Report) -> Migrations:
             f"branch label `{settings.branch}` is reserved by Alembic",
             fix="choose another label",
         )
-    return Migrations(ini=settings.alembic or "", branch=settings.branch or "")
+    return Migrations(ini=settings.alembic or "", branch=settings.branch or "", section=settings.section or "")

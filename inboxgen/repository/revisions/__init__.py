@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from pathlib import Path
 from types import MappingProxyType
 
@@ -9,18 +10,24 @@ from inboxgen.model import Migrations
 from inboxgen.repository.revisions.discovery import find_config, reject_unlisted_revisions
 from inboxgen.repository.revisions.files import read_revisions
 from inboxgen.repository.revisions.graph import AlembicEnvironment, Revision
+from inboxgen.repository.revisions.sections import choose_section
+from inboxgen.spec.paths import absolute
 
 __all__ = ["AlembicEnvironment", "Revision", "find_environment", "new_environment"]
 
 
-def find_environment(root: Path, migrations: Migrations, *, search_project: bool = True) -> AlembicEnvironment | None:
+def find_environment(
+    root: Path, migrations: Migrations, *, search_project: bool = True, recorded: Collection[str] = ()
+) -> AlembicEnvironment | None:
     """Return the environment that `migrations` names, or the one nearest to `root`, or None.
 
+    `recorded` has the paths of the files generated so far, which show the section that the inbox uses.
     Raises RepositoryError if the configuration or the revision files are invalid.
     """
-    config = find_config(root, migrations.ini, search_project=search_project)
+    config = find_config(root, migrations.ini, migrations.section, search_project=search_project)
     if config is None:
         return None
+    config = choose_section(absolute(root), config, migrations.section, recorded)
     revisions = read_revisions(root, config)
     if not revisions and not config.section:
         reject_unlisted_revisions(root, config.script_folder)
@@ -31,6 +38,7 @@ def find_environment(root: Path, migrations: Migrations, *, search_project: bool
         revisions=MappingProxyType(revisions),
         section=config.section,
         working_directory=config.working_directory,
+        own_sections=config.own_sections,
     )
 
 

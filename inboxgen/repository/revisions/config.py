@@ -30,7 +30,8 @@ class AlembicConfig:
     """The settings from the file at `path`. All paths are POSIX paths relative to the spec's directory.
 
     `section` sets script_location, and is empty if the application sets it in code. `working_directory` is where
-    Alembic must run if script_location is a relative path.
+    Alembic must run if script_location is a relative path. If env.py also serves other histories, `own_sections`
+    lists the sections that use this one.
     """
 
     path: str
@@ -39,6 +40,7 @@ class AlembicConfig:
     recursive: bool
     section: str = ""
     working_directory: str = ""
+    own_sections: tuple[str, ...] = ()
 
 
 class ConfigReader:
@@ -83,11 +85,16 @@ class ConfigReader:
         location = self._text("script_location")
         return absolute(self._folder(location)) if location else None
 
-    def sections_by_folder(self) -> dict[Path, ConfigReader]:
-        """Return a reader for each existing script directory that a section names. The first section is used."""
+    def sections(self) -> dict[str, ConfigReader]:
+        """Return a reader for each section that sets script_location, starting with this one."""
         names = [name for name in self.ini.sections() if self.ini.has_option(name, "script_location")]
+        own = {self._section: self} if self.script_folder() else {}
+        return own | {name: ConfigReader(self._root, self._file, name) for name in names}
+
+    def sections_by_folder(self) -> dict[Path, ConfigReader]:
+        """Return the reader of the first section that names each existing script directory."""
         found: dict[Path, ConfigReader] = {}
-        for reader in (self, *(ConfigReader(self._root, self._file, name) for name in names)):
+        for reader in self.sections().values():
             folder = reader.script_folder()
             if folder and folder.is_dir():
                 found.setdefault(folder, reader)

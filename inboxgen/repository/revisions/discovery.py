@@ -17,22 +17,23 @@ _IMPORTS_ALEMBIC = re.compile(r"^\s*(from|import) alembic\b", re.MULTILINE)
 _DEFINES_PARENT = re.compile(r"^down_revision\s*[:=]", re.MULTILINE)
 
 
-def find_config(root: Path, configured: str, *, search_project: bool = True) -> AlembicConfig | None:
+def find_config(root: Path, configured: str, section: str, *, search_project: bool = True) -> AlembicConfig | None:
     """Return the settings for the file or directory `configured`, or else of the environment nearest to `root`.
 
-    Without `search_project`, env.py is searched for only under `root`. Raises RepositoryError if the configuration
-    is missing or invalid (R501 to R504), or if there are several environments (R515).
+    `section` selects among the environments of one INI file. Without `search_project`, env.py is searched for only
+    under `root`. Raises RepositoryError if the configuration is missing or invalid (R501 to R504), or if there are
+    several environments (R515).
     """
     root = absolute(root)
     if configured:
-        return _named_config(root, configured)
+        return _named_config(root, configured, section)
     readers = (ConfigReader(root, folder / INI) for folder in folders_up_to_root(root))
-    nearest = next((reader for reader in readers if reader.has_section), None)
-    if nearest and nearest.script_folder():
-        return _config_in_file(root, nearest)
+    nearest = next((reader for reader in readers if reader.has_section or reader.ini.has_section(section)), None)
+    if nearest and (nearest.script_folder() or section in nearest.sections()):
+        return _config_in_file(root, nearest, section)
     if folders := environment_folders(root, search_project=search_project):
         return _config_of_folder(root, _only_folder(root, folders))
-    return _config_in_file(root, nearest) if nearest else None
+    return _config_in_file(root, nearest, section) if nearest else None
 
 
 def environment_folders(root: Path, *, search_project: bool = True) -> list[Path]:
@@ -61,14 +62,14 @@ def _is_alembic_script(path: Path) -> bool:
     return path.with_name("script.py.mako").is_file() or bool(_IMPORTS_ALEMBIC.search(read_file(path).text or ""))
 
 
-def _named_config(root: Path, configured: str) -> AlembicConfig:
+def _named_config(root: Path, configured: str, section: str) -> AlembicConfig:
     path = absolute(root / configured)
     if path.name == ENV:
         path = path.parent
     if (path / ENV).is_file():
         return _config_of_folder(root, path)
     if path.is_file():
-        return _config_in_file(root, ConfigReader(root, path.with_name(INI) if path.name == TOML else path))
+        return _config_in_file(root, ConfigReader(root, path.with_name(INI) if path.name == TOML else path), section)
     problem = f"has no {ENV}" if (root / configured).is_dir() else "does not exist"
     fix = "correct `migrations: {alembic: ...}` in the spec"
     if folders := environment_folders(root):
@@ -76,8 +77,10 @@ def _named_config(root: Path, configured: str) -> AlembicConfig:
     raise config_error(configured, "R501", f"{configured} {problem}", fix=fix)
 
 
-def _config_in_file(root: Path, reader: ConfigReader) -> AlembicConfig:
-    """Use the default section, or else the only named one, or else the env.py next to the file."""
+def _config_in_file(root: Path, reader: ConfigReader, section: str) -> AlembicConfig:
+    """Use `section`, or else the default section, the only named one, or the env.py next to the file."""
+    if section and (named := reader.sections().get(section)):
+        return named.config()
     default = reader.script_folder()
     if default and default.is_dir():
         return reader.config()

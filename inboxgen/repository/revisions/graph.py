@@ -24,7 +24,7 @@ class Revision:
 class AlembicEnvironment:
     """An Alembic configuration and its revisions. Paths are POSIX paths relative to the spec's directory.
 
-    See `AlembicConfig` for `section` and `working_directory`.
+    See `AlembicConfig` for `section`, `working_directory` and `own_sections`.
     """
 
     ini: str
@@ -33,6 +33,7 @@ class AlembicEnvironment:
     revisions: Mapping[str, Revision]
     section: str = "alembic"
     working_directory: str = ""
+    own_sections: tuple[str, ...] = ()
 
     @property
     def heads(self) -> tuple[str, ...]:
