@@ -30,7 +30,7 @@ def configure_application(inbox: Inbox, plan: Plan, *, dry_run: bool) -> Plan:
         path = f"{plan.environment.script_folder}/{ENV}"
         file = plan.repository.locate(path)
         wrap = partial(add_metadata, module=inbox.module, sections=plan.environment.own_sections)
-        if _edit(file, lambda text: _keep_style(text, wrap(text), file), dry_run=dry_run):
+        if file.exists() and _edit(file, lambda text: _keep_style(text, wrap(text), file), dry_run=dry_run):
             updated.append(plan.repository.shown(path))
             plan = replace(plan, missing_metadata=None)
     for exclusion in missing_exclusions(inbox, plan):

@@ -12,8 +12,11 @@ from collections.abc import Sequence
 
 from inboxgen.diagnostics import Diagnostic, Location
 from inboxgen.repository.diagnostics import metadata_diagnostic
+from inboxgen.repository.flask_alembic import extension_module
+from inboxgen.repository.project import project_folders, source_files
 from inboxgen.repository.syntax import parse_or_empty
 from inboxgen.repository.tree import Repository, read_file
+from inboxgen.spec.paths import absolute, relative
 
 ENV = "env.py"
 
@@ -32,6 +35,8 @@ def missing_metadata(
     See `wrapped_metadata` for `sections`.
     """
     path = f"{script_folder}/{ENV}"
+    if repository.locate(script_folder).is_dir() and not repository.locate(path).exists():
+        return _missing_without_script(repository, script_folder, module, separate_schema=separate_schema)
     text = read_file(repository.locate(path)).text
     package_name = module.rpartition(".")[2]  # Also matches `from app import orders_inbox`.
     if text is None or re.search(rf"\b{re.escape(package_name)}\b", text):
@@ -51,6 +56,31 @@ def missing_metadata(
     fix = f"`{statement}`, then `target_metadata = {wrapped_metadata(ast.unparse(current), module, sections)}`"
     source = text.split("\n")[current.lineno - 1]
     return metadata_diagnostic(Location(repository.shown(path), current.lineno, current.col_offset + 1), source, fix)
+
+
+def _missing_without_script(
+    repository: Repository, script_folder: str, module: str, *, separate_schema: bool
+) -> Diagnostic | None:
+    """Search the application for the wrapper, because any of its modules may configure Alembic.
+
+    The package's name is not enough here: the modules that consume messages mention it too.
+    """
+    root = absolute(repository.root)
+    package_name = module.rpartition(".")[2]
+    projects = {project_folders(folder, root)[-1] for folder in (root, absolute(root / script_folder))}
+    paths = [path for project in projects for path in source_files(project) if path.parent.name != package_name]
+    text = "\n".join(read_file(path).text or "" for path in paths)
+    if re.search(rf"\b({wrapper_name(module)}|{package_name}\.models(\.| import )with_inbox)\b", text):
+        return None
+    if separate_schema and "include_schemas" not in text:
+        return None
+    if extension := extension_module(root):
+        path = relative(root, extension)
+        step = f"pass `metadatas={wrapper_name(module)}(db.metadata)` to `Alembic()`"
+    else:
+        path = script_folder
+        step = f"pass `{wrapper_name(module)}(your_metadata)` where your code sets Alembic's `target_metadata`"
+    return metadata_diagnostic(Location(repository.shown(path)), "", f"`{wrapper_import(module)}`, then {step}")
 
 
 def wrapped_metadata(expression: str, module: str, sections: Sequence[str]) -> str:

@@ -34,15 +34,15 @@ def project_folders(start: Path, spec_folder: Path | None = None) -> list[Path]:
     return folders
 
 
-def source_files(root: Path) -> Iterator[Path]:
-    """Yield the application's Python files under `root` in a stable order, skipping nested repositories."""
+def source_files(root: Path, suffix: str = ".py") -> Iterator[Path]:
+    """Yield the application's files with `suffix` under `root` in a stable order, skipping nested repositories."""
     for folder, names, files in os.walk(root):
         here = Path(folder)
         if here != root and ".git" in (*names, *files):
             names.clear()
             continue
         names[:] = sorted(name for name in set(names) - _NOT_APPLICATION_CODE if not is_third_party(here / name))
-        yield from (here / name for name in sorted(files) if name.endswith(".py"))
+        yield from (here / name for name in sorted(files) if name.endswith(suffix))
 
 
 def read_section(path: Path, section: str) -> Mapping[str, Any] | None:

@@ -123,5 +123,5 @@ def test_no_warning_for_a_schema_that_alembic_ignores(tmp_path: Path) -> None:
     assert found(tmp_path, "target_metadata = None\nconfigure(include_schemas=True)\n", separate_schema=True)
 
 
-def test_no_warning_without_env_py(tmp_path: Path) -> None:
+def test_no_warning_without_a_script_directory(tmp_path: Path) -> None:
     assert missing_metadata(Tree(tmp_path), "migrations", "orders_inbox") is None

@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 from shlex import join, quote
 
+from inboxgen.repository.flask_alembic import extension_module
 from inboxgen.repository.metadata import ENV
 from inboxgen.repository.revisions.config import INI, SECTION, TOML
 from inboxgen.repository.revisions.graph import AlembicEnvironment
@@ -18,8 +19,10 @@ _USES_FLASK_MIGRATE = re.compile(r"""extensions\[["']migrate["']\]""")
 def upgrade_command(environment: AlembicEnvironment, repository: Repository, target: str) -> str:
     """Return the command that upgrades to `target`, or an instruction if only the application can run Alembic."""
     folder = repository.shown(environment.script_folder)
-    script = read_file(repository.locate(environment.script_folder) / ENV).text or ""
-    if _USES_FLASK_MIGRATE.search(script):
+    script = read_file(repository.locate(environment.script_folder) / ENV).text
+    if script is None and extension_module(repository.root):
+        return "flask db upgrade"
+    if _USES_FLASK_MIGRATE.search(script or ""):
         return _flask_command(folder, target)
     if environment.section:
         return _alembic_command(environment, repository, target)

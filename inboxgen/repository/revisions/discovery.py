@@ -4,15 +4,18 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from inboxgen.diagnostics import RepositoryError
+from inboxgen.repository.flask_alembic import extension_module
 from inboxgen.repository.metadata import ENV
 from inboxgen.repository.project import project_folders, source_files
 from inboxgen.repository.revisions.config import INI, TOML, AlembicConfig, ConfigReader, config_error
 from inboxgen.repository.tree import read_file
 from inboxgen.spec.paths import absolute, folders_up_to_root, relative
 
+_TEMPLATE = "script.py.mako"
 _IMPORTS_ALEMBIC = re.compile(r"^\s*(from|import) alembic\b", re.MULTILINE)
 _DEFINES_PARENT = re.compile(r"^down_revision\s*[:=]", re.MULTILINE)
 
@@ -37,10 +40,17 @@ def find_config(root: Path, configured: str, section: str, *, search_project: bo
 
 
 def environment_folders(root: Path, *, search_project: bool = True) -> list[Path]:
-    """Return the directories with an Alembic env.py under `root`, or else under its nearest parent that has any."""
-    for start in project_folders(root) if search_project else [root]:
+    """Return the directories with an Alembic env.py under `root`, or else under its nearest parent that has any.
+
+    Without any env.py, return the script directories of Flask-Alembic.
+    """
+    starts = project_folders(root) if search_project else [root]
+    for start in starts:
         if found := [path.parent for path in source_files(start) if path.name == ENV and _is_alembic_script(path)]:
             return found
+    for start in starts:
+        if found := [path.parent for path in source_files(start, _TEMPLATE)]:
+            return found if extension_module(start) else []
     return []
 
 
@@ -59,14 +69,19 @@ def reject_unlisted_revisions(root: Path, script_folder: str) -> None:
 
 def _is_alembic_script(path: Path) -> bool:
     """Distinguish Alembic's env.py from other modules of that name."""
-    return path.with_name("script.py.mako").is_file() or bool(_IMPORTS_ALEMBIC.search(read_file(path).text or ""))
+    return path.with_name(_TEMPLATE).is_file() or bool(_IMPORTS_ALEMBIC.search(read_file(path).text or ""))
+
+
+def _uses_flask_alembic(script_folder: Path, root: Path) -> bool:
+    is_script_folder = (script_folder / _TEMPLATE).is_file() and not (script_folder / ENV).exists()
+    return is_script_folder and any(map(extension_module, (script_folder, root)))
 
 
 def _named_config(root: Path, configured: str, section: str) -> AlembicConfig:
     path = absolute(root / configured)
     if path.name == ENV:
         path = path.parent
-    if (path / ENV).is_file():
+    if (path / ENV).is_file() or (path.is_dir() and _uses_flask_alembic(path, root)):
         return _config_of_folder(root, path)
     if path.is_file():
         return _config_in_file(root, ConfigReader(root, path.with_name(INI) if path.name == TOML else path), section)
@@ -107,7 +122,10 @@ def _config_of_folder(root: Path, script_folder: Path) -> AlembicConfig:
                 return sections[script_folder].config()
             if reader.has_section and not sections:
                 fallback = fallback or reader
-    return (fallback or ConfigReader(root, script_folder / INI)).config_for(script_folder)
+    config = (fallback or ConfigReader(root, script_folder / INI)).config_for(script_folder)
+    if _uses_flask_alembic(script_folder, root):
+        return replace(config, path=config.script_folder, version_folders=(config.script_folder,))
+    return config
 
 
 def _only_folder(root: Path, folders: Sequence[Path]) -> Path:
@@ -115,7 +133,7 @@ def _only_folder(root: Path, folders: Sequence[Path]) -> Path:
         return folders[0]
     paths = [relative(root, folder) for folder in folders]
     raise config_error(
-        f"{paths[0]}/{ENV}",
+        f"{paths[0]}/{ENV}" if (folders[0] / ENV).is_file() else paths[0],
         "R515",
         f"there are {len(paths)} Alembic environments: {', '.join(paths)}",
         why="the inbox must be in the database that your handlers write to",

@@ -1,0 +1,18 @@
+"""Recognize Flask-Alembic, which has no env.py and keeps its revisions directly in the script directory."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+
+from inboxgen.repository.project import project_folders, source_files
+from inboxgen.repository.tree import read_file
+from inboxgen.spec.paths import absolute
+
+_IMPORTS_EXTENSION = re.compile(r"^\s*(from|import) flask_alembic\b", re.MULTILINE)
+
+
+def extension_module(root: Path) -> Path | None:
+    """Return the first module that imports Flask-Alembic in the project around `root`."""
+    modules = source_files(project_folders(absolute(root))[-1])
+    return next((path for path in modules if _IMPORTS_EXTENSION.search(read_file(path).text or "")), None)
