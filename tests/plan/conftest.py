@@ -21,6 +21,7 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (tmp_path / "alembic.ini").write_text(fake_product.INI)
     (tmp_path / "migrations" / "versions").mkdir(parents=True)
     (tmp_path / "migrations" / "versions" / "README").touch()
+    (tmp_path / "migrations" / "env.py").write_text("# Includes the package under each name: orders_inbox, orders.\n")
     return tmp_path
 
 
