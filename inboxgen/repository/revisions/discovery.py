@@ -4,42 +4,53 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from inboxgen.diagnostics import RepositoryError
+from inboxgen.repository.flask_alembic import extension_module
 from inboxgen.repository.metadata import ENV
 from inboxgen.repository.project import project_folders, source_files
 from inboxgen.repository.revisions.config import INI, TOML, AlembicConfig, ConfigReader, config_error
 from inboxgen.repository.tree import read_file
 from inboxgen.spec.paths import absolute, folders_up_to_root, relative
 
+_TEMPLATE = "script.py.mako"
 _IMPORTS_ALEMBIC = re.compile(r"^\s*(from|import) alembic\b", re.MULTILINE)
 _DEFINES_PARENT = re.compile(r"^down_revision\s*[:=]", re.MULTILINE)
 
 
-def find_config(root: Path, configured: str, *, search_project: bool = True) -> AlembicConfig | None:
+def find_config(root: Path, configured: str, section: str, *, search_project: bool = True) -> AlembicConfig | None:
     """Return the settings for the file or directory `configured`, or else of the environment nearest to `root`.
 
-    Without `search_project`, env.py is searched for only under `root`. Raises RepositoryError if the configuration
-    is missing or invalid (R501 to R504), or if there are several environments (R515).
+    `section` selects among the environments of one INI file. Without `search_project`, env.py is searched for only
+    under `root`. Raises RepositoryError if the configuration is missing or invalid (R501 to R504), or if there are
+    several environments (R515).
     """
     root = absolute(root)
     if configured:
-        return _named_config(root, configured)
+        return _named_config(root, configured, section)
     readers = (ConfigReader(root, folder / INI) for folder in folders_up_to_root(root))
-    nearest = next((reader for reader in readers if reader.has_section), None)
-    if nearest and nearest.script_folder():
-        return _config_in_file(root, nearest)
+    nearest = next((reader for reader in readers if reader.has_section or reader.ini.has_section(section)), None)
+    if nearest and (nearest.script_folder() or section in nearest.sections()):
+        return _config_in_file(root, nearest, section)
     if folders := environment_folders(root, search_project=search_project):
         return _config_of_folder(root, _only_folder(root, folders))
-    return _config_in_file(root, nearest) if nearest else None
+    return _config_in_file(root, nearest, section) if nearest else None
 
 
 def environment_folders(root: Path, *, search_project: bool = True) -> list[Path]:
-    """Return the directories with an Alembic env.py under `root`, or else under its nearest parent that has any."""
-    for start in project_folders(root) if search_project else [root]:
+    """Return the directories with an Alembic env.py under `root`, or else under its nearest parent that has any.
+
+    Without any env.py, return the script directories of Flask-Alembic.
+    """
+    starts = project_folders(root) if search_project else [root]
+    for start in starts:
         if found := [path.parent for path in source_files(start) if path.name == ENV and _is_alembic_script(path)]:
             return found
+    for start in starts:
+        if found := [path.parent for path in source_files(start, _TEMPLATE)]:
+            return found if extension_module(start) else []
     return []
 
 
@@ -58,17 +69,22 @@ def reject_unlisted_revisions(root: Path, script_folder: str) -> None:
 
 def _is_alembic_script(path: Path) -> bool:
     """Distinguish Alembic's env.py from other modules of that name."""
-    return path.with_name("script.py.mako").is_file() or bool(_IMPORTS_ALEMBIC.search(read_file(path).text or ""))
+    return path.with_name(_TEMPLATE).is_file() or bool(_IMPORTS_ALEMBIC.search(read_file(path).text or ""))
 
 
-def _named_config(root: Path, configured: str) -> AlembicConfig:
+def _uses_flask_alembic(script_folder: Path, root: Path) -> bool:
+    is_script_folder = (script_folder / _TEMPLATE).is_file() and not (script_folder / ENV).exists()
+    return is_script_folder and any(map(extension_module, (script_folder, root)))
+
+
+def _named_config(root: Path, configured: str, section: str) -> AlembicConfig:
     path = absolute(root / configured)
     if path.name == ENV:
         path = path.parent
-    if (path / ENV).is_file():
+    if (path / ENV).is_file() or (path.is_dir() and _uses_flask_alembic(path, root)):
         return _config_of_folder(root, path)
     if path.is_file():
-        return _config_in_file(root, ConfigReader(root, path.with_name(INI) if path.name == TOML else path))
+        return _config_in_file(root, ConfigReader(root, path.with_name(INI) if path.name == TOML else path), section)
     problem = f"has no {ENV}" if (root / configured).is_dir() else "does not exist"
     fix = "correct `migrations: {alembic: ...}` in the spec"
     if folders := environment_folders(root):
@@ -76,8 +92,10 @@ def _named_config(root: Path, configured: str) -> AlembicConfig:
     raise config_error(configured, "R501", f"{configured} {problem}", fix=fix)
 
 
-def _config_in_file(root: Path, reader: ConfigReader) -> AlembicConfig:
-    """Use the default section, or else the only named one, or else the env.py next to the file."""
+def _config_in_file(root: Path, reader: ConfigReader, section: str) -> AlembicConfig:
+    """Use `section`, or else the default section, the only named one, or the env.py next to the file."""
+    if section and (named := reader.sections().get(section)):
+        return named.config()
     default = reader.script_folder()
     if default and default.is_dir():
         return reader.config()
@@ -104,7 +122,10 @@ def _config_of_folder(root: Path, script_folder: Path) -> AlembicConfig:
                 return sections[script_folder].config()
             if reader.has_section and not sections:
                 fallback = fallback or reader
-    return (fallback or ConfigReader(root, script_folder / INI)).config_for(script_folder)
+    config = (fallback or ConfigReader(root, script_folder / INI)).config_for(script_folder)
+    if _uses_flask_alembic(script_folder, root):
+        return replace(config, path=config.script_folder, version_folders=(config.script_folder,))
+    return config
 
 
 def _only_folder(root: Path, folders: Sequence[Path]) -> Path:
@@ -112,7 +133,7 @@ def _only_folder(root: Path, folders: Sequence[Path]) -> Path:
         return folders[0]
     paths = [relative(root, folder) for folder in folders]
     raise config_error(
-        f"{paths[0]}/{ENV}",
+        f"{paths[0]}/{ENV}" if (folders[0] / ENV).is_file() else paths[0],
         "R515",
         f"there are {len(paths)} Alembic environments: {', '.join(paths)}",
         why="the inbox must be in the database that your handlers write to",
