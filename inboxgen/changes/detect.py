@@ -1,4 +1,4 @@
-"""Detection of the single schema change between two specs.
+"""Detection of the schema changes between two specs.
 
 To support a new kind of schema change, add a ChangeKind to KINDS in the module that it belongs to.
 """
@@ -62,19 +62,33 @@ def _unless_empty(migration: Migration | None) -> Migration | None:
 
 
 def detect(old: Inbox, new: Inbox) -> Change | None:
-    """Return the schema change between two specs, if any. It may be one that `find_rejections` rejects."""
+    """Return the only schema change between two specs, if any. It may be one that `find_rejections` rejects."""
     kinds = [kind for kind in KINDS if kind.applies(old, new)]
     return Change(kinds[0], old, new) if kinds else None
 
 
-def find_rejections(old: Inbox, new: Inbox) -> None:
-    """Raise RepositoryError for an unsupported change, or for several changes at once."""
-    kinds = [kind for kind in KINDS if kind.applies(old, new)]
-    errors = [diagnostic for kind in kinds for diagnostic in kind.find_rejections(old, new)]
-    if not errors and len(kinds) > 1:
-        errors = [rejection("R601", new, "; ".join(kind.what for kind in kinds))]
-    if errors:
+def split(old: Inbox, new: Inbox) -> tuple[Change, ...]:
+    """Return the consecutive changes that lead from `old` to `new`. Raises RepositoryError if there is no such way."""
+    kinds = _applicable(old, new)
+    if errors := [diagnostic for kind in kinds for diagnostic in kind.find_rejections(old, new)]:
         raise RepositoryError(errors)
+    if len(kinds) <= 1:
+        return tuple(Change(kind, old, new) for kind in kinds)
+    before_last = kinds[-1].without(old, new)
+    if before_last is None or not all(kind.without(old, new) for kind in kinds):
+        raise RepositoryError([rejection("R601", new, "; ".join(kind.what for kind in kinds), new.spec_path)])
+    return (*split(old, before_last), *split(before_last, new))
+
+
+def _applicable(old: Inbox, new: Inbox) -> list[ChangeKind]:
+    """Return the kinds of change between two specs, in an order in which they can be made."""
+    kinds = (kind for kind in KINDS if kind.applies(old, new))
+    return sorted(kinds, key=lambda kind: (kind.position(old, new), kind.without(old, new) is None))
+
+
+def find_rejections(old: Inbox, new: Inbox) -> None:
+    """Raise RepositoryError for an unsupported change, or for changes that cannot share an edit."""
+    split(old, new)
 
 
 def reject_changed_backfills(unsettled: Change, spec: Inbox) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from inboxgen.changes import order
 from inboxgen.changes.alter import alter
 from inboxgen.changes.columns import kept
@@ -104,6 +106,13 @@ def _widen(old: Inbox, new: Inbox) -> Migration:
     return _change(old, new, "widen", order.WIDEN)
 
 
+def _without_widening(old: Inbox, new: Inbox) -> Inbox:
+    narrower = {
+        after: replace(after, type=before.type, fixed_length=before.fixed_length) for before, after in _wider(old, new)
+    }
+    return replace(new, key=tuple(narrower.get(column, column) for column in new.key))
+
+
 def _narrow(old: Inbox, new: Inbox) -> Migration:
     return _change(old, new, "narrow", order.NARROW)
 
@@ -119,7 +128,7 @@ def _reject_incompatible(old: Inbox, new: Inbox) -> tuple[Diagnostic, ...]:
 
 
 KINDS = (
-    ChangeKind("widening a key column", lambda old, new: bool(_wider(old, new)), _widen),
+    ChangeKind("widening a key column", lambda old, new: bool(_wider(old, new)), _widen, without=_without_widening),
     ChangeKind("narrowing a key column", is_narrowed, _narrow),
     ChangeKind(
         "changing the type of a key column",

@@ -41,6 +41,10 @@ def _swap_leftover(old: Inbox, new: Inbox) -> Leftover | None:
     return Leftover(old.dedup) if old.dedup.name != new.dedup.name else None
 
 
+def _without_swap(old: Inbox, new: Inbox) -> Inbox:
+    return replace(new, uniqueness=old.uniqueness, table=replace(new.table, dedup_key=old.table.dedup_key))
+
+
 def _adds_columns(old: Inbox, new: Inbox) -> bool:
     return bool(added(old, new)) and not removed(old, new)
 
@@ -238,7 +242,9 @@ def _no_recent_markers(inbox: Inbox, columns: tuple[KeyColumn, ...], database: D
 
 
 KINDS = (
-    ChangeKind("changing the kind or name of the unique key", _is_swap, _swap, leftover=_swap_leftover),
+    ChangeKind(
+        "changing the kind or name of the unique key", _is_swap, _swap, leftover=_swap_leftover, without=_without_swap
+    ),
     ChangeKind("adding a key column", _adds_columns, _expand_added, _contract_added, _leftover, _rejections),
     ChangeKind("removing a key column", _removes_columns, _expand_removed, _contract_removed, _leftover, _rejections),
 )

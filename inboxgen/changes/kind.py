@@ -4,10 +4,28 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from enum import IntEnum, auto
 
 from inboxgen.changes.migration import Migration
 from inboxgen.diagnostics import Diagnostic
 from inboxgen.model import Inbox, Leftover
+
+
+class Position(IntEnum):
+    """Where a change belongs among the other changes of the same edit."""
+
+    FIRST = auto()
+    EARLY = auto()
+    ANYWHERE = auto()
+    LAST = auto()
+
+
+def _anywhere(old: Inbox, new: Inbox) -> Position:
+    return Position.ANYWHERE
+
+
+def _not_combinable(old: Inbox, new: Inbox) -> Inbox | None:
+    return None
 
 
 def _no_migration(old: Inbox, new: Inbox) -> None:
@@ -29,6 +47,9 @@ class ChangeKind:
     `what` names the change in diagnostics. `expand` returns the first migration, and `contract` the one for
     `--settled`, or None if none is needed. `leftover` returns the parts of the old schema that remain between the two.
     `find_rejections` returns the reasons to reject the change.
+
+    A change that takes one "migrate first" revision can share an edit with others like it. `without` then returns
+    the new inbox without this change; for any other change it returns None. `position` orders the changes of an edit.
     """
 
     what: str
@@ -37,3 +58,5 @@ class ChangeKind:
     contract: Callable[[Inbox, Inbox], Migration | None] = _no_migration
     leftover: Callable[[Inbox, Inbox], Leftover | None] = _no_leftover
     find_rejections: Callable[[Inbox, Inbox], tuple[Diagnostic, ...]] = _no_rejections
+    without: Callable[[Inbox, Inbox], Inbox | None] = _not_combinable
+    position: Callable[[Inbox, Inbox], Position] = _anywhere

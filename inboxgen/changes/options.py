@@ -149,4 +149,20 @@ def _contract(old: Inbox, new: Inbox) -> Migration | None:
     return _migration(_expanded(old, new), new, order.DROP_OPTIONAL) if _leftover(old, new) else None
 
 
-KINDS = (ChangeKind("changing the columns or tables for consumer options", _differ, _expand, _contract, _leftover),)
+def _without_additions(old: Inbox, new: Inbox) -> Inbox | None:
+    if _leftover(old, new):
+        return None
+    table = replace(new.table, optional=old.table.optional)
+    return replace(new, table=table, versions=old.versions, letters=old.letters)
+
+
+KINDS = (
+    ChangeKind(
+        "changing the columns or tables for consumer options",
+        _differ,
+        _expand,
+        _contract,
+        _leftover,
+        without=_without_additions,
+    ),
+)

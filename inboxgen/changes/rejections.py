@@ -8,9 +8,10 @@ from inboxgen.model import Inbox
 # The problem, the reason and the fix for each code.
 _MESSAGES = {
     "R601": (
-        "the spec has more than one schema change: {detail}",
-        "each change has its own deployment order, so a rolling deployment supports one at a time",
-        "make one change, deploy it, then make the next",
+        "these schema changes cannot share one edit: {detail}",
+        "only changes that each take one revision and are all 'migrate first' can be deployed together",
+        "make the changes in the order listed: generate, deploy and settle each before the next. If the inbox has only "
+        "its first revision and no database has applied it, `inboxgen new {other} --amend` makes them all at once",
     ),
     "R602": (
         "the last schema change is not settled yet",

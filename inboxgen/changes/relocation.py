@@ -7,7 +7,7 @@ from dataclasses import replace
 from inboxgen.changes import order, rebuild
 from inboxgen.changes.columns import downgrade_target, names, renamed
 from inboxgen.changes.creation import create_inbox, drop_inbox, schema_exists_checks
-from inboxgen.changes.kind import ChangeKind
+from inboxgen.changes.kind import ChangeKind, Position
 from inboxgen.changes.migration import Migration
 from inboxgen.changes.rejections import rejection
 from inboxgen.changes.staging import moved, returned
@@ -33,6 +33,10 @@ def _add_dialects(old: Inbox, new: Inbox) -> Migration:
     )
 
 
+def _without_new_dialects(old: Inbox, new: Inbox) -> Inbox:
+    return replace(new, dialects=tuple(dialect for dialect in new.dialects if dialect in old.dialects))
+
+
 def _move_rejections(old: Inbox, new: Inbox) -> tuple[Diagnostic, ...]:
     before = old.table
     after = new.table
@@ -43,7 +47,9 @@ def _move_rejections(old: Inbox, new: Inbox) -> tuple[Diagnostic, ...]:
     if after.was != before.name:
         return (rejection("R605", new, after.name, before.name),)
     if old.uniqueness is not new.uniqueness:
-        return (rejection("R601", new, "renaming or moving the table or its columns; changing `uniqueness`"),)
+        return (
+            rejection("R601", new, "changing `uniqueness`; renaming or moving the table or its columns", new.spec_path),
+        )
     return ()
 
 
@@ -129,6 +135,13 @@ KINDS = (
         lambda old, new: bool(renamed(old, new)) and not moved(old, new),
         find_rejections=_reject_second_rename,
     ),
-    ChangeKind("adding a dialect", lambda old, new: bool(_new_dialects(old, new)), _add_dialects),
+    # A dialect that is added back still has the old schema, so it needs every other change of the edit.
+    ChangeKind(
+        "adding a dialect",
+        lambda old, new: bool(_new_dialects(old, new)),
+        _add_dialects,
+        without=_without_new_dialects,
+        position=lambda old, new: Position.FIRST,
+    ),
     ChangeKind("renaming or moving the table or its columns", moved, _expand, _contract, _leftover, _move_rejections),
 )

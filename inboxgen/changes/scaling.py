@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 
 from inboxgen.changes import order
-from inboxgen.changes.columns import kept, renamed
-from inboxgen.changes.kind import ChangeKind
+from inboxgen.changes.columns import kept, removed, renamed
+from inboxgen.changes.kind import ChangeKind, Position
 from inboxgen.changes.migration import Migration
 from inboxgen.changes.rejections import rejection
 from inboxgen.changes.staging import moved
@@ -44,6 +44,19 @@ def _steps(old: Inbox, new: Inbox) -> dict[Dialect, Steps]:
     return {dialect: DATABASES[dialect].change_layout(old, new) for dialect in new.dialects}
 
 
+def _without_layout_change(old: Inbox, new: Inbox) -> Inbox | None:
+    if new.table.distribution:
+        return None
+    table = replace(new.table, partitioning=old.table.partitioning, distribution=old.table.distribution)
+    return replace(new, table=table)
+
+
+def _layout_position(old: Inbox, new: Inbox) -> Position:
+    """Leave a layout early and enter one last, because a layout rules out some changes to its column."""
+    loses_column = any(column.column == old.table.hash_column for column in removed(old, new))
+    return Position.EARLY if loses_column or not new.table.hash_column else Position.LAST
+
+
 def _unsupported(old: Inbox, new: Inbox) -> tuple[Diagnostic, ...]:
     if not (old.table.hash_column and new.table.hash_column):
         return ()
@@ -66,5 +79,11 @@ KINDS = (
         lambda old, new: bool(_unsupported(old, new)),
         find_rejections=_unsupported,
     ),
-    ChangeKind("changing `partition` or `distribute`", _changes_layout, _change_layout),
+    ChangeKind(
+        "changing `partition` or `distribute`",
+        _changes_layout,
+        _change_layout,
+        without=_without_layout_change,
+        position=_layout_position,
+    ),
 )

@@ -158,7 +158,7 @@ def _migration_command(inbox: Inbox, plan: Plan) -> str:
         frozen = {entry.path for entry in plan.after.entries if entry.kind == FileKind.IMMUTABLE}
         scripts = [step.path for step in plan.changes if step.path in frozen and not step.path.endswith(".down.sql")]
         schemas = [entry.path for entry in plan.after.entries if entry.path.endswith("/schema.sql")]
-        # A run writes one script per dialect, for up to two revisions.
+        # A run writes one script per dialect, for each revision.
         by_revision: dict[str, list[str]] = {}
         for path in scripts if plan.before else schemas:
             by_revision.setdefault(path.rpartition("/")[2], []).append(plan.repository.shown(path))

@@ -149,7 +149,7 @@ def prepare(
         folder = environment.script_folder
         separate_schema = inbox.table.schema is not None
         metadata_problem = missing_metadata(workspace.repository, folder, inbox.module, separate_schema=separate_schema)
-    amend_notes = replaced(lock.pending_revisions, tree.head, tree.upgrade) if amend and lock else ()
+    amend_notes = replaced(lock.pending_revisions, tree.head, tree.leading) if amend and lock else ()
     plan = make_plan(
         tree.files,
         wanted,
@@ -164,7 +164,7 @@ def prepare(
         missing_metadata=metadata_problem,
         order=tree.order,
     )
-    plan = replace(plan, upgrade=tree.upgrade, environment=environment)
+    plan = replace(plan, leading=tree.leading, environment=environment)
     if squashed:  # Compare with the original lock file, so that it is updated even if no other file changes.
         note = f"the squashed revision has to create the table {inbox.table.name} as the original revisions did"
         plan = replace(plan, before=workspace.lock, notes=(*plan.notes, note))

@@ -54,7 +54,7 @@ def _pending_lock(plan: Plan) -> Lock:
     before = plan.before or Lock()
     texts = ((step, step.new) for step in plan.changes if step.new is not None)
     writes = {Entry(step.path, step.kind, fingerprint(step.path, text)) for step, text in texts}
-    revisions = {revision for revision in (plan.upgrade, plan.revision) if revision}
+    revisions = {revision for revision in (*plan.leading, plan.revision) if revision}
     return replace(
         before,
         pending=tuple(sorted(writes.union(before.pending))),

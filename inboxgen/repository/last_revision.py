@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import PurePosixPath
 
@@ -17,7 +17,7 @@ from inboxgen.spec import with_schema_of
 def amended(
     lock: Lock | None, environment: AlembicEnvironment | None, *, spec_path: str, lock_path: str, spec: str
 ) -> Lock:
-    """Return the lock file with its last revision marked as pending, so that it is generated again.
+    """Return the lock file with the revisions of its last edit marked as pending, so that they are generated again.
 
     The revision's files become replaceable, and edits to them are rejected as in any generated file. Consumers and
     messages are not rolled back. `spec` is the path from the command line; other paths are relative to its
@@ -31,14 +31,23 @@ def amended(
     if lock is None or not lock.head:
         raise RepositoryError([rejection("R416", spec_path, spec)])
     known = environment.revisions if environment else {}
-    if children := [revision for revision in known.values() if lock.head in (*revision.parents, *revision.depends_on)]:
-        raise RepositoryError([rejection("R418", revision.path, spec, lock.head) for revision in children])
+    own = _last_revisions(lock)
+    dependents = [
+        rejection("R418", revision.path, spec, required)
+        for revision in known.values()
+        for required in own
+        if revision.id not in own and required in (*revision.parents, *revision.depends_on)
+    ]
+    if dependents:
+        raise RepositoryError(dependents)
     amended_files = own_files(lock)
     entries = tuple(_as_replaceable(entry, lock) if entry.path in amended_files else entry for entry in lock.entries)
-    squashed = lock.head in known and known[lock.head].path not in amended_files
+    squashed = any(revision in known and known[revision].path not in amended_files for revision in own)
+    squashed |= lock.head in known and not known.keys() >= set(own)
     if squashed or (not lock.earlier.head and any(entry.kind == FileKind.IMMUTABLE for entry in entries)):
         raise RepositoryError([rejection("R419", lock_path, spec)])
-    parents = known[lock.head].parents if lock.head in known else (lock.earlier.head,)
+    first_parents = known[own[0]].parents if own[0] in known else (lock.earlier.head,)
+    parents = (next(iter(first_parents), ""), *lock.earlier.between)
     return replace(
         lock,
         spec=with_schema_of(lock.earlier.spec, lock.spec) if lock.earlier.head else lock.spec,
@@ -47,13 +56,21 @@ def amended(
         earlier=NOTHING_EARLIER,
         features=replace(lock.features, upgraded=lock.earlier.upgraded),
         entries=entries,
-        pending_revisions=(PendingRevision(lock.head, next(iter(parents), "")),),
+        pending_revisions=tuple(map(PendingRevision, own, parents)),
     )
 
 
 def own_files(lock: Lock | None) -> frozenset[str]:
-    """Return the paths of the last generated revision and its SQL scripts."""
-    return frozenset(entry.path for entry in lock.entries if _belongs_to(lock.head, entry)) if lock else frozenset()
+    """Return the paths of the last edit's revisions and their SQL scripts."""
+    if lock is None:
+        return frozenset()
+    revisions = _last_revisions(lock)
+    return frozenset(entry.path for entry in lock.entries for revision in revisions if _belongs_to(revision, entry))
+
+
+def _last_revisions(lock: Lock) -> tuple[str, ...]:
+    """Return the revisions that the last edit generated, oldest first."""
+    return (*lock.earlier.between, lock.head)
 
 
 def _belongs_to(revision: str, entry: Entry) -> bool:
@@ -67,17 +84,21 @@ def _as_replaceable(entry: Entry, lock: Lock) -> Entry:
     return replace(entry, kind=FileKind.GENERATED.value, fingerprint=digest)
 
 
-def replaced(revisions: Iterable[PendingRevision], head: str, upgrade: PendingRevision | None) -> tuple[str, ...]:
-    """Return downgrade instructions for each replaced revision. A schema upgrade revision is not replaced."""
+def replaced(revisions: Sequence[PendingRevision], head: str, leading: Sequence[PendingRevision]) -> tuple[str, ...]:
+    """Return downgrade instructions for each replaced revision, newest first.
+
+    A revision in `leading`, such as a schema upgrade revision, is written again and so is not replaced.
+    """
     return tuple(
-        f"revision {revision.revision} {_describe_outcome(revision, head)}: if a database has applied it, "
+        f"revision {revision.revision} {_describe_outcome(revision, head, revisions)}: if a database has applied it, "
         f"first downgrade with the old files: `alembic downgrade {revision.parent or 'base'}` or the .down.sql script"
-        for revision in revisions
-        if revision != upgrade
+        for revision in reversed(revisions)
+        if revision not in leading
     )
 
 
-def _describe_outcome(revision: PendingRevision, head: str) -> str:
+def _describe_outcome(revision: PendingRevision, head: str, amended_revisions: Sequence[PendingRevision]) -> str:
     if head == revision.revision:
         return "was regenerated"
-    return f"was replaced by {head}" if head not in ("", revision.parent) else "was removed"
+    is_removed = head in ("", *(other.parent for other in amended_revisions))
+    return "was removed" if is_removed else f"was replaced by {head}"

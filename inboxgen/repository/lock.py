@@ -40,12 +40,16 @@ class PendingRevision:
 
 @dataclass(frozen=True, slots=True)
 class Earlier:
-    """The state before the last generated revision, which `--amend` returns to."""
+    """The state before the last generated revision, which `--amend` returns to.
+
+    If one edit generated several revisions, this is the state before the first, and `between` lists all but the last.
+    """
 
     head: str = ""
     spec: tuple[str, ...] = ()
     unsettled: tuple[str, ...] = ()
     upgraded: tuple[str, ...] = ()
+    between: tuple[str, ...] = ()
 
 
 NOTHING_EARLIER = Earlier()
@@ -143,6 +147,7 @@ def format_lock(lock: Lock) -> str:
     records += [f"earlier spec {line}" for line in lock.earlier.spec]
     records += [f"earlier unsettled {line}" for line in lock.earlier.unsettled]
     records += [f"earlier upgraded {name}" for name in lock.earlier.upgraded]
+    records += [f"earlier between {revision}" for revision in lock.earlier.between]
     return "".join(f"{line}\n" for line in (HEADER, *records))
 
 
@@ -171,6 +176,7 @@ def parse_lock(text: str, path: str) -> Lock:
             tuple(value for keyword, _, value in earlier if keyword == "spec"),
             tuple(value for keyword, _, value in earlier if keyword == "unsettled"),
             tuple(value for keyword, _, value in earlier if keyword == "upgraded"),
+            tuple(value for keyword, _, value in earlier if keyword == "between"),
         ),
         accepted=tuple(sorted(value for keyword, value in records if keyword == "accepted")),
         absent=tuple(sorted(value for keyword, value in records if keyword == "absent")),
@@ -224,7 +230,7 @@ def _is_valid_line(line: str) -> bool:
         return _SHA256.fullmatch(value) is not None
     if keyword == "earlier":
         inner, _, rest = value.partition(" ")
-        return inner in ("head", "spec", "unsettled", "upgraded") and bool(rest)
+        return inner in ("head", "spec", "unsettled", "upgraded", "between") and bool(rest)
     return bool(value) and (keyword in ("head", "version", *_LIST_KEYWORDS) or _is_file_entry(line))
 
 

@@ -69,7 +69,7 @@ class Plan:
         mismatches: Diagnostics for handlers with the wrong signature.
         missing_metadata: The diagnostic for an env.py that does not mention the package.
         order: The deployment order, from the revision's header.
-        upgrade: The schema upgrade revision that the run adds: `revision` itself, or its parent.
+        leading: The revisions that the run adds before `revision`. A lone schema upgrade revision is in both.
     """
 
     spec: str
@@ -84,7 +84,7 @@ class Plan:
     mismatches: tuple[Diagnostic, ...] = ()
     missing_metadata: Diagnostic | None = None
     order: str = ""
-    upgrade: PendingRevision | None = None
+    leading: tuple[PendingRevision, ...] = ()
     environment: AlembicEnvironment | None = None
 
     @property

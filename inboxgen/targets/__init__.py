@@ -34,7 +34,7 @@ class Tree:
     the change that awaits `--settled`. `earlier` is the state that `--amend` restores.
 
     `order` holds the new revision's deployment notes, and `notes` the messages to print. `absent` has the schema hashes
-    of removed dialects. `upgrade` is the upgrade revision among the files.
+    of removed dialects. `leading` lists the upgrade revision and all but the last change revision among the files.
     """
 
     files: tuple[RenderedFile, ...]
@@ -47,7 +47,7 @@ class Tree:
     absent: tuple[str, ...] = ()
     order: str = ""
     features: Features = NO_FEATURES
-    upgrade: PendingRevision | None = None
+    leading: tuple[PendingRevision, ...] = ()
     history: tuple[str, ...] = ()
 
 
@@ -97,7 +97,7 @@ def render_tree(
             current=tuple(sorted(BEHAVIOR_CHANGES.keys() - inbox.legacy_behaviors)),
             legacy=inbox.legacy_behaviors,
         ),
-        revision.upgrade,
+        revision.leading,
         format_history(inbox.history),
     )
 

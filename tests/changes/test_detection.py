@@ -37,7 +37,7 @@ def inbox(folder: Path, text: str) -> Inbox:
 
 
 REJECTED = {
-    "R601": (HEAD + KEY + TAIL, HEAD + "uniqueness: alternate-key\nkey: {message_id: string(200)}\n" + TAIL),
+    "R601": (HEAD + KEY + TAIL, HEAD + "uniqueness: alternate-key\nkey: {message_id: string(50)}\n" + TAIL),
     "R605": (HEAD + TAIL, HEAD + "table: markers\n" + TAIL),
     "R606": (HEAD + KEY + TAIL, HEAD + "key: {message_id: string(100), tenant: uuid}\n" + TAIL),
     "R607": (

@@ -37,7 +37,7 @@ def test_invalid_spec(text, message):
         (spec(PARTITION), spec(PARTITION, KEY.replace("40", "60")), "R631"),
         (spec(DISTRIBUTE), spec(DISTRIBUTE, KEY.replace("40", "30")), "R631"),
         (spec(DISTRIBUTE), spec(DISTRIBUTE + ", name: markers, was: inbox"), "R632"),
-        (spec(), spec(PARTITION, KEY.replace("50", "60")), "R601"),
+        (spec(), spec(DISTRIBUTE, KEY.replace("50", "60")), "R601"),
     ],
     ids=["widen", "narrow", "rename", "two changes"],
 )

@@ -10,11 +10,11 @@ from inboxgen.changes import (
     Migration,
     changed_fields,
     detect,
-    find_rejections,
     first_claims,
     order,
     reject_changed_backfills,
     removed_consumers,
+    split,
     stage,
     with_recorded_columns,
     with_recorded_table,
@@ -44,6 +44,8 @@ from inboxgen.targets.revision.recorded import (
 )
 from inboxgen.targets.sql.scripts import revision_scripts
 
+_SEVERAL_REVISIONS = "Migrate first, then deploy the code. Apply all the new revisions before you deploy."
+
 
 @dataclass(frozen=True, slots=True)
 class RenderedRevision:
@@ -51,7 +53,7 @@ class RenderedRevision:
 
     `inbox` is the inbox to generate code for. During a change it can be an intermediate state, and `unsettled` is then
     the spec before the change. `earlier` is the state that `--amend` restores. `order` holds the deployment notes, and
-    `notes` the messages to print. `upgrade` is the upgrade revision among the files.
+    `notes` the messages to print. `leading` lists the upgrade revision and all but the last change revision.
     """
 
     id: str
@@ -62,7 +64,7 @@ class RenderedRevision:
     notes: tuple[str, ...] = ()
     earlier: Earlier = NOTHING_EARLIER
     order: str = ""
-    upgrade: PendingRevision | None = None
+    leading: tuple[PendingRevision, ...] = ()
 
 
 def render_revision(
@@ -100,7 +102,7 @@ def render_revision(
         files=upgrade.files + change.files,
         notes=upgrade.notes + change.notes,
         order=change.order or upgrade.order,
-        upgrade=PendingRevision(upgrade.id, upgrade.parent),
+        leading=(PendingRevision(upgrade.id, upgrade.parent), *change.leading),
     )
 
 
@@ -128,7 +130,7 @@ def _earlier(lock: Lock) -> Earlier:
 def _change_revision(
     inbox: Inbox, lock: Lock, parent: str, folder: str | None, number: int, *, settled: bool
 ) -> RenderedRevision:
-    """Render the revision for a changed spec or for `--settled`. It has no files if the schema stays the same."""
+    """Render the revisions for a changed spec or for `--settled`. There are no files if the schema stays the same."""
     recorded = from_normal_form(lock.spec)
     inbox = avoiding_names_of(recorded, inbox)
     inbox = with_stages(recorded, with_recorded_table(recorded, inbox), settled=settled)
@@ -139,22 +141,23 @@ def _change_revision(
         *waiting_message_notes(recorded, inbox),
     )
     target = stage(recorded, with_recorded_columns(recorded, inbox) if lock.unsettled else inbox)
-    change = _new_change(recorded, target, lock)
+    changes = _new_changes(recorded, target, lock)
+    change = changes[-1] if changes else None
     reject_misread_rows(recorded, target)
     unsettled = lock.unsettled
-    migration = change.expand if change else None
+    migrations = [(step.new, expand) for step in changes if (expand := step.expand)]
     pending = change
     if change:
-        unsettled = schema_of(lock.spec)
+        unsettled = schema_of(normal_form(change.old) if len(changes) > 1 else lock.spec)
     elif change := _pending_change(target, lock):
         reject_changed_backfills(change, inbox)
         if settled:
-            migration = change.contract
+            migrations = [(inbox, contract)] if (contract := change.contract) else []
             pending = change.following
             change = pending
             target = inbox
             unsettled = schema_of(lock.spec) if pending else ()
-    awaits_contract = pending and pending.contract and not migration  # a new revision has this reminder in its notes
+    awaits_contract = pending and pending.contract and not migrations  # a new revision has this reminder in its notes
     if awaits_contract or awaits_settling(inbox) or any(consumer.staged for consumer in inbox.consumers):
         notes += (f"once every instance runs the new code, run: inboxgen new {inbox.spec_path} --settled",)
     if pending and pending.new.table.own_name:
@@ -163,23 +166,40 @@ def _change_revision(
     if not rendered.leftover and not (change and change.contract):
         rendered = inbox
         unsettled = ()
-    if migration is None:
+    if not migrations:
         return RenderedRevision(lock.head, "", rendered, unsettled, notes=notes, earlier=lock.earlier)
-    revision = revision_id(normal_form(target), parent)
-    files = _render_files(target, migration, revision, parent, folder, number=number)
-    return RenderedRevision(revision, parent, rendered, unsettled, files, notes, _earlier(lock), migration.order)
+    revisions = _consecutive_revisions(migrations, parent, folder, number)
+    earlier = replace(_earlier(lock), between=tuple(revision.revision for revision in revisions.leading))
+    return replace(revisions, inbox=rendered, unsettled=unsettled, notes=notes + revisions.notes, earlier=earlier)
 
 
-def _new_change(recorded: Inbox, inbox: Inbox, lock: Lock) -> Change | None:
-    """Return this run's change. Raises RepositoryError if it is unsupported or the last change is unsettled."""
-    find_rejections(recorded, inbox)
-    change = detect(recorded, inbox)
-    if change:
-        change = _without_readded_dialects(change, lock)
-    earlier = unsettled_change(lock) if change else None
+def _consecutive_revisions(
+    migrations: list[tuple[Inbox, Migration]], parent: str, folder: str | None, first_number: int
+) -> RenderedRevision:
+    """Render one revision for each migration, which is paired with the inbox that it leads to."""
+    files: list[RenderedFile] = []
+    written = []
+    notes = []
+    for number, (inbox, migration) in enumerate(migrations, first_number):
+        revision = revision_id(normal_form(inbox), parent)
+        files += _render_files(inbox, migration, revision, parent, folder, number=number)
+        written.append(PendingRevision(revision, parent))
+        first_paragraph = migration.order.partition("\n")[0]
+        notes.append(f"revision {revision} ({migration.slug}): {first_paragraph}")
+        parent = revision
+    last = RenderedRevision(revision, written[-1].parent, inbox, files=tuple(files), leading=tuple(written[:-1]))
+    if len(migrations) == 1:
+        return replace(last, order=migration.order)
+    return replace(last, order=_SEVERAL_REVISIONS, notes=tuple(notes))
+
+
+def _new_changes(recorded: Inbox, inbox: Inbox, lock: Lock) -> list[Change]:
+    """Return this run's changes. Raises RepositoryError if they are unsupported or the last change is unsettled."""
+    changes = [change for step in split(recorded, inbox) if (change := _without_readded_dialects(step, lock))]
+    earlier = unsettled_change(lock) if changes else None
     if earlier and earlier.contract:
         raise RepositoryError([rejection("R602", inbox, inbox.spec_path)])
-    return change
+    return changes
 
 
 def _pending_change(target: Inbox, lock: Lock) -> Change | None:
