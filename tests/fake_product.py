@@ -50,7 +50,7 @@ class FakeTree:
     absent: tuple[str, ...] = ()
     order: str = ""
     features: Features = NO_FEATURES
-    upgrade: PendingRevision | None = None
+    leading: tuple[PendingRevision, ...] = ()
     history: tuple[str, ...] = ()
 
 
