@@ -153,7 +153,7 @@ def prepare(
             separate_schema=inbox.table.schema is not None,
             sections=environment.own_sections,
         )
-    amend_notes = replaced(lock.pending_revisions, tree.head, tree.upgrade) if amend and lock else ()
+    amend_notes = replaced(lock.pending_revisions, tree.head, tree.leading) if amend and lock else ()
     plan = make_plan(
         tree.files,
         wanted,
@@ -168,7 +168,7 @@ def prepare(
         missing_metadata=metadata_problem,
         order=tree.order,
     )
-    plan = replace(plan, upgrade=tree.upgrade, environment=environment)
+    plan = replace(plan, leading=tree.leading, environment=environment)
     if squashed:  # Compare with the original lock file, so that it is updated even if no other file changes.
         note = f"the squashed revision has to create the table {inbox.table.name} as the original revisions did"
         plan = replace(plan, before=workspace.lock, notes=(*plan.notes, note))
