@@ -17,7 +17,7 @@ from .column_types import BinaryText, BinaryUuid
 
 # Stored in the database. Alembic reports any change to this text as a schema change.
 TABLE_COMMENT = (
-    "A handled message: keep it while it may come again, or it is applied twice."
+    "Processed messages. Deleting a row lets its message be processed again."
 )
 
 # Column types that differ by database.

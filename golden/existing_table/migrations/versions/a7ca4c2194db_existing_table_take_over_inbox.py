@@ -267,6 +267,12 @@ WHERE found.name = 'created_at' AND found.type NOT LIKE '% not null'""",
             heading="Column",
         ),
         Check(
+            query="SELECT '\"processed_messages\"' WHERE row_security_active(to_regclass('\"processed_messages\"'))",
+            message="Row-level security may hide rows from this revision's checks. Run it "
+            "as a role with BYPASSRLS",
+            heading="Table",
+        ),
+        Check(
             query="""SELECT "message_id", "handler", COUNT(*)
 FROM "processed_messages"
 GROUP BY "message_id", "handler"
@@ -276,6 +282,13 @@ HAVING COUNT(*) > 1""",
             "all but the oldest marker",
             heading="Keys and row counts",
             reads_rows=True,
+        ),
+        Check(
+            query="SELECT '\"processed_messages\"' WHERE row_security_active(to_regclass('\"processed_messages\"'))",
+            message="Row-level security may hide rows from this revision's checks. Run it "
+            "as a role with BYPASSRLS",
+            heading="Table",
+            override="adopt_unprocessed",
         ),
         Check(
             query="""SELECT "handler", COUNT(*)
@@ -289,6 +302,13 @@ GROUP BY "handler\"""",
             heading="Consumers and row counts",
             override="adopt_unprocessed",
             reads_rows=True,
+        ),
+        Check(
+            query="SELECT '\"processed_messages\"' WHERE row_security_active(to_regclass('\"processed_messages\"'))",
+            message="Row-level security may hide rows from this revision's checks. Run it "
+            "as a role with BYPASSRLS",
+            heading="Table",
+            override="adopt_unknown_consumers",
         ),
         Check(
             query="""SELECT "handler", COUNT(*)
@@ -1111,14 +1131,16 @@ COMMIT;""",
 )
 
 MYSQL_UPGRADE_GUARD = ScriptGuard(
-    prologue="""-- An error makes this session read-only. Reconnect before you run the script again.
+    prologue="""SET NAMES utf8mb4;
+-- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = 1;""",
     before_statement="SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);",
     epilogue="SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);",
 )
 
 MARIADB_UPGRADE_GUARD = ScriptGuard(
-    prologue="""-- An error makes this session read-only. Reconnect before you run the script again.
+    prologue="""SET NAMES utf8mb4;
+-- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = (SELECT 1 FROM (SELECT 1) AS own);""",
     before_statement="SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);",
     epilogue="SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);",

@@ -43,7 +43,7 @@ UPGRADE: dict[str, tuple[str, ...]] = {
     CONSTRAINT "pk_inbox" PRIMARY KEY ("id")
 )""",
         'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
-        "COMMENT ON TABLE \"inbox\" IS 'A handled message: keep it while it may come again, or it is applied twice.'",
+        "COMMENT ON TABLE \"inbox\" IS 'Processed messages. Deleting a row lets its message be processed again.'",
     ),
     "mssql": (
         """CREATE TABLE [inbox] (
@@ -56,7 +56,7 @@ UPGRADE: dict[str, tuple[str, ...]] = {
 )""",
         "CREATE UNIQUE NONCLUSTERED INDEX [ix_inbox_message_id_consumer] ON [inbox] ([message_id], [consumer])",
         """DECLARE @schema sysname = SCHEMA_NAME();
-EXEC sp_addextendedproperty N'MS_Description', N'A handled message: keep it while it may come again, or it is applied twice.', N'SCHEMA', @schema, N'TABLE', N'inbox'""",
+EXEC sp_addextendedproperty N'MS_Description', N'Processed messages. Deleting a row lets its message be processed again.', N'SCHEMA', @schema, N'TABLE', N'inbox'""",
     ),
     "sqlite": (
         """CREATE TABLE "inbox" (
@@ -77,7 +77,7 @@ EXEC sp_addextendedproperty N'MS_Description', N'A handled message: keep it whil
     `processed_at` DATETIME(6),
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_inbox_message_id_consumer` (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.'""",
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.'""",
     ),
     "mariadb": (
         """CREATE TABLE `inbox` (
@@ -88,7 +88,7 @@ EXEC sp_addextendedproperty N'MS_Description', N'A handled message: keep it whil
     `processed_at` DATETIME(6),
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_inbox_message_id_consumer` (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.'""",
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.'""",
     ),
 }
 
@@ -135,6 +135,13 @@ class Check(NamedTuple):
 
 CHECKS: dict[tuple[str, str], list[Check]] = {
     ("downgrade", "postgresql"): [
+        Check(
+            query="SELECT '\"inbox\"' WHERE row_security_active(to_regclass('\"inbox\"'))",
+            message="Row-level security may hide rows from this revision's checks. Run it "
+            "as a role with BYPASSRLS",
+            heading="Table",
+            override="drop_inbox",
+        ),
         Check(
             query="""SELECT total FROM (
 SELECT COUNT(*) AS total
@@ -408,14 +415,16 @@ COMMIT;""",
 )
 
 MYSQL_GUARD = ScriptGuard(
-    prologue="""-- An error makes this session read-only. Reconnect before you run the script again.
+    prologue="""SET NAMES utf8mb4;
+-- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = 1;""",
     before_statement="SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);",
     epilogue="SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);",
 )
 
 MARIADB_GUARD = ScriptGuard(
-    prologue="""-- An error makes this session read-only. Reconnect before you run the script again.
+    prologue="""SET NAMES utf8mb4;
+-- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = (SELECT 1 FROM (SELECT 1) AS own);""",
     before_statement="SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);",
     epilogue="SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);",

@@ -42,7 +42,7 @@ UPGRADE: dict[str, tuple[str, ...]] = {
     CONSTRAINT "pk_inbox" PRIMARY KEY ("id")
 )""",
         'CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")',
-        "COMMENT ON TABLE \"inbox\" IS 'A handled message: keep it while it may come again, or it is applied twice.'",
+        "COMMENT ON TABLE \"inbox\" IS 'Processed messages. Deleting a row lets its message be processed again.'",
     ),
     "sqlite": (
         """CREATE TABLE "inbox" (
@@ -90,6 +90,13 @@ class Check(NamedTuple):
 
 CHECKS: dict[tuple[str, str], list[Check]] = {
     ("downgrade", "postgresql"): [
+        Check(
+            query="SELECT '\"inbox\"' WHERE row_security_active(to_regclass('\"inbox\"'))",
+            message="Row-level security may hide rows from this revision's checks. Run it "
+            "as a role with BYPASSRLS",
+            heading="Table",
+            override="drop_inbox",
+        ),
         Check(
             query="""SELECT total FROM (
 SELECT COUNT(*) AS total

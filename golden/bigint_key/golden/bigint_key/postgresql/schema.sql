@@ -23,6 +23,6 @@ CREATE TABLE "inbox" (
 
 CREATE UNIQUE INDEX "ix_inbox_producer_number_consumer" ON "inbox" ("producer", "number", "consumer");
 
-COMMENT ON TABLE "inbox" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "inbox" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 COMMIT;

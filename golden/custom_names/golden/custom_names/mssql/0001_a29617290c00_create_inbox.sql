@@ -31,7 +31,7 @@ CREATE TABLE [group] (
 CREATE UNIQUE NONCLUSTERED INDEX [once only] ON [group] ([from], [Event "Id"], [user]);
 
 DECLARE @schema sysname = SCHEMA_NAME();
-EXEC sp_addextendedproperty N'MS_Description', N'A handled message: keep it while it may come again, or it is applied twice.', N'SCHEMA', @schema, N'TABLE', N'group';
+EXEC sp_addextendedproperty N'MS_Description', N'Processed messages. Deleting a row lets its message be processed again.', N'SCHEMA', @schema, N'TABLE', N'group';
 
 COMMIT;
 END TRY

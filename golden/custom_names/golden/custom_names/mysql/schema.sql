@@ -19,4 +19,4 @@ CREATE TABLE `group` (
     `o'clock` DATETIME(6),
     CONSTRAINT `the group's key` PRIMARY KEY (`order`),
     UNIQUE INDEX `once only` (`from`, `Event "Id"`, `user`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';

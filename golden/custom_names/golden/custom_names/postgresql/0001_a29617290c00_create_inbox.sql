@@ -26,6 +26,6 @@ CREATE TABLE "group" (
 
 CREATE UNIQUE INDEX "once only" ON "group" ("from", "Event ""Id""", "user");
 
-COMMENT ON TABLE "group" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "group" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 COMMIT;

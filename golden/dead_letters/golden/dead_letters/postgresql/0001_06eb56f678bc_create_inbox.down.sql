@@ -12,6 +12,13 @@ SET TRANSACTION READ WRITE;
 
 LOCK TABLE "inbox" IN ACCESS EXCLUSIVE MODE;
 
+-- Abort if this query returns a row. Row-level security may hide rows from this revision's checks. Run it as a role with BYPASSRLS. Table:
+DO $inbox$ BEGIN
+IF EXISTS (
+SELECT '"inbox"' WHERE row_security_active(to_regclass('"inbox"'))
+) THEN RAISE EXCEPTION USING MESSAGE = 'Row-level security may hide rows from this revision''s checks. Run it as a role with BYPASSRLS'; END IF;
+END $inbox$;
+
 -- Abort if this query returns a row. inbox holds a marker younger than 5708400 seconds. If the table is dropped, redelivered messages are processed twice. Marker count:
 DO $inbox$ BEGIN
 IF EXISTS (
@@ -21,6 +28,13 @@ FROM "inbox"
 WHERE "received_at" > statement_timestamp() - INTERVAL '5708400 seconds' OR "processed_at" > statement_timestamp() - INTERVAL '5708400 seconds'
 ) AS counted WHERE total > 0
 ) THEN RAISE EXCEPTION USING MESSAGE = 'inbox holds a marker younger than 5708400 seconds. If the table is dropped, redelivered messages are processed twice'; END IF;
+END $inbox$;
+
+-- Abort if this query returns a row. Row-level security may hide rows from this revision's checks. Run it as a role with BYPASSRLS. Table:
+DO $inbox$ BEGIN
+IF EXISTS (
+SELECT '"dead_letters_dead_letters"' WHERE row_security_active(to_regclass('"dead_letters_dead_letters"'))
+) THEN RAISE EXCEPTION USING MESSAGE = 'Row-level security may hide rows from this revision''s checks. Run it as a role with BYPASSRLS'; END IF;
 END $inbox$;
 
 -- Abort if this query returns a row. dead_letters_dead_letters holds unprocessed messages. Replay or drop them first. Consumers and row counts:

@@ -21,4 +21,4 @@ CREATE TABLE `inbox` (
     `processed_at` DATETIME(6),
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_inbox_message_id_consumer` (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';

@@ -17,4 +17,4 @@ CREATE TABLE `processed_messages` (
     `done_at` DATETIME(6),
     CONSTRAINT `pk_processed_messages` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_processed_messages_message_id_handler` (`message_id`, `handler`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';

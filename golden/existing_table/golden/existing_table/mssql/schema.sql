@@ -27,7 +27,7 @@ CREATE TABLE [processed_messages] (
 CREATE UNIQUE NONCLUSTERED INDEX [ix_processed_messages_message_id_handler] ON [processed_messages] ([message_id], [handler]);
 
 DECLARE @schema sysname = SCHEMA_NAME();
-EXEC sp_addextendedproperty N'MS_Description', N'A handled message: keep it while it may come again, or it is applied twice.', N'SCHEMA', @schema, N'TABLE', N'processed_messages';
+EXEC sp_addextendedproperty N'MS_Description', N'Processed messages. Deleting a row lets its message be processed again.', N'SCHEMA', @schema, N'TABLE', N'processed_messages';
 
 COMMIT;
 END TRY

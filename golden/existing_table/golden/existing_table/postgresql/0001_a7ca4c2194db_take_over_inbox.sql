@@ -123,6 +123,13 @@ WHERE found.name = 'created_at' AND found.type NOT LIKE '% not null'
 ) THEN RAISE EXCEPTION USING MESSAGE = 'processed_messages.created_at allows NULL, but retention needs the age of every row. Fill in the missing values, and add NOT NULL to the column'; END IF;
 END $inbox$;
 
+-- Abort if this query returns a row. Row-level security may hide rows from this revision's checks. Run it as a role with BYPASSRLS. Table:
+DO $inbox$ BEGIN
+IF EXISTS (
+SELECT '"processed_messages"' WHERE row_security_active(to_regclass('"processed_messages"'))
+) THEN RAISE EXCEPTION USING MESSAGE = 'Row-level security may hide rows from this revision''s checks. Run it as a role with BYPASSRLS'; END IF;
+END $inbox$;
+
 -- Abort if this query returns a row. processed_messages has more than one marker with the same message_id, handler. Review each group: if it represents a single message, delete all but the oldest marker. Keys and row counts:
 DO $inbox$ BEGIN
 IF EXISTS (
@@ -133,6 +140,13 @@ HAVING COUNT(*) > 1
 ) THEN RAISE EXCEPTION USING MESSAGE = 'processed_messages has more than one marker with the same message_id, handler. Review each group: if it represents a single message, delete all but the oldest marker'; END IF;
 END $inbox$;
 
+-- Abort if this query returns a row. Row-level security may hide rows from this revision's checks. Run it as a role with BYPASSRLS. Table:
+DO $inbox$ BEGIN
+IF EXISTS (
+SELECT '"processed_messages"' WHERE row_security_active(to_regclass('"processed_messages"'))
+) THEN RAISE EXCEPTION USING MESSAGE = 'Row-level security may hide rows from this revision''s checks. Run it as a role with BYPASSRLS'; END IF;
+END $inbox$;
+
 -- Abort if this query returns a row. processed_messages has rows whose done_at is NULL. Their messages would be acknowledged as duplicates and never processed. First stop the code that writes such rows. Then set done_at where the message was processed, and process or move out the other rows. Consumers and row counts:
 DO $inbox$ BEGIN
 IF EXISTS (
@@ -141,6 +155,13 @@ FROM "processed_messages"
 WHERE "done_at" IS NULL
 GROUP BY "handler"
 ) THEN RAISE EXCEPTION USING MESSAGE = 'processed_messages has rows whose done_at is NULL. Their messages would be acknowledged as duplicates and never processed. First stop the code that writes such rows. Then set done_at where the message was processed, and process or move out the other rows'; END IF;
+END $inbox$;
+
+-- Abort if this query returns a row. Row-level security may hide rows from this revision's checks. Run it as a role with BYPASSRLS. Table:
+DO $inbox$ BEGIN
+IF EXISTS (
+SELECT '"processed_messages"' WHERE row_security_active(to_regclass('"processed_messages"'))
+) THEN RAISE EXCEPTION USING MESSAGE = 'Row-level security may hide rows from this revision''s checks. Run it as a role with BYPASSRLS'; END IF;
 END $inbox$;
 
 -- Abort if this query returns a row. processed_messages has rows whose handler matches no consumer of the spec, so their messages would be processed again. Set `stored_as` of each consumer to its stored value, and run `inboxgen new --amend`. Values and row counts:

@@ -22,6 +22,6 @@ CREATE TABLE "processed_messages" (
 
 CREATE UNIQUE INDEX "ix_processed_messages_message_id_handler" ON "processed_messages" ("message_id", "handler");
 
-COMMENT ON TABLE "processed_messages" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "processed_messages" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 COMMIT;

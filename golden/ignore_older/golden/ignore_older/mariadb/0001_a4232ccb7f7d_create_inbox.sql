@@ -14,6 +14,7 @@
 --
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp a4232ccb7f7d`.
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = (SELECT 1 FROM (SELECT 1) AS own);
 
@@ -26,7 +27,7 @@ CREATE TABLE `inbox` (
     `processed_at` DATETIME(6),
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_inbox_message_id_consumer` (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';
 
 SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);
 CREATE TABLE `ignore_older_versions` (

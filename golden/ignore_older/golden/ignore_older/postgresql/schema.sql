@@ -23,7 +23,7 @@ CREATE TABLE "inbox" (
 
 CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer");
 
-COMMENT ON TABLE "inbox" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "inbox" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 CREATE TABLE "ignore_older_versions" (
     "consumer" VARCHAR(200) COLLATE "C" NOT NULL,

@@ -28,6 +28,6 @@ CREATE TABLE "inbox" (
 
 CREATE UNIQUE INDEX "ix_inbox_epoch_topic_partition_offset_consumer" ON "inbox" ("epoch", "topic", "partition", "offset", "consumer");
 
-COMMENT ON TABLE "inbox" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "inbox" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 COMMIT;

@@ -30,7 +30,7 @@ CREATE TABLE [inbox] (
 CREATE UNIQUE NONCLUSTERED INDEX [ix_inbox_message_id_consumer] ON [inbox] ([message_id], [consumer]);
 
 DECLARE @schema sysname = SCHEMA_NAME();
-EXEC sp_addextendedproperty N'MS_Description', N'A handled message: keep it while it may come again, or it is applied twice.', N'SCHEMA', @schema, N'TABLE', N'inbox';
+EXEC sp_addextendedproperty N'MS_Description', N'Processed messages. Deleting a row lets its message be processed again.', N'SCHEMA', @schema, N'TABLE', N'inbox';
 
 COMMIT;
 END TRY

@@ -13,6 +13,7 @@
 --
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 3823a021a550`.
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = (SELECT 1 FROM (SELECT 1) AS own);
 
@@ -32,6 +33,6 @@ CREATE TABLE `messaging`.`inbox` (
     `processed_at` DATETIME(6),
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_inbox_message_id_consumer` (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';
 
 SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);

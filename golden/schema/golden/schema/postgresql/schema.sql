@@ -23,6 +23,6 @@ CREATE TABLE "messaging"."inbox" (
 
 CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "messaging"."inbox" ("message_id", "consumer");
 
-COMMENT ON TABLE "messaging"."inbox" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "messaging"."inbox" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 COMMIT;

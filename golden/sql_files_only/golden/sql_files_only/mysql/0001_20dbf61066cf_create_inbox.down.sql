@@ -2,6 +2,7 @@
 --
 -- Stop the consumers first, and wait until their messages can no longer be redelivered.
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = 1;
 

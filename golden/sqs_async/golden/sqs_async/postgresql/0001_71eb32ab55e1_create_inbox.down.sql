@@ -12,6 +12,13 @@ SET TRANSACTION READ WRITE;
 
 LOCK TABLE "inbox" IN ACCESS EXCLUSIVE MODE;
 
+-- Abort if this query returns a row. Row-level security may hide rows from this revision's checks. Run it as a role with BYPASSRLS. Table:
+DO $inbox$ BEGIN
+IF EXISTS (
+SELECT '"inbox"' WHERE row_security_active(to_regclass('"inbox"'))
+) THEN RAISE EXCEPTION USING MESSAGE = 'Row-level security may hide rows from this revision''s checks. Run it as a role with BYPASSRLS'; END IF;
+END $inbox$;
+
 -- Abort if this query returns a row. inbox holds a marker. If the table is dropped, redelivered messages are processed twice. Marker count:
 DO $inbox$ BEGIN
 IF EXISTS (

@@ -41,7 +41,7 @@ UPGRADE: dict[str, tuple[str, ...]] = {
     `processed_at` DATETIME(6),
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_inbox_message_id_consumer` (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.'""",
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.'""",
     ),
 }
 
@@ -229,7 +229,8 @@ class ScriptGuard(NamedTuple):
 
 
 MARIADB_GUARD = ScriptGuard(
-    prologue="""-- An error makes this session read-only. Reconnect before you run the script again.
+    prologue="""SET NAMES utf8mb4;
+-- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = (SELECT 1 FROM (SELECT 1) AS own);""",
     before_statement="SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);",
     epilogue="SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);",

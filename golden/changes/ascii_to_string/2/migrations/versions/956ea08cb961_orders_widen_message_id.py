@@ -347,14 +347,16 @@ GO""",
 )
 
 MYSQL_GUARD = ScriptGuard(
-    prologue="""-- An error makes this session read-only. Reconnect before you run the script again.
+    prologue="""SET NAMES utf8mb4;
+-- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = 1;""",
     before_statement="SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);",
     epilogue="SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);",
 )
 
 MARIADB_GUARD = ScriptGuard(
-    prologue="""-- An error makes this session read-only. Reconnect before you run the script again.
+    prologue="""SET NAMES utf8mb4;
+-- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = (SELECT 1 FROM (SELECT 1) AS own);""",
     before_statement="SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);",
     epilogue="SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);",

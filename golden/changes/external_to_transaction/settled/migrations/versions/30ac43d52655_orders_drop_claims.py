@@ -56,7 +56,14 @@ class Autocommit(str):
 UPGRADE: dict[str, tuple[str, ...]] = {
     "postgresql": (
         "SET LOCAL lock_timeout = '2s'",
-        'DROP INDEX IF EXISTS "ix_orders_unfinished"',
+        """DO $inbox$
+BEGIN
+    IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('"ix_orders_unfinished"')
+        AND indrelid = to_regclass('"inbox"')) THEN
+        DROP INDEX IF EXISTS "ix_orders_unfinished";
+    END IF;
+END
+$inbox$""",
         """ALTER TABLE "inbox"
     DROP COLUMN IF EXISTS "state",
     DROP COLUMN IF EXISTS "token",
@@ -244,6 +251,12 @@ class Check(NamedTuple):
 CHECKS: dict[tuple[str, str], list[Check]] = {
     ("upgrade", "postgresql"): [
         Check(
+            query="SELECT '\"inbox\"' WHERE row_security_active(to_regclass('\"inbox\"'))",
+            message="Row-level security may hide rows from this revision's checks. Run it "
+            "as a role with BYPASSRLS",
+            heading="Table",
+        ),
+        Check(
             query="""SELECT "state", COUNT(*)
 FROM "inbox"
 WHERE "state" <> 'done'
@@ -269,6 +282,9 @@ GROUP BY [state]""",
             query="""SELECT type, name FROM sqlite_master
 WHERE tbl_name = 'inbox' COLLATE NOCASE AND sql IS NOT NULL
     AND (type = 'trigger' OR (type = 'index' AND name NOT IN ('ix_inbox_message_id_consumer', 'ix_orders_unfinished')))
+UNION ALL
+SELECT type, name FROM sqlite_master
+WHERE type = 'view' AND lower(sql) || ' ' GLOB lower('*[^a-z0-9_]inbox[^a-z0-9_]*')
 UNION ALL
 SELECT 'column', name FROM pragma_table_info('inbox') WHERE name NOT IN ('id', 'message_id', 'consumer', 'received_at', 'processed_at', 'state', 'token', 'leased_until', 'attempt', 'reason', 'claim_idempotency_key')
 UNION ALL
@@ -318,6 +334,9 @@ GROUP BY `state`""",
             query="""SELECT type, name FROM sqlite_master
 WHERE tbl_name = 'inbox' COLLATE NOCASE AND sql IS NOT NULL
     AND (type = 'trigger' OR (type = 'index' AND name NOT IN ('ix_inbox_message_id_consumer')))
+UNION ALL
+SELECT type, name FROM sqlite_master
+WHERE type = 'view' AND lower(sql) || ' ' GLOB lower('*[^a-z0-9_]inbox[^a-z0-9_]*')
 UNION ALL
 SELECT 'column', name FROM pragma_table_info('inbox') WHERE name NOT IN ('id', 'message_id', 'consumer', 'received_at', 'processed_at')
 UNION ALL
@@ -573,14 +592,16 @@ COMMIT;""",
 )
 
 MYSQL_GUARD = ScriptGuard(
-    prologue="""-- An error makes this session read-only. Reconnect before you run the script again.
+    prologue="""SET NAMES utf8mb4;
+-- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = 1;""",
     before_statement="SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);",
     epilogue="SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);",
 )
 
 MARIADB_GUARD = ScriptGuard(
-    prologue="""-- An error makes this session read-only. Reconnect before you run the script again.
+    prologue="""SET NAMES utf8mb4;
+-- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = (SELECT 1 FROM (SELECT 1) AS own);""",
     before_statement="SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);",
     epilogue="SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);",

@@ -23,7 +23,14 @@ BEGIN
 END
 $inbox$;
 
-DROP INDEX IF EXISTS "ix_inbox_message_id_tenant_consumer";
+DO $inbox$
+BEGIN
+    IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('"ix_inbox_message_id_tenant_consumer"')
+        AND indrelid = to_regclass('"inbox"')) THEN
+        DROP INDEX IF EXISTS "ix_inbox_message_id_tenant_consumer";
+    END IF;
+END
+$inbox$;
 
 ALTER TABLE "inbox" DROP COLUMN IF EXISTS "tenant";
 

@@ -16,6 +16,13 @@ SET default_transaction_read_only = on; -- stays read-only unless all checks pas
 BEGIN;
 SET TRANSACTION READ WRITE;
 
+-- Abort if this query returns a row. Row-level security may hide rows from this revision's checks. Run it as a role with BYPASSRLS. Table:
+DO $inbox$ BEGIN
+IF EXISTS (
+SELECT '"inbox"' WHERE row_security_active(to_regclass('"inbox"'))
+) THEN RAISE EXCEPTION USING MESSAGE = 'Row-level security may hide rows from this revision''s checks. Run it as a role with BYPASSRLS'; END IF;
+END $inbox$;
+
 -- Abort if this query returns a row. inbox has markers with the backfilled tenant. Without the old key, their messages would be processed twice if redelivered. Wait until they expire. Count, newest timestamp and expiry time:
 DO $inbox$ BEGIN
 IF EXISTS (
@@ -48,6 +55,13 @@ BEGIN
 END
 $inbox$;
 
-DROP INDEX IF EXISTS "ix_inbox_message_id_consumer";
+DO $inbox$
+BEGIN
+    IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('"ix_inbox_message_id_consumer"')
+        AND indrelid = to_regclass('"inbox"')) THEN
+        DROP INDEX IF EXISTS "ix_inbox_message_id_consumer";
+    END IF;
+END
+$inbox$;
 
 COMMIT;

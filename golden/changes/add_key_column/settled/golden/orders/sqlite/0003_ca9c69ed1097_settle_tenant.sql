@@ -27,6 +27,9 @@ SELECT type, name FROM sqlite_master
 WHERE tbl_name = 'inbox' COLLATE NOCASE AND sql IS NOT NULL
     AND (type = 'trigger' OR (type = 'index' AND name NOT IN ('ix_inbox_message_id_consumer', 'ix_inbox_message_id_tenant_consumer')))
 UNION ALL
+SELECT type, name FROM sqlite_master
+WHERE type = 'view' AND lower(sql) || ' ' GLOB lower('*[^a-z0-9_]inbox[^a-z0-9_]*')
+UNION ALL
 SELECT 'column', name FROM pragma_table_info('inbox') WHERE name NOT IN ('id', 'message_id', 'tenant', 'consumer', 'received_at', 'processed_at')
 UNION ALL
 SELECT 'foreign key of', child.name FROM sqlite_master AS child, pragma_foreign_key_list(child.name) AS parent

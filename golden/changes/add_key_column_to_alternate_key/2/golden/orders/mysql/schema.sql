@@ -23,4 +23,4 @@ CREATE TABLE `inbox` (
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     CONSTRAINT `uq_inbox_tenant_message_id_consumer` UNIQUE (`tenant`, `message_id`, `consumer`),
     CONSTRAINT `uq_inbox_message_id_consumer` UNIQUE (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';

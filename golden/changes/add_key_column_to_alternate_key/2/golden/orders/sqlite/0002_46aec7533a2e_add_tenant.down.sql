@@ -21,6 +21,9 @@ SELECT type, name FROM sqlite_master
 WHERE tbl_name = 'inbox' COLLATE NOCASE AND sql IS NOT NULL
     AND (type = 'trigger' OR (type = 'index' AND name NOT IN ('')))
 UNION ALL
+SELECT type, name FROM sqlite_master
+WHERE type = 'view' AND lower(sql) || ' ' GLOB lower('*[^a-z0-9_]inbox[^a-z0-9_]*')
+UNION ALL
 SELECT 'column', name FROM pragma_table_info('inbox') WHERE name NOT IN ('id', 'tenant', 'message_id', 'consumer', 'received_at', 'processed_at')
 UNION ALL
 SELECT 'foreign key of', child.name FROM sqlite_master AS child, pragma_foreign_key_list(child.name) AS parent

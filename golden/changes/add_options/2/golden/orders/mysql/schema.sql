@@ -16,6 +16,7 @@
 -- GRANT SELECT, INSERT, UPDATE, DELETE ON `orders_dead_letters` TO operator_user;
 -- `dead-letters replay` runs handlers, so it also needs all the privileges of the consumers' user.
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = 1;
 
@@ -30,7 +31,7 @@ CREATE TABLE `inbox` (
     `result` TEXT,
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_inbox_message_id_consumer` (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';
 
 SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);
 CREATE TABLE `orders_dead_letters` (

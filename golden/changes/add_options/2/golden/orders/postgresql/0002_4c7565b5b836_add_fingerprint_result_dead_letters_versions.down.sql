@@ -10,6 +10,13 @@ SET default_transaction_read_only = on; -- stays read-only unless all checks pas
 BEGIN;
 SET TRANSACTION READ WRITE;
 
+-- Abort if this query returns a row. Row-level security may hide rows from this revision's checks. Run it as a role with BYPASSRLS. Table:
+DO $inbox$ BEGIN
+IF EXISTS (
+SELECT '"orders_dead_letters"' WHERE row_security_active(to_regclass('"orders_dead_letters"'))
+) THEN RAISE EXCEPTION USING MESSAGE = 'Row-level security may hide rows from this revision''s checks. Run it as a role with BYPASSRLS'; END IF;
+END $inbox$;
+
 -- Abort if this query returns a row. orders_dead_letters holds unprocessed messages. Replay or drop them first. Consumers and row counts:
 DO $inbox$ BEGIN
 IF EXISTS (

@@ -6,6 +6,7 @@
 --
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 2285bc82d41a`.
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = 1;
 

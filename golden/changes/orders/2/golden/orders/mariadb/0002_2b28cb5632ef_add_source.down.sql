@@ -4,6 +4,7 @@
 --
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 63c8bd6dcf4a`.
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = (SELECT 1 FROM (SELECT 1) AS own);
 

@@ -1,6 +1,6 @@
 -- Migrate first, then deploy the code. Run `inboxgen new ... --settled` to generate the contract migration once every instance runs the new code and the markers of the previous release are older than the retention period.
 --
--- Instances running the previous release keep working, because the new column has a default. Both unique keys are enforced until the contract migration. Until then, a message that differs from an existing marker only in the new column raises RefusedWithoutMarker: it is neither acknowledged as a duplicate nor processed twice. Such messages are dead-lettered. Replay them after the contract migration.
+-- Instances running the previous release keep working, because the new column has a default. Both unique keys are enforced until the contract migration. Until then, a message that differs from an existing marker only in the new column raises RefusedWithoutMarker: it is neither acknowledged as a duplicate nor processed twice. A generated worker dead-letters such messages. Replay or resend them after the contract migration.
 --
 -- The downgrade drops the column and its values, so stop the instances that run the new code first.
 --
@@ -8,6 +8,7 @@
 --
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 2b28cb5632ef`.
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = (SELECT 1 FROM (SELECT 1) AS own);
 

@@ -23,7 +23,14 @@ BEGIN
 END
 $inbox$;
 
-DROP INDEX IF EXISTS "ix_inbox_message_id_source_consumer";
+DO $inbox$
+BEGIN
+    IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('"ix_inbox_message_id_source_consumer"')
+        AND indrelid = to_regclass('"inbox"')) THEN
+        DROP INDEX IF EXISTS "ix_inbox_message_id_source_consumer";
+    END IF;
+END
+$inbox$;
 
 ALTER TABLE "inbox" DROP COLUMN IF EXISTS "source";
 

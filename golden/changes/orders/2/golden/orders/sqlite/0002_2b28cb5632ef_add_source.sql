@@ -1,6 +1,6 @@
 -- Migrate first, then deploy the code. Run `inboxgen new ... --settled` to generate the contract migration once every instance runs the new code and the markers of the previous release are older than the retention period.
 --
--- Instances running the previous release keep working, because the new column has a default. Both unique keys are enforced until the contract migration. Until then, a message that differs from an existing marker only in the new column raises RefusedWithoutMarker: it is neither acknowledged as a duplicate nor processed twice. Such messages are dead-lettered. Replay them after the contract migration.
+-- Instances running the previous release keep working, because the new column has a default. Both unique keys are enforced until the contract migration. Until then, a message that differs from an existing marker only in the new column raises RefusedWithoutMarker: it is neither acknowledged as a duplicate nor processed twice. A generated worker dead-letters such messages. Replay or resend them after the contract migration.
 --
 -- The downgrade drops the column and its values, so stop the instances that run the new code first.
 --
@@ -24,6 +24,9 @@ INSERT OR ROLLBACK INTO inboxgen_step SELECT NULL WHERE EXISTS (
 SELECT type, name FROM sqlite_master
 WHERE tbl_name = 'inbox' COLLATE NOCASE AND sql IS NOT NULL
     AND (type = 'trigger' OR (type = 'index' AND name NOT IN ('ix_inbox_message_id_consumer')))
+UNION ALL
+SELECT type, name FROM sqlite_master
+WHERE type = 'view' AND lower(sql) || ' ' GLOB lower('*[^a-z0-9_]inbox[^a-z0-9_]*')
 UNION ALL
 SELECT 'column', name FROM pragma_table_info('inbox') WHERE name NOT IN ('id', 'message_id', 'consumer', 'received_at', 'processed_at')
 UNION ALL

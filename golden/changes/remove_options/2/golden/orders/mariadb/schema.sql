@@ -11,6 +11,7 @@
 -- GRANT SELECT, INSERT, UPDATE, DELETE ON `orders_dead_letters` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE ON `orders_versions` TO consumer_user;
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = (SELECT 1 FROM (SELECT 1) AS own);
 
@@ -25,7 +26,7 @@ CREATE TABLE `inbox` (
     `result` TEXT,
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_inbox_message_id_consumer` (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';
 
 SET SESSION tx_read_only = IF(@@error_count = 0 AND @inbox_script, @@tx_read_only, 1);
 CREATE TABLE `orders_dead_letters` (

@@ -27,7 +27,7 @@ CREATE TABLE [inbox_next] (
 CREATE UNIQUE NONCLUSTERED INDEX [ix_inbox_event_id_consumer] ON [inbox_next] ([event_id], [consumer]);
 
 DECLARE @schema sysname = SCHEMA_NAME();
-EXEC sp_addextendedproperty N'MS_Description', N'A handled message: keep it while it may come again, or it is applied twice.', N'SCHEMA', @schema, N'TABLE', N'inbox_next';
+EXEC sp_addextendedproperty N'MS_Description', N'Processed messages. Deleting a row lets its message be processed again.', N'SCHEMA', @schema, N'TABLE', N'inbox_next';
 
 COMMIT;
 END TRY

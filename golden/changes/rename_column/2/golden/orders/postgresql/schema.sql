@@ -22,6 +22,6 @@ CREATE TABLE "inbox_next" (
 
 CREATE UNIQUE INDEX "ix_inbox_event_id_consumer" ON "inbox_next" ("event_id", "consumer");
 
-COMMENT ON TABLE "inbox_next" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "inbox_next" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 COMMIT;

@@ -17,4 +17,4 @@ CREATE TABLE `inbox` (
     `processed_at` DATETIME(6),
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_inbox_event_id_consumer` (`event_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';

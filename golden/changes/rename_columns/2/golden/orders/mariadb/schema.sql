@@ -18,4 +18,4 @@ CREATE TABLE `orders_markers` (
     `done_at` DATETIME(6),
     CONSTRAINT `pk_orders_markers` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_orders_markers_event_id_tenant_handler` (`event_id`, `tenant`, `handler`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';

@@ -4,6 +4,7 @@
 --
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 22cd07f987d4`.
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = 1;
 

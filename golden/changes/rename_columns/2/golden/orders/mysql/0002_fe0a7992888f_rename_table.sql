@@ -8,6 +8,7 @@
 --
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp fe0a7992888f`.
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = 1;
 

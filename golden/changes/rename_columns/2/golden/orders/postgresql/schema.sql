@@ -23,6 +23,6 @@ CREATE TABLE "orders_markers" (
 
 CREATE UNIQUE INDEX "ix_orders_markers_event_id_tenant_handler" ON "orders_markers" ("event_id", "tenant", "handler");
 
-COMMENT ON TABLE "orders_markers" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "orders_markers" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 COMMIT;

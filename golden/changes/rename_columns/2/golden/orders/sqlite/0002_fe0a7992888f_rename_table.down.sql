@@ -21,6 +21,9 @@ SELECT type, name FROM sqlite_master
 WHERE tbl_name = 'orders_markers' COLLATE NOCASE AND sql IS NOT NULL
     AND (type = 'trigger' OR (type = 'index' AND name NOT IN ('ix_orders_markers_event_id_tenant_handler')))
 UNION ALL
+SELECT type, name FROM sqlite_master
+WHERE type = 'view' AND lower(sql) || ' ' GLOB lower('*[^a-z0-9_]orders_markers[^a-z0-9_]*')
+UNION ALL
 SELECT 'column', name FROM pragma_table_info('orders_markers') WHERE name NOT IN ('id', 'event_id', 'tenant', 'handler', 'received_at', 'done_at')
 UNION ALL
 SELECT 'foreign key of', child.name FROM sqlite_master AS child, pragma_foreign_key_list(child.name) AS parent

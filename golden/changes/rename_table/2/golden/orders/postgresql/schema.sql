@@ -22,6 +22,6 @@ CREATE TABLE "orders_markers" (
 
 CREATE UNIQUE INDEX "ix_orders_markers_message_id_consumer" ON "orders_markers" ("message_id", "consumer");
 
-COMMENT ON TABLE "orders_markers" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "orders_markers" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 COMMIT;

@@ -26,7 +26,7 @@ CREATE TABLE [orders_markers] (
 );
 
 DECLARE @schema sysname = SCHEMA_NAME();
-EXEC sp_addextendedproperty N'MS_Description', N'A handled message: keep it while it may come again, or it is applied twice.', N'SCHEMA', @schema, N'TABLE', N'orders_markers';
+EXEC sp_addextendedproperty N'MS_Description', N'Processed messages. Deleting a row lets its message be processed again.', N'SCHEMA', @schema, N'TABLE', N'orders_markers';
 
 COMMIT;
 END TRY

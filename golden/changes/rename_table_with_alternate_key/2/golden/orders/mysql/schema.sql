@@ -17,4 +17,4 @@ CREATE TABLE `orders_markers` (
     `processed_at` DATETIME(6),
     CONSTRAINT `pk_orders_markers` PRIMARY KEY (`id`),
     CONSTRAINT `uq_orders_markers_message_id_consumer` UNIQUE (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';

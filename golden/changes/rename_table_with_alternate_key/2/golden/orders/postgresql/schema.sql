@@ -21,6 +21,6 @@ CREATE TABLE "orders_markers" (
     CONSTRAINT "uq_orders_markers_message_id_consumer" UNIQUE ("message_id", "consumer")
 );
 
-COMMENT ON TABLE "orders_markers" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "orders_markers" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 COMMIT;

@@ -12,6 +12,7 @@
 -- A separate database user can run `python -m orders_inbox`, with these privileges:
 -- GRANT SELECT, UPDATE ON `inbox` TO operator_user;
 
+SET NAMES utf8mb4;
 -- An error makes this session read-only. Reconnect before you run the script again.
 SET @inbox_script = 1;
 
@@ -30,7 +31,7 @@ CREATE TABLE `inbox` (
     `claim_idempotency_key` VARCHAR(32),
     CONSTRAINT `pk_inbox` PRIMARY KEY (`id`),
     UNIQUE INDEX `ix_inbox_message_id_consumer` (`message_id`, `consumer`)
-) ENGINE=InnoDB COMMENT='A handled message: keep it while it may come again, or it is applied twice.';
+) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';
 
 SET SESSION transaction_read_only = IF(@@error_count = 0 AND @inbox_script, @@transaction_read_only, 1);
 CREATE INDEX `ix_orders_unfinished` ON `inbox` (`state`, `id`);

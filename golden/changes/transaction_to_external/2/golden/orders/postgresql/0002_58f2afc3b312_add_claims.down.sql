@@ -10,6 +10,13 @@ SET default_transaction_read_only = on; -- stays read-only unless all checks pas
 BEGIN;
 SET TRANSACTION READ WRITE;
 
+-- Abort if this query returns a row. Row-level security may hide rows from this revision's checks. Run it as a role with BYPASSRLS. Table:
+DO $inbox$ BEGIN
+IF EXISTS (
+SELECT '"inbox"' WHERE row_security_active(to_regclass('"inbox"'))
+) THEN RAISE EXCEPTION USING MESSAGE = 'Row-level security may hide rows from this revision''s checks. Run it as a role with BYPASSRLS'; END IF;
+END $inbox$;
+
 -- Abort if this query returns a row. inbox has incomplete claims. Without the column state, they would count as processed messages. Complete, release or delete them first. States and row counts:
 DO $inbox$ BEGIN
 IF EXISTS (
@@ -24,7 +31,14 @@ SET default_transaction_read_only = off;
 
 SET LOCAL lock_timeout = '2s';
 
-DROP INDEX IF EXISTS "ix_orders_unfinished";
+DO $inbox$
+BEGIN
+    IF EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass('"ix_orders_unfinished"')
+        AND indrelid = to_regclass('"inbox"')) THEN
+        DROP INDEX IF EXISTS "ix_orders_unfinished";
+    END IF;
+END
+$inbox$;
 
 ALTER TABLE "inbox"
     DROP COLUMN IF EXISTS "state",

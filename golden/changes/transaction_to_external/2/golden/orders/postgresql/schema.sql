@@ -33,6 +33,6 @@ CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "co
 
 CREATE INDEX "ix_orders_unfinished" ON "inbox" ("state", "id") WHERE "state" <> 'done';
 
-COMMENT ON TABLE "inbox" IS 'A handled message: keep it while it may come again, or it is applied twice.';
+COMMENT ON TABLE "inbox" IS 'Processed messages. Deleting a row lets its message be processed again.';
 
 COMMIT;
