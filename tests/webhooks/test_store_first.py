@@ -7,7 +7,7 @@ from contextlib import ExitStack, contextmanager
 from datetime import UTC, datetime
 from itertools import count
 from pathlib import Path
-from threading import Barrier, Event
+from threading import Barrier, Event, get_ident
 
 import pytest
 from sqlalchemy import Engine, create_engine, event, insert
@@ -48,11 +48,13 @@ def server(start, kind):
 
 @contextmanager
 def before_each_commit(action):
-    """Call `action` with the connection and number of each commit, starting at 1."""
+    """Call `action` with the connection and number of each of this thread's commits, starting at 1."""
     numbers = count(1)
+    thread = get_ident()
 
     def listener(connection):
-        action(connection, next(numbers))
+        if get_ident() == thread:
+            action(connection, next(numbers))
 
     event.listen(Engine, "commit", listener)
     try:
