@@ -5,7 +5,7 @@ from __future__ import annotations
 from inboxgen.changes.adoption import adopt_table, was_adopted, with_recorded_table
 from inboxgen.changes.columns import with_recorded_columns
 from inboxgen.changes.consumers import changed_fields, first_claims, removed_consumers, with_stages
-from inboxgen.changes.detect import Change, detect, find_rejections, reject_changed_backfills, split
+from inboxgen.changes.detect import Change, detect, reject_changed_backfills, split
 from inboxgen.changes.migration import Migration
 from inboxgen.changes.staging import stage
 
@@ -15,7 +15,6 @@ __all__ = [
     "adopt_table",
     "changed_fields",
     "detect",
-    "find_rejections",
     "first_claims",
     "reject_changed_backfills",
     "removed_consumers",

@@ -62,7 +62,7 @@ def _unless_empty(migration: Migration | None) -> Migration | None:
 
 
 def detect(old: Inbox, new: Inbox) -> Change | None:
-    """Return the only schema change between two specs, if any. It may be one that `find_rejections` rejects."""
+    """Return the only schema change between two specs, if any. It may be one that `split` rejects."""
     kinds = [kind for kind in KINDS if kind.applies(old, new)]
     return Change(kinds[0], old, new) if kinds else None
 
@@ -84,11 +84,6 @@ def _applicable(old: Inbox, new: Inbox) -> list[ChangeKind]:
     """Return the kinds of change between two specs, in an order in which they can be made."""
     kinds = (kind for kind in KINDS if kind.applies(old, new))
     return sorted(kinds, key=lambda kind: (kind.position(old, new), kind.without(old, new) is None))
-
-
-def find_rejections(old: Inbox, new: Inbox) -> None:
-    """Raise RepositoryError for an unsupported change, or for changes that cannot share an edit."""
-    split(old, new)
 
 
 def reject_changed_backfills(unsettled: Change, spec: Inbox) -> None:

@@ -7,7 +7,7 @@ from pathlib import Path, PurePosixPath
 
 import pytest
 
-from inboxgen.changes import detect, find_rejections, removed_consumers, stage
+from inboxgen.changes import detect, removed_consumers, split, stage
 from inboxgen.changes.detect import KINDS
 from inboxgen.changes.rejections import CODES
 from inboxgen.diagnostics import RepositoryError
@@ -70,7 +70,7 @@ REJECTED = {
 def test_unsupported_change_is_rejected_with_a_reason_and_a_fix(code: str, tmp_path: Path) -> None:
     old, new = (inbox(tmp_path, text) for text in REJECTED[code])
     with pytest.raises(RepositoryError) as raised:
-        find_rejections(old, new)
+        split(old, new)
     assert code in {finding.code for finding in raised.value.diagnostics}
     assert all(finding.why and finding.fix for finding in raised.value.diagnostics)
 
@@ -83,7 +83,7 @@ def test_every_rejection_code_is_explained() -> None:
 def test_each_case_is_detected_as_one_change(name: str, tmp_path: Path) -> None:
     old, spec = (inbox(tmp_path, text) for text in CASES[name].specs)
     new = stage(old, spec)
-    find_rejections(old, new)
+    split(old, new)
     change = detect(old, new)
     assert bool(change and change.expand) == CASES[name].revision
     for _ in range(CASES[name].settled):
@@ -118,7 +118,7 @@ def test_settings_outside_the_schema_need_no_migration(change: dict[str, object]
 def test_renaming_a_python_field_needs_no_migration(tmp_path: Path) -> None:
     old = inbox(tmp_path, HEAD + KEY + TAIL)
     new = inbox(tmp_path, HEAD + "key: {event_id: string(100)}\nnames: {event_id: message_id}\n" + TAIL)
-    find_rejections(old, new)
+    split(old, new)
     assert detect(old, new) is None
 
 
@@ -127,9 +127,9 @@ def test_naming_that_changes_only_the_primary_key_name_is_rejected(tmp_path: Pat
     names = ", ".join(f"{name}: {name}" for name in own) + ", dedup_key: ix_inbox_message_id_consumer"
     spec = HEAD + KEY + f"naming: ef-core\ntable: inbox\nnames: {{{names}}}\n" + TAIL
     with pytest.raises(RepositoryError, match="R614"):
-        find_rejections(inbox(tmp_path, HEAD + KEY + TAIL), inbox(tmp_path, spec))
+        split(inbox(tmp_path, HEAD + KEY + TAIL), inbox(tmp_path, spec))
     same = inbox(tmp_path, spec.replace("dedup_key:", "primary_key: pk_inbox, dedup_key:"))
-    find_rejections(inbox(tmp_path, HEAD + KEY + TAIL), same)
+    split(inbox(tmp_path, HEAD + KEY + TAIL), same)
 
 
 TWO = "key: {a: string(40), b: string(40)}\n"
@@ -151,7 +151,7 @@ def test_reusing_a_name_for_another_column_is_rejected(name: str, place: str, tm
     before, after = CROSSED[name]
     old, new = inbox(tmp_path, HEAD + before + TAIL), inbox(tmp_path, HEAD + after + place + TAIL)
     with pytest.raises(RepositoryError, match="R618"):
-        find_rejections(old, stage(old, new))
+        split(old, stage(old, new))
 
 
 @pytest.mark.parametrize("change", [MOVED + KEY, RENAMED], ids=["of the table", "of a column"])
@@ -159,7 +159,7 @@ def test_renaming_while_changing_the_kind_of_key_is_rejected(change: str, tmp_pa
     old = inbox(tmp_path, HEAD + KEY + TAIL)
     new = inbox(tmp_path, HEAD + change + "uniqueness: alternate-key\n" + TAIL)
     with pytest.raises(RepositoryError, match="R601"):
-        find_rejections(old, stage(old, new))
+        split(old, stage(old, new))
 
 
 @pytest.mark.parametrize("place", ["", MOVED], ids=["alone", "with its table"])
@@ -168,7 +168,7 @@ def test_column_rename_has_expand_and_contract_migrations(place: str, tmp_path: 
     spec = inbox(tmp_path, HEAD + RENAMED + place + TAIL)
     new = stage(old, spec)
     assert (new == spec) == bool(place)
-    find_rejections(old, new)
+    split(old, new)
     change = detect(old, new)
     assert change and change.expand and change.contract
     # A former name that stays in the spec has no further effect.
@@ -179,7 +179,7 @@ def test_column_rename_has_expand_and_contract_migrations(place: str, tmp_path: 
 def test_a_column_is_renamed_while_its_field_keeps_its_name(tmp_path: Path) -> None:
     old = inbox(tmp_path, HEAD + KEY + TAIL)
     new = stage(old, inbox(tmp_path, HEAD + KEY + "names: {message_id: MessageId}\n" + TAIL))
-    find_rejections(old, new)
+    split(old, new)
     change = detect(old, new)
     assert change and change.contract and new.table.own_name == "inbox"
 
@@ -187,21 +187,21 @@ def test_a_column_is_renamed_while_its_field_keeps_its_name(tmp_path: Path) -> N
 def test_former_name_may_be_a_python_keyword(tmp_path: Path) -> None:
     old = inbox(tmp_path, HEAD + "key: {from: string(40), message_id: string(40)}\n" + TAIL)
     spec = HEAD + "key: {sender: {type: string(40), was: from}, message_id: string(40)}\n" + MOVED + TAIL
-    find_rejections(old, inbox(tmp_path, spec))
+    split(old, inbox(tmp_path, spec))
 
 
 def test_former_name_counts_only_in_the_new_spec(tmp_path: Path) -> None:
     old = inbox(tmp_path, HEAD + RENAMED + TAIL)
     new = inbox(tmp_path, HEAD + KEY + MOVED + TAIL)
     with pytest.raises(RepositoryError, match="R610"):
-        find_rejections(old, new)
+        split(old, new)
 
 
 def test_column_rename_needs_was_and_the_same_type(tmp_path: Path) -> None:
     old = inbox(tmp_path, HEAD + KEY + TAIL)
     for text in (HEAD + "key: {event_id: string(100)}\n" + MOVED, HEAD + RENAMED.replace("100", "200") + MOVED):
         with pytest.raises(RepositoryError, match=r"R610|R601"):
-            find_rejections(old, inbox(tmp_path, text + TAIL))
+            split(old, inbox(tmp_path, text + TAIL))
 
 
 def test_unsettled_change_keeps_the_old_key(tmp_path: Path) -> None:

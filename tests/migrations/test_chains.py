@@ -12,7 +12,7 @@ import pytest
 from hypothesis import HealthCheck, example, given, settings
 from sqlalchemy import Connection, Engine
 
-from inboxgen.changes import Migration, detect, find_rejections, stage
+from inboxgen.changes import Migration, detect, split, stage
 from inboxgen.model import Dialect, Inbox
 from inboxgen.schema import create_statements
 from inboxgen.spec import load
@@ -90,7 +90,7 @@ def check_round_trip(chain: list[Spec], dialect: Dialect, connect: Connect, fold
 def _changes(old: Inbox, new: Inbox) -> Iterator[tuple[Migration, Inbox]]:
     """List the migrations between two specs, each with its resulting schema."""
     aim = stage(old, new)
-    find_rejections(old, aim)
+    split(old, aim)
     change = detect(old, aim)
     migration = change.expand if change else None
     while change:

@@ -8,7 +8,7 @@ from tempfile import TemporaryDirectory
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.changes import detect, find_rejections
+from inboxgen.changes import detect, split
 from inboxgen.changes.creation import create_inbox
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect
@@ -50,7 +50,7 @@ def inbox_of(spec_text):
 
 
 def change(old, new):
-    find_rejections(inbox_of(old), inbox_of(new))
+    split(inbox_of(old), inbox_of(new))
     return detect(inbox_of(old), inbox_of(new))
 
 
