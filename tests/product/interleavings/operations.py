@@ -10,8 +10,12 @@ from sqlalchemy.orm import sessionmaker
 from inboxgen.runtime.queries import SECONDS_PER_DAY, ago
 from inboxgen.spec import load
 from inboxgen.targets.sql.purge import purge_scripts
-from tests.product.interleavings.shop import EFFECTS, MAX_REDELIVERIES, SPEC, Copy, Shop
+from tests.product.interleavings.broker import MAX_REDELIVERIES, Copy
+from tests.product.interleavings.shop import SPEC, Shop
+from tests.product.interleavings.tables import EFFECTS
 from tests.support.generated import packages_folder
+
+_ROWS_AFTER_FAILURE = {}
 
 
 class _EffectFound(Exception):
@@ -24,7 +28,7 @@ class OperatedShop(Shop):
     def __init__(self, database, changes=()):
         super().__init__(database, changes)
         self._database = database
-        self._expired = []
+        self._dispensable = []  # the messages that need not be applied
 
     def process(self, message, error=None):
         """Deliver a message until it is acknowledged, before the race begins."""
@@ -38,10 +42,21 @@ class OperatedShop(Shop):
         assert copy not in self.unacknowledged
 
     def store_dead_letter(self, message, error=None):
-        """Deliver a message that fails, and return the id of its dead letter."""
-        self.process(message, error)
-        (letter,) = self.read(self.tables["shop_dead_letters"])
+        """Deliver a message that fails, and return the id of its dead letter. Later schedules only copy the rows."""
+        identity = self._database, self.package, message, error
+        if identity in _ROWS_AFTER_FAILURE:
+            self._replace_rows(_ROWS_AFTER_FAILURE[identity])
+            self.acknowledged.append(message)
+        else:
+            self.process(message, error)
+            self.calls.clear()  # a call that failed has had no effect
+            _ROWS_AFTER_FAILURE[identity] = {table: self.read(table) for table in (*self.tables.values(), EFFECTS)}
+        (letter,) = _ROWS_AFTER_FAILURE[identity][self.tables["shop_dead_letters"]]
         return str(letter.id)
+
+    def give_up(self, message):
+        """Accept that the message is never applied, as an operator who drops it does."""
+        self._dispensable.append(message)
 
     def age(self):
         """Make the markers older than the retention period, and the dead letters younger."""
@@ -56,14 +71,14 @@ class OperatedShop(Shop):
         """Leave an expired marker. Its message may be skipped as a duplicate, or be applied once more."""
         self.process(message)
         self.age()
-        self._expired.append(message)
+        self.give_up(message)
         self.calls.clear()
         with self.engine.begin() as connection:
             connection.execute(EFFECTS.delete())
 
     def check(self):
         self.redeliver()
-        self.acknowledged = [message for message in self.acknowledged if message not in self._expired]
+        self.acknowledged = [message for message in self.acknowledged if message not in self._dispensable]
         super().check()
 
     def operator(self, *arguments, error=None):
@@ -133,6 +148,13 @@ class OperatedShop(Shop):
                 self.expire_leases(actor.engine)
 
         return work
+
+    def _replace_rows(self, rows_by_table):
+        with self.engine.begin() as connection:
+            for table, rows in rows_by_table.items():
+                if rows:
+                    connection.execute(table.delete())
+                    connection.execute(table.insert(), [row._asdict() for row in rows])
 
     @contextmanager
     def _giving_up_on_faults(self):

@@ -6,14 +6,14 @@ import re
 import shutil
 from collections import Counter
 from functools import cache, partial
-from threading import local
 
 import sqlalchemy as sa
 from alembic.script import ScriptDirectory
 
 from inboxgen.cli import run
+from tests.product.interleavings.broker import Broker, Message
 from tests.product.interleavings.explorer.actors import Crash
-from tests.product.interleavings.shop import EFFECTS, Message, Shop
+from tests.product.interleavings.tables import EFFECTS
 from tests.product.lifecycle.releases import import_as, upgrade
 from tests.support.shared_folders import shared_folder
 from tests.support.trees import generate
@@ -41,15 +41,12 @@ _REFUSAL = re.compile("holds unprocessed messages|Found backfilled markers|previ
 _LOCK_FAILURE = re.compile("lock timeout|Lock wait timeout|[Dd]eadlock|database is locked")
 
 
-class Rollout(Shop):
+class Rollout(Broker):
     """The state of one schedule. Creating it builds the schema that precedes the revision at `position`."""
 
     def __init__(self, database, change, position, has_locks=True):
-        self.engine = database.engine
+        super().__init__(database)
         self.change = change
-        self.unacknowledged = []
-        self.acknowledged = []
-        self.current = local()
         self.scripts = _load_revisions(change, has_locks)
         revisions = [script.revision for script in self.scripts.walk_revisions()][::-1]
         self.target = revisions[position]

@@ -1,7 +1,6 @@
 """Applications with `transaction: caller` race with each other. Each acknowledges only after its own commit."""
 
 from collections import Counter
-from functools import cache
 
 import pytest
 from sqlalchemy.exc import SQLAlchemyError
@@ -9,7 +8,7 @@ from sqlalchemy.orm import Session
 
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation
-from tests.product.interleavings.shop import EFFECTS
+from tests.product.interleavings.tables import EFFECTS, empty_tables
 from tests.support.generated import Change, generated
 
 SPEC = """
@@ -25,12 +24,6 @@ class BlockFailed(Exception):
     pass
 
 
-@cache
-def create_tables(database, package):
-    package.Marker.metadata.create_all(database.engine)
-    EFFECTS.create(database.engine)
-
-
 class Application:
     """The state of one schedule. Creating it empties the tables."""
 
@@ -40,10 +33,7 @@ class Application:
         self.markers = self.package.Marker.__table__
         self.published = set()
         self.unacknowledged = []
-        create_tables(database, self.package)
-        with self.engine.begin() as connection:
-            for table in (self.markers, EFFECTS):
-                connection.execute(table.delete())
+        empty_tables(database, self.package)
 
     def worker(self, ids, failing_id):
         """Publish messages, and return the work of an actor that handles them in one transaction."""

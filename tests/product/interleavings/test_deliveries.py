@@ -5,9 +5,10 @@ from contextlib import suppress
 import pytest
 from sqlalchemy.exc import OperationalError
 
+from tests.product.interleavings.broker import Message
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation
-from tests.product.interleavings.shop import EXTERNAL, Message, Shop
+from tests.product.interleavings.shop import EXTERNAL, Shop
 from tests.support.generated import Change
 
 # The messages that each worker receives together.
@@ -77,4 +78,4 @@ def test_completion_without_the_fencing_token_is_found(open_database):
     )
     database = open_database("postgresql", "READ COMMITTED")
     with pytest.raises(Violation, match="completed by another attempt"):
-        search.explore(database, takeover("card", second_fails=True, changes=(unfenced,)), search.Bound(1, None))
+        search.explore(database, takeover("card", second_fails=True, changes=(unfenced,)), search.Bound(1, faults=0))

@@ -41,13 +41,12 @@ def check_then_insert(database):
 @on_each_server
 def test_check_then_insert_fails_with_a_schedule_that_can_be_replayed(database):
     shop.metadata.create_all(database.engine)
-    assert search.explore(database, check_then_insert, Bound(0, None)) == 2
+    assert search.explore(database, check_then_insert, Bound(0, faults=0)) == 2
     with pytest.raises(Violation, match="applied twice") as found:
         search.explore(database, check_then_insert, WITHOUT_FAULTS)
-    header, first, second, *_ = (
-        [cell.split()[:1] for cell in row.split("|")[1:-1]] for row in found.value.table.split("\n")
-    )
-    assert (header, first, second) == ([["A"], ["B"]], [["SELECT"], []], [[], ["SELECT"]])
+    rows = [[cell.split()[:1] for cell in row.split("|")[1:-1]] for row in found.value.table.split("\n")]
+    assert rows[:2] == [[["A"], ["B"]], [["SELECT"], []]]
+    assert rows.index([[], ["SELECT"]]) < rows.index([["COMMIT"], []])
     with pytest.raises(Violation, match="applied twice") as replayed:
         search.replay(database, check_then_insert, found.value.table)
     assert replayed.value.table == found.value.table
@@ -68,7 +67,7 @@ def test_each_order_within_the_bound_runs_once(open_database, preemptions, expec
 
         return Race({"A": work, "B": work}, lambda: orders.append("".join(order)))
 
-    assert search.explore(open_database("sqlite", "wal"), scenario, Bound(preemptions, None)) == expected
+    assert search.explore(open_database("sqlite", "wal"), scenario, Bound(preemptions, faults=0)) == expected
     assert len(set(orders)) == expected
 
 
@@ -90,7 +89,37 @@ def test_a_crash_rolls_back_and_a_lost_reply_commits(database):
         return Race({"A": work}, lambda: endings.append((shop.count_credits(database.engine, "a"), len(replies))))
 
     search.explore(database, scenario)
-    assert sorted(endings) == [(0, 0), (0, 0), (1, 0), (1, 1)]
+    assert sorted(endings) == [(0, 0), (1, 0), (1, 1)]
+    # The search skips this schedule, because it ends like the crash before the first statement.
+    search.replay(database, scenario, "| A |\n| INSERT |\n| CRASH before COMMIT |")
+    assert endings[3:] == [(0, 0)]
+
+
+@on_each_server
+def test_the_reduction_skips_schedules_but_no_results(database, monkeypatch):
+    shop.metadata.create_all(database.engine)
+    results = []
+
+    def scenario(database):
+        counts = {}
+
+        def work(actor):
+            with actor.engine.begin() as connection:
+                before = connection.scalar(sa.select(sa.func.count()).select_from(shop.naive))
+                connection.execute(shop.credit(actor.name))
+                connection.execute(shop.naive.insert().values(message=actor.name))
+            with actor.engine.connect() as connection:
+                counts[actor.name] = before, connection.scalar(sa.select(sa.func.count()).select_from(shop.naive))
+
+        empty_tables(database)
+        return Race({"A": work, "B": work}, lambda: results.append((counts["A"], counts["B"])))
+
+    reduced = search.explore(database, scenario, WITHOUT_FAULTS)
+    monkeypatch.setattr(search, "have_conflict", lambda *_: True)
+    assert search.explore(database, scenario, WITHOUT_FAULTS) > reduced
+    assert set(results[:reduced]) == set(results[reduced:])
+    # Each actor sees one of three pairs, but they cannot both be first, or both be second.
+    assert len(set(results)) == 3 * 3 - 2
 
 
 @pytest.mark.parametrize("database", [("postgresql", "READ COMMITTED"), ("mysql", "REPEATABLE READ")], indirect=True)

@@ -1,11 +1,14 @@
 """Commands race with a delivery of the same message, with an expiring lease, and with each other."""
 
+from functools import partial
+from itertools import combinations
+
 import pytest
 
+from tests.product.interleavings.broker import Message
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation
 from tests.product.interleavings.operations import OperatedShop
-from tests.product.interleavings.shop import Message
 from tests.support.generated import Change
 
 CARD, CREDIT, MAIL = Message("card"), Message("credit"), Message("mail")
@@ -13,62 +16,88 @@ FAILURE = RuntimeError  # a class, so that each handler raises an exception of i
 NO_REPLY = TimeoutError
 
 
+def in_turn(*works):
+    """Return the work of one actor that does each of these. A third actor would multiply the schedules."""
+
+    def work(actor):
+        for each in works:
+            each(actor)
+
+    return work
+
+
 def claim_of(message):
     return message.id, "--consumer", message.consumer, "--reason", "checked"
 
 
 def park_unsent_mail(shop):
-    letter = shop.store_dead_letter(MAIL, NO_REPLY)
-    shop.calls.clear()
-    return letter
+    return shop.store_dead_letter(MAIL, NO_REPLY)
 
 
-def purge_and_copies(shop):
+def actor_named(name, shop, message, letter=None):
+    """Return the work of a command or a delivery that concerns this message."""
+    if name in ("drop", "release --done"):
+        shop.give_up(message)
+    builders = {
+        "copy": lambda: shop.worker(message),
+        "purge": lambda: shop.operator("purge"),
+        "purge.sql": shop.scheduler,
+        "sweep": lambda: shop.operator("sweep"),
+        "replay": lambda: shop.careful_operator("dead-letters", "replay", letter, "--not-done"),
+        "drop": lambda: shop.operator("dead-letters", "drop", letter),
+        "park": lambda: shop.operator("park", *claim_of(message)),
+        "release": lambda: shop.careful_operator("release", *claim_of(message)),
+        "release --done": lambda: shop.operator("release", *claim_of(message), "--done"),
+    }
+    return builders[name]()
+
+
+def old_parked_mail(names, shop):
+    letter = park_unsent_mail(shop)
+    shop.age()
+    return {f"{name} {number}": actor_named(name, shop, MAIL, letter) for number, name in enumerate(names, start=1)}
+
+
+def delivery_with_expiring_lease(name, shop):
+    # Releasing an attempt that is still running is safe only where the provider recognizes the repetition.
+    message = CARD if name in ("park", "release") else MAIL
+    return {"worker": shop.worker(message), name: in_turn(shop.clock(), actor_named(name, shop, message))}
+
+
+def replay_with_expiring_lease(name, shop):
+    letter = park_unsent_mail(shop)
+    replay, other = (actor_named(each, shop, MAIL, letter) for each in ("replay", name))
+    return {"replay": replay, name: in_turn(shop.clock(), other)}
+
+
+def expired_marker(name, shop):
+    """The second actor replaces the marker that the first is about to delete."""
     shop.process_long_ago(CREDIT)
-    return {"purge": shop.operator("purge"), "worker 1": shop.worker(CREDIT), "worker 2": shop.worker(CREDIT)}
+    replace = in_turn(shop.worker(CREDIT), shop.scheduler(), shop.worker(CREDIT))
+    return {name: actor_named(name, shop, CREDIT), "worker": replace}
 
 
-def purge_script_and_copies(shop):
-    shop.process_long_ago(CREDIT)
-    return {"purge.sql": shop.scheduler(), "worker 1": shop.worker(CREDIT), "worker 2": shop.worker(CREDIT)}
-
-
-def both_purges_and_external_copy(shop):
+def expired_external_marker(name, shop):
     shop.process_long_ago(MAIL)
-    return {"purge": shop.operator("purge"), "purge.sql": shop.scheduler(), "worker": shop.worker(MAIL)}
+    return {name: actor_named(name, shop, MAIL), "worker": shop.worker(MAIL)}
 
 
-def both_purges_and_replay_of_another_payload(shop):
+def replay_of_another_payload(name, shop):
     shop.process(Message("ledger", cents=1))
     letter = shop.store_dead_letter(Message("ledger", cents=2))
     shop.age()
-    replay = shop.operator("dead-letters", "replay", letter)
-    return {"purge": shop.operator("purge"), "purge.sql": shop.scheduler(), "replay": replay}
+    return {name: actor_named(name, shop, CREDIT), "replay": shop.operator("dead-letters", "replay", letter)}
 
 
-def purge_and_completion_of_an_old_claim(shop):
-    letter = shop.store_dead_letter(MAIL, NO_REPLY)
-    shop.age()
-    drop = shop.operator("dead-letters", "drop", letter)
-    return {"purge": shop.operator("purge"), "drop": drop, "worker": shop.worker(MAIL)}
+def failing_delivery(name, shop):
+    return {"worker": shop.worker(MAIL, error=NO_REPLY), name: actor_named(name, shop, MAIL)}
 
 
-def sweep_and_expiring_lease(shop):
-    return {"worker": shop.worker(MAIL), "clock": shop.clock(), "sweep": shop.operator("sweep")}
-
-
-def park_and_expiring_lease(shop):
-    return {"worker": shop.worker(CARD), "clock": shop.clock(), "park": shop.operator("park", *claim_of(CARD))}
-
-
-def sweep_and_release_of_a_failing_delivery(shop):
-    release = shop.careful_operator("release", *claim_of(MAIL))
-    return {"worker": shop.worker(MAIL, error=NO_REPLY), "sweep": shop.operator("sweep"), "release": release}
-
-
-def replay_and_copy(shop):
+def copy_of_a_dead_letter(action, shop):
     letter = shop.store_dead_letter(CREDIT, FAILURE)
-    return {"replay": shop.operator("dead-letters", "replay", letter), "worker": shop.worker(CREDIT)}
+    if action == "drop":
+        shop.acknowledged.clear()  # the operator gives up this copy, but not the worker's
+    return {action: shop.operator("dead-letters", action, letter), "worker": shop.worker(CREDIT)}
 
 
 def failing_replay_and_replay(shop):
@@ -76,53 +105,33 @@ def failing_replay_and_replay(shop):
     return {"replay 1": shop.operator(*replay, error=FAILURE), "replay 2": shop.operator(*replay)}
 
 
-def replay_and_expiring_lease(shop):
-    letter = park_unsent_mail(shop)
-    replay = shop.careful_operator("dead-letters", "replay", letter, "--not-done")
-    return {"replay": replay, "clock": shop.clock(), "worker": shop.worker(MAIL)}
-
-
 def replays_of_unsent_mail(shop):
     replay = ("dead-letters", "replay", park_unsent_mail(shop), "--not-done")
     return {"replay 1": shop.careful_operator(*replay, error=NO_REPLY), "replay 2": shop.careful_operator(*replay)}
 
 
-def drop_and_replay_and_copy(shop):
-    letter = shop.store_dead_letter(CREDIT, FAILURE)
-    shop.acknowledged.clear()  # the operator gives up this copy, but not the worker's
-    drop, replay = (shop.operator("dead-letters", action, letter) for action in ("drop", "replay"))
-    return {"drop": drop, "replay": replay, "worker": shop.worker(CREDIT)}
+def variants(prepare_actors, *names):
+    return {f"{prepare_actors.__name__}, {name}": partial(prepare_actors, name) for name in names}
 
 
-def release_and_park_and_copy(shop):
-    park_unsent_mail(shop)
-    release = shop.careful_operator("release", *claim_of(MAIL))
-    return {"release": release, "park": shop.operator("park", *claim_of(MAIL)), "worker": shop.worker(MAIL)}
-
-
-def release_as_done_and_replay_and_copy(shop):
-    replay = shop.operator("dead-letters", "replay", shop.store_dead_letter(MAIL, NO_REPLY))
-    release = shop.operator("release", *claim_of(MAIL), "--done")
-    return {"release": release, "replay": replay, "worker": shop.worker(MAIL)}
-
-
-RACES = [
-    purge_and_copies,
-    purge_script_and_copies,
-    both_purges_and_external_copy,
-    both_purges_and_replay_of_another_payload,
-    purge_and_completion_of_an_old_claim,
-    sweep_and_expiring_lease,
-    park_and_expiring_lease,
-    sweep_and_release_of_a_failing_delivery,
-    replay_and_copy,
-    failing_replay_and_replay,
-    replay_and_expiring_lease,
-    replays_of_unsent_mail,
-    drop_and_replay_and_copy,
-    release_and_park_and_copy,
-    release_as_done_and_replay_and_copy,
+PURGES = ("purge", "purge.sql")
+PAIRS = [
+    *combinations(("copy", *PURGES, "sweep", "replay", "drop", "park", "release"), 2),
+    ("copy", "release --done"),
+    ("replay", "release --done"),
 ]
+RACES = {
+    **{f"old_parked_mail, {' and '.join(pair)}": partial(old_parked_mail, pair) for pair in PAIRS},
+    **variants(delivery_with_expiring_lease, *PURGES, "sweep", "park", "release"),
+    **variants(replay_with_expiring_lease, "copy", "drop"),
+    **variants(expired_marker, *PURGES),
+    **variants(expired_external_marker, *PURGES),
+    **variants(replay_of_another_payload, *PURGES),
+    **variants(failing_delivery, "sweep", "release"),
+    **variants(copy_of_a_dead_letter, "replay", "drop"),
+    "failing_replay_and_replay": failing_replay_and_replay,
+    "replays_of_unsent_mail": replays_of_unsent_mail,
+}
 
 
 def operations(prepare_actors, changes=()):
@@ -134,9 +143,9 @@ def operations(prepare_actors, changes=()):
 
 
 @pytest.mark.reduced_matrix
-@pytest.mark.parametrize("prepare_actors", RACES)
-def test_operations(explore, prepare_actors):
-    explore(operations(prepare_actors))
+@pytest.mark.parametrize("name", RACES)
+def test_operations(explore, name):
+    explore(operations(RACES[name]))
 
 
 def test_finds_a_replay_that_releases_the_attempt_of_another(open_database):
@@ -152,4 +161,4 @@ def test_finds_a_replay_that_releases_the_attempt_of_another(open_database):
     )
     scenario = operations(replays_of_unsent_mail, (release_later_attempts, import_clock))
     with pytest.raises(Violation, match="applied twice"):
-        search.explore(open_database("sqlite", "wal"), scenario, search.Bound(preemptions=1, with_fault=None))
+        search.explore(open_database("sqlite", "wal"), scenario, search.Bound(preemptions=1, faults=0))

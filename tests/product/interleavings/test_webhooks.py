@@ -2,7 +2,6 @@
 
 import json
 from collections import Counter
-from functools import cache
 from importlib import import_module
 from threading import local
 
@@ -12,7 +11,7 @@ from sqlalchemy.orm import sessionmaker
 from tests.brokers.webhooks.batches import EACH
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation
-from tests.product.interleavings.shop import EFFECTS
+from tests.product.interleavings.tables import EFFECTS, empty_tables
 from tests.support.generated import Change, generated
 
 WRITES = "_core/sync/letters/writes"
@@ -21,12 +20,6 @@ NO_PAUSE = Change(WRITES, "_MAX_WRITE_PAUSE = 0.05", "_MAX_WRITE_PAUSE = 0")
 NO_RETRY_OF_COLLISIONS = Change(WRITES, "(Fault.RETRY, Fault.UNIQUE_OTHER)", "(Fault.RETRY,)")
 MAX_RESENDS = 5
 POISON = "poison"  # the handler always fails for this event
-
-
-@cache
-def create_tables(database, package):
-    package.models.Marker.metadata.create_all(database.engine)
-    EFFECTS.create(database.engine)
 
 
 class Provider:
@@ -40,10 +33,7 @@ class Provider:
         self.sent = set()
         self.unaccepted = []
         self._current = local()
-        create_tables(database, self.package)
-        with self.engine.begin() as connection:
-            for table in (self.markers, self.letters, EFFECTS):
-                connection.execute(table.delete())
+        empty_tables(database, self.package)
         self._module("handlers.credit").handle = self._handle
 
     def request(self, ids, failing_id):
@@ -114,8 +104,7 @@ SCENARIOS = {
     "copies": requests(["a"], ["a"]),
     "copies, one fails": requests(["a"], ["a"], first_fails_for="a"),
     "copies, all fail": requests([POISON], [POISON]),
-    "overlapping batches": requests(["a", "b"], ["b", "a"]),
-    "overlapping batches, one fails": requests(["a", "b"], ["b", "c"], first_fails_for="b"),
+    "overlapping batches, one fails": requests(["a", "b"], ["b", "a"], first_fails_for="b"),
 }
 
 

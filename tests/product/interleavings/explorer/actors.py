@@ -4,6 +4,8 @@ import sqlite3
 from enum import Enum, auto
 from threading import Semaphore, Thread
 
+from tests.product.interleavings.explorer.access import ANYTHING, PRIVATE, classify_end
+
 
 class Crash(BaseException):
     """The actor's process was killed. Nothing that it does afterwards reaches the database."""
@@ -38,20 +40,22 @@ class Actor:
         self.label = ""
         self.error = None
         self.has_crashed = False
+        self.footprint = PRIVATE  # of the current turn
+        self.transaction = PRIVATE  # the footprint of the open transaction
         self._changed = changed
         self._resumed = Semaphore(0)
         self._action = Action.CONTINUE
         self.thread = Thread(target=self._run, args=(work,), daemon=True)
 
-    def pause(self, label, state=State.PAUSED):
-        """Wait for this actor's next turn."""
-        if not self.has_crashed:
-            self.label = label
-            self._enter(state)
-            self._resumed.acquire()
-        if self.has_crashed:
-            raise Crash
-        return self._action
+    def pause(self, label, footprint=ANYTHING):
+        """Wait for this actor's next turn, which has the given footprint."""
+        action = self._wait(label, State.PAUSED)
+        self.footprint |= footprint
+        return action
+
+    def end_transaction(self, is_commit):
+        self.footprint |= classify_end(self.transaction, is_commit)
+        self.transaction = PRIVATE
 
     def resume(self, action):
         self._action = action
@@ -59,17 +63,28 @@ class Actor:
         self.state = State.RUNNING
         self._resumed.release()
 
-    def send(self, label, request):
+    def send(self, label, footprint, request):
         """Pause, then call `request`, which sends something to the database. Return the action of that turn."""
-        action = self.pause(label)
+        action = self.pause(label, footprint)
+        self.transaction |= footprint
         while True:
             try:
                 request()
                 return action
             except sqlite3.OperationalError as error:
                 # This replaces SQLite's busy handler, which would sleep and try again.
-                if error.sqlite_errorname != "SQLITE_BUSY" or self.pause(label, State.BUSY) is Action.TIME_OUT:
+                if error.sqlite_errorname != "SQLITE_BUSY" or self._wait(label, State.BUSY) is Action.TIME_OUT:
                     raise
+
+    def _wait(self, label, state):
+        if not self.has_crashed:
+            self.label = label
+            self._enter(state)
+            self._resumed.acquire()
+        if self.has_crashed:
+            self.end_transaction(is_commit=False)
+            raise Crash
+        return self._action
 
     def _run(self, work):
         try:

@@ -7,6 +7,7 @@ from functools import partial
 
 import sqlalchemy as sa
 
+from tests.product.interleavings.explorer.access import PRIVATE, classify_statement
 from tests.product.interleavings.explorer.actors import COMMIT, Action, Crash
 
 MAX_ACTORS = 3
@@ -66,6 +67,7 @@ class Seat:
     def __init__(self, url, level):
         self.actor = None
         self.connection_ids = set()
+        self._level = level
         is_sqlite = url.get_backend_name() == "sqlite"
         options = {"connect_args": {"timeout": 0}} if is_sqlite else {"isolation_level": level}
         self.engine = sa.create_engine(url, **options)
@@ -76,6 +78,7 @@ class Seat:
         for name in ("do_execute", "do_executemany", "do_execute_no_params"):
             setattr(dialect, name, partial(self._execute, getattr(dialect, name)))
         dialect.do_commit = partial(self._commit, dialect.do_commit)
+        dialect.do_rollback = partial(self._roll_back, dialect.do_rollback)
 
     def _on_connect(self, connection, record):
         if self.engine.name == "sqlite":
@@ -93,10 +96,18 @@ class Seat:
         self.connection_ids.discard(record.info.get("id"))
 
     def _execute(self, execute, cursor, statement, *arguments, **options):
-        self.actor.send(" ".join(statement.split()), partial(execute, cursor, statement, *arguments, **options))
+        label = " ".join(statement.split())
+        request = partial(execute, cursor, statement, *arguments, **options)
+        self.actor.send(label, classify_statement(label, self._level), request)
+
+    def _roll_back(self, roll_back, connection):
+        roll_back(connection)
+        self.actor.end_transaction(is_commit=False)
 
     def _commit(self, commit, connection):
-        if self.actor.send(COMMIT, partial(commit, connection)) is not Action.LOSE_REPLY:
+        action = self.actor.send(COMMIT, PRIVATE, partial(commit, connection))
+        self.actor.end_transaction(is_commit=True)
+        if action is not Action.LOSE_REPLY:
             return
         if self.engine.name == "sqlite":  # it has no connection to lose, but its process can end here
             self.actor.has_crashed = True

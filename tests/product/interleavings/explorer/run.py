@@ -5,12 +5,14 @@ from collections.abc import Callable, Mapping
 from threading import Event
 from typing import NamedTuple
 
+from tests.product.interleavings.explorer.access import ANYTHING, PRIVATE, Access, Mode, strongest_mode
 from tests.product.interleavings.explorer.actors import Action, Actor, State
 from tests.product.interleavings.explorer.schedules import Step, format_table
 
 HANG_SECONDS = 60
 # Most statements finish sooner, and then the server need not be asked about locks.
 _POLL_SECONDS = 0.004
+_POLL_SECONDS_WITHOUT_LOCKS = 0.1
 
 
 class Race(NamedTuple):
@@ -20,9 +22,19 @@ class Race(NamedTuple):
     check: Callable[[], None]  # asserts the invariants once all actors have finished
 
 
+class Pause(NamedTuple):
+    label: str
+    holds: Mode  # the strongest in the actor's open transaction
+
+
 class Turn(NamedTuple):
     step: Step
-    paused: Mapping[str, str]  # the label of each actor that could have continued
+    paused: Mapping[str, Pause]  # the actors that could have continued
+    footprint: frozenset[Access] = ANYTHING
+
+    @property
+    def label(self):
+        return self.paused[self.step.actor].label
 
 
 class Violation(AssertionError):
@@ -48,7 +60,7 @@ def run_schedule(database, scenario, steps):
         race.check()
     except Exception as error:
         taken = [turn.step for turn in run.turns]
-        labels = [turn.paused[turn.step.actor] for turn in run.turns]
+        labels = [turn.label for turn in run.turns]
         raise Violation(error, format_table(race.actors, taken, labels)) from error
     return run.turns
 
@@ -77,10 +89,9 @@ class _Run:
                 planned = iter(())
                 previous = self.turns[-1].step.actor if self.turns else None
                 step = Step(previous if previous in paused else next(iter(paused)))
-            self.turns.append(Turn(step, {name: actor.label for name, actor in paused.items()}))
-            paused[step.actor].resume(step.action)
-            self._settle()
-            self._retry_busy_actors()
+            pauses = {name: Pause(actor.label, strongest_mode(actor.transaction)) for name, actor in paused.items()}
+            self.turns.append(Turn(step, pauses))  # a turn that hangs is part of the report
+            self.turns[-1] = Turn(step, pauses, self._take_turn(paused[step.actor], step.action))
 
     def stop(self):
         """End the actors that a failure has left unfinished."""
@@ -91,6 +102,20 @@ class _Run:
             if actor.thread.ident:
                 actor.thread.join(HANG_SECONDS)
 
+    def _take_turn(self, actor, action):
+        """Return the footprint of everything that happened during the turn."""
+        waiting = self._waiting()
+        actor.footprint = PRIVATE
+        actor.resume(action)
+        self._settle()
+        self._retry_busy_actors()
+        if not waiting <= self._waiting():
+            return ANYTHING
+        return actor.footprint | {Access(Mode.WRITE)} if actor in self._waiting() else actor.footprint
+
+    def _waiting(self):
+        return {*self._with_state(State.RUNNING), *self._with_state(State.BUSY)}
+
     def _with_state(self, state):
         return [actor for actor in self.actors if actor.thread.ident and actor.state is state]
 
@@ -98,7 +123,8 @@ class _Run:
         """Wait until nothing can happen before the next turn."""
         deadline = time.monotonic() + HANG_SECONDS
         while running := self._with_state(State.RUNNING):
-            if self._changed.wait(_POLL_SECONDS):
+            may_wait = any(actor.transaction != PRIVATE for actor in self.actors if [actor] != running)
+            if self._changed.wait(_POLL_SECONDS if may_wait else _POLL_SECONDS_WITHOUT_LOCKS):
                 self._changed.clear()
             elif self._are_blocked(running):
                 return

@@ -11,6 +11,10 @@ class Step(NamedTuple):
     actor: str
     action: Action = Action.CONTINUE
 
+    @property
+    def is_fault(self):
+        return self.action is not Action.CONTINUE
+
 
 def format_table(names, steps, labels):
     rows = [list(names)]
