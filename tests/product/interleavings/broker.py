@@ -88,6 +88,8 @@ class Broker(ABC):
         if decision.action.name == "ACKNOWLEDGE":
             self.unacknowledged.remove(copy)
             self.acknowledged.append(copy.message)
+            if actor := getattr(self.current, "actor", None):
+                actor.has_acknowledged = True
         else:
             copy.headers |= decision.headers
             copy.lost = 0

@@ -3,6 +3,7 @@
 import logging
 import os
 from contextlib import ExitStack, closing
+from functools import partial
 
 import pytest
 from sqlalchemy import URL
@@ -14,7 +15,7 @@ from tests.runtime.races.conftest import LEVELS
 from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import MYSQL_DRIVER, POSTGRESQL_DRIVER, NoServer, mysql_database, postgresql_database
 
-SAMPLE_SIZE = int(os.environ.get("INBOXGEN_TEST_SCHEDULES", "0" if FULL_MATRIX else "12"))  # 0 is no limit
+SAMPLE_SIZE = int(os.environ.get("INBOXGEN_TEST_SCHEDULES", "12")) or None
 SERVERS = {"postgresql": (postgresql_database, POSTGRESQL_DRIVER), "mysql": (mysql_database, MYSQL_DRIVER)}
 EVERY_LEVEL = [(on, level) for on in (*SERVERS, "sqlite") for level in LEVELS[on]]
 
@@ -46,12 +47,18 @@ def database(request, open_database):
 def explore(database, request, record_property):
     """Provide a function that explores a scenario on `database`. The test's name is the seed."""
 
-    def explore(scenario):
-        count = search.explore(database, scenario, limit=SAMPLE_SIZE or None, seed=request.node.name)
+    def explore(scenario, limit=None if FULL_MATRIX else SAMPLE_SIZE):
+        count = search.explore(database, scenario, limit=limit, seed=request.node.name)
         record_property("schedules", count)
         assert count > 1
 
     return explore
+
+
+@pytest.fixture
+def sample(explore):
+    """Like `explore`, for a scenario with thousands of schedules. Even the full matrix runs only a sample."""
+    return partial(explore, limit=SAMPLE_SIZE)
 
 
 @pytest.fixture(autouse=True)

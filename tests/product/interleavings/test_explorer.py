@@ -7,6 +7,7 @@ import pytest
 import sqlalchemy as sa
 
 from tests.product.interleavings.explorer import run, search
+from tests.product.interleavings.explorer.access import PRIVATE
 from tests.product.interleavings.explorer.run import Race, Violation
 from tests.product.interleavings.explorer.search import WITHOUT_FAULTS, Bound
 from tests.runtime.races import shop
@@ -93,6 +94,25 @@ def test_a_crash_rolls_back_and_a_lost_reply_commits(database):
     # The search skips this schedule, because it ends like the crash before the first statement.
     search.replay(database, scenario, "| A |\n| INSERT |\n| CRASH before COMMIT |")
     assert endings[3:] == [(0, 0)]
+
+
+def test_a_crash_is_tried_after_an_acknowledgement_without_a_commit(open_database):
+    endings = []
+
+    def scenario(_database):
+        acknowledged = []
+
+        def work(actor):
+            for message in "ab":
+                actor.pause("claim", PRIVATE)
+                actor.pause("read the marker", PRIVATE)
+                acknowledged.append(message)
+                actor.has_acknowledged = True
+
+        return Race({"A": work}, lambda: endings.append("".join(acknowledged)))
+
+    search.explore(open_database("sqlite", "wal"), scenario)
+    assert sorted(endings) == ["", "a", "ab"]
 
 
 @on_each_server

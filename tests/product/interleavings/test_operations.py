@@ -7,23 +7,13 @@ import pytest
 
 from tests.product.interleavings.broker import Message
 from tests.product.interleavings.explorer import search
-from tests.product.interleavings.explorer.run import Race, Violation
+from tests.product.interleavings.explorer.run import Race, Violation, in_turn
 from tests.product.interleavings.operations import OperatedShop
 from tests.support.generated import Change
 
 CARD, CREDIT, MAIL = Message("card"), Message("credit"), Message("mail")
 FAILURE = RuntimeError  # a class, so that each handler raises an exception of its own
 NO_REPLY = TimeoutError
-
-
-def in_turn(*works):
-    """Return the work of one actor that does each of these. A third actor would multiply the schedules."""
-
-    def work(actor):
-        for each in works:
-            each(actor)
-
-    return work
 
 
 def claim_of(message):

@@ -5,19 +5,27 @@ from functools import partial
 import pytest
 
 from tests.product.interleavings.explorer import search
-from tests.product.interleavings.explorer.run import Race, Violation
+from tests.product.interleavings.explorer.run import Race, Violation, in_turn
 from tests.product.interleavings.rollout import UNDECODABLE, VALID, Rollout
 
 
-def drop_dead_letters(database, has_locks=True):
-    """An instance of the previous release stores a dead letter while the revision drops the table."""
+def drop_dead_letters(database, racing, has_locks=True):
+    """An instance of the previous release stores a dead letter, and the revision drops the table."""
     rollout = Rollout(database, "remove_dead_letters", position=1, has_locks=has_locks)
-    actors = {
-        "previous": rollout.instance("previous", UNDECODABLE),
-        "revision": rollout.migrate,
-        "new": rollout.instance("new", VALID),
-    }
-    return Race(actors, rollout.check)
+    return race_with_revision(rollout, {"previous": UNDECODABLE, "new": VALID}, racing)
+
+
+def contract_key(database, racing, has_locks=True):
+    """Both releases receive a copy of one message, and the revision drops the old key."""
+    rollout = Rollout(database, "add_source", position=2, has_locks=has_locks)
+    return race_with_revision(rollout, {"previous": VALID, "new": VALID}, racing)
+
+
+def race_with_revision(rollout, messages, racing):
+    """The releases in `racing` are actors of their own. Any other receives its message after the revision."""
+    instances = {release: rollout.instance(release, message) for release, message in messages.items()}
+    actors = {release: instances.pop(release) for release in racing}
+    return Race({**actors, "revision": in_turn(rollout.migrate, *instances.values())}, rollout.check)
 
 
 def expand_key(database):
@@ -32,21 +40,22 @@ def expand_key(database):
     return Race({"previous": rollout.instance("previous", VALID), "revision": migrate_and_deploy}, rollout.check)
 
 
-def contract_key(database, has_locks=True):
-    """Both releases receive a copy of one message while the revision drops the old key."""
-    rollout = Rollout(database, "add_source", position=2, has_locks=has_locks)
-    actors = {
-        "previous": rollout.instance("previous", VALID),
-        "revision": rollout.migrate,
-        "new": rollout.instance("new", VALID),
-    }
-    return Race(actors, rollout.check)
+@pytest.mark.reduced_matrix
+def test_expand_revision(explore):
+    explore(expand_key)
 
 
 @pytest.mark.reduced_matrix
-@pytest.mark.parametrize("scenario", [drop_dead_letters, expand_key, contract_key])
-def test_revision(explore, scenario):
-    explore(scenario)
+@pytest.mark.parametrize("release", ["previous", "new"])
+@pytest.mark.parametrize("scenario", [drop_dead_letters, contract_key])
+def test_contract_revision(explore, scenario, release):
+    explore(partial(scenario, racing=[release]))
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("scenario", [drop_dead_letters, contract_key])
+def test_sample_with_both_releases(sample, scenario):
+    sample(partial(scenario, racing=["previous", "new"]))
 
 
 @pytest.mark.parametrize(
@@ -57,4 +66,4 @@ def test_revision(explore, scenario):
 def test_contract_revision_without_its_lock_is_caught(open_database, scenario, violation):
     database = open_database("postgresql", "READ COMMITTED")
     with pytest.raises(Violation, match=violation):
-        search.explore(database, partial(scenario, has_locks=False), search.WITHOUT_FAULTS)
+        search.explore(database, partial(scenario, racing=["previous"], has_locks=False), search.WITHOUT_FAULTS)

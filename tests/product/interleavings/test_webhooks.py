@@ -104,7 +104,7 @@ SCENARIOS = {
     "copies": requests(["a"], ["a"]),
     "copies, one fails": requests(["a"], ["a"], first_fails_for="a"),
     "copies, all fail": requests([POISON], [POISON]),
-    "overlapping batches, one fails": requests(["a", "b"], ["b", "a"], first_fails_for="b"),
+    "a batch fails for a copied event": requests(["a", "b"], ["b"], first_fails_for="b"),
 }
 
 
@@ -112,6 +112,12 @@ SCENARIOS = {
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_requests(explore, name):
     explore(SCENARIOS[name])
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("first_fails_for", [None, "b"], ids=["succeeds", "fails"])
+def test_sample_of_batches_in_opposite_orders(sample, first_fails_for):
+    sample(requests(["a", "b"], ["b", "a"], first_fails_for=first_fails_for))
 
 
 def test_finds_copies_that_collide_in_the_dead_letter_table(open_database):

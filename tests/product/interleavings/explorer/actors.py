@@ -41,6 +41,7 @@ class Actor:
         self.error = None
         self.has_crashed = False
         self.footprint = PRIVATE  # of the current turn
+        self.has_acknowledged = False  # in the current turn
         self.transaction = PRIVATE  # the footprint of the open transaction
         self._changed = changed
         self._resumed = Semaphore(0)

@@ -11,6 +11,8 @@ from tests.product.interleavings.explorer.access import PRIVATE, classify_statem
 from tests.product.interleavings.explorer.actors import COMMIT, Action, Crash
 
 MAX_ACTORS = 3
+# The package checks MySQL's storage engine once. A pause there would shift the steps of the first schedule.
+_ONCE_PER_ENGINE = "SHOW CREATE TABLE"
 # Each row has a waiting connection, and one that it waits for.
 _LOCK_WAITS = {
     "postgresql": """
@@ -98,7 +100,10 @@ class Seat:
     def _execute(self, execute, cursor, statement, *arguments, **options):
         label = " ".join(statement.split())
         request = partial(execute, cursor, statement, *arguments, **options)
-        self.actor.send(label, classify_statement(label, self._level), request)
+        if label.startswith(_ONCE_PER_ENGINE):
+            request()
+        else:
+            self.actor.send(label, classify_statement(label, self._level), request)
 
     def _roll_back(self, roll_back, connection):
         roll_back(connection)

@@ -22,6 +22,16 @@ class Race(NamedTuple):
     check: Callable[[], None]  # asserts the invariants once all actors have finished
 
 
+def in_turn(*works):
+    """Return the work of one actor that does each of these. A third actor would multiply the schedules."""
+
+    def work(actor):
+        for each in works:
+            each(actor)
+
+    return work
+
+
 class Pause(NamedTuple):
     label: str
     holds: Mode  # the strongest in the actor's open transaction
@@ -31,6 +41,7 @@ class Turn(NamedTuple):
     step: Step
     paused: Mapping[str, Pause]  # the actors that could have continued
     footprint: frozenset[Access] = ANYTHING
+    has_acknowledged: bool = False
 
     @property
     def label(self):
@@ -91,7 +102,8 @@ class _Run:
                 step = Step(previous if previous in paused else next(iter(paused)))
             pauses = {name: Pause(actor.label, strongest_mode(actor.transaction)) for name, actor in paused.items()}
             self.turns.append(Turn(step, pauses))  # a turn that hangs is part of the report
-            self.turns[-1] = Turn(step, pauses, self._take_turn(paused[step.actor], step.action))
+            footprint = self._take_turn(paused[step.actor], step.action)
+            self.turns[-1] = Turn(step, pauses, footprint, paused[step.actor].has_acknowledged)
 
     def stop(self):
         """End the actors that a failure has left unfinished."""
@@ -106,6 +118,7 @@ class _Run:
         """Return the footprint of everything that happened during the turn."""
         waiting = self._waiting()
         actor.footprint = PRIVATE
+        actor.has_acknowledged = False
         actor.resume(action)
         self._settle()
         self._retry_busy_actors()

@@ -141,7 +141,8 @@ def _has_conflict(turn, later_turns):
 def _is_new_crash(past, name, turn):
     """Return False if a crash at an earlier pause leaves the same behind, and looks the same to the other actors."""
     if past.last_actor == name:
-        return strongest_mode(past.turns[-1].footprint) >= Mode.PUBLISH
+        previous = past.turns[-1]
+        return previous.has_acknowledged or strongest_mode(previous.footprint) >= Mode.PUBLISH
     if not past.has_started(name):
         return not past.turns
     return turn.paused[name].holds >= Mode.LOCKING_READ or _has_just_waited(past, name)
