@@ -49,7 +49,7 @@ class OperatedShop(Shop):
             self.acknowledged.append(message)
         else:
             self.process(message, error)
-            self.calls.clear()  # a call that failed has had no effect
+            self.calls.clear()  # each scenario decides whether the failed call had an effect
             _ROWS_AFTER_FAILURE[identity] = {table: self.read(table) for table in (*self.tables.values(), EFFECTS)}
         (letter,) = _ROWS_AFTER_FAILURE[identity][self.tables["shop_dead_letters"]]
         return str(letter.id)

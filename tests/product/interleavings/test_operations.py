@@ -24,6 +24,13 @@ def park_unsent_mail(shop):
     return shop.store_dead_letter(MAIL, NO_REPLY)
 
 
+def park_sent_mail(shop):
+    """The provider sent the mail but did not reply, so any further call is a repetition."""
+    letter = park_unsent_mail(shop)
+    shop.calls.append((MAIL, "the first attempt"))
+    return letter
+
+
 def actor_named(name, shop, message, letter=None):
     """Return the work of a command or a delivery that concerns this message."""
     if name in ("drop", "release --done"):
@@ -100,6 +107,19 @@ def replays_of_unsent_mail(shop):
     return {"replay 1": shop.careful_operator(*replay, error=NO_REPLY), "replay 2": shop.careful_operator(*replay)}
 
 
+def purge_and_completion_of_an_old_claim(shop):
+    letter = park_sent_mail(shop)
+    shop.age()
+    drop = shop.operator("dead-letters", "drop", letter)
+    return {"purge": shop.operator("purge"), "drop": drop, "worker": shop.worker(MAIL)}
+
+
+def release_as_done_and_replay_and_copy(shop):
+    replay = shop.operator("dead-letters", "replay", park_sent_mail(shop))
+    release = shop.operator("release", *claim_of(MAIL), "--done")
+    return {"release": release, "replay": replay, "worker": shop.worker(MAIL)}
+
+
 def variants(prepare_actors, *names):
     return {f"{prepare_actors.__name__}, {name}": partial(prepare_actors, name) for name in names}
 
@@ -136,6 +156,12 @@ def operations(prepare_actors, changes=()):
 @pytest.mark.parametrize("name", RACES)
 def test_operations(explore, name):
     explore(operations(RACES[name]))
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("prepare_actors", [purge_and_completion_of_an_old_claim, release_as_done_and_replay_and_copy])
+def test_sample_with_a_sent_mail(sample, prepare_actors):
+    sample(operations(prepare_actors))
 
 
 def test_finds_a_replay_that_releases_the_attempt_of_another(open_database):
