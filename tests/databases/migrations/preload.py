@@ -3,9 +3,13 @@
 import gc
 from importlib import import_module
 
+from tests.support.bytecode import cache_bytecode
+from tests.support.shared_folders import shared_root
+
 MODULES = (
     "alembic.autogenerate",
     "alembic.config",
+    "concurrent.futures.thread",
     "encodings.idna",
     "logging.config",
     "psycopg",
@@ -25,6 +29,7 @@ MODULES = (
 
 for module in MODULES:
     import_module(module)
+cache_bytecode(shared_root() / ".bytecode")
 
 # Otherwise a garbage collection in a child visits, and therefore copies, every page of the parent.
 gc.freeze()

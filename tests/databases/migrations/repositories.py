@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import atexit
 import contextlib
 import io
 import shutil
-import tempfile
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, partial
 from itertools import pairwise
 from pathlib import Path
 
 from inboxgen.cli import run
 from inboxgen.repository.handlers import signatures
 from inboxgen.repository.lock import parse_lock
-from tests.databases.migrations.cases import CASES, DEAD_LETTER_CASES
+from tests.databases.migrations.cases import CASES, DEAD_LETTER_CASES, Case
+from tests.support.shared_folders import shared_folder
 
 SPEC = "orders.yaml"
 ENVIRONMENT = "migrations/env.py"
@@ -93,23 +92,21 @@ class Repository:
 
 
 @cache
-def _folder() -> Path:
-    folder = Path(tempfile.mkdtemp(prefix="inboxgen-migrations-"))
-    atexit.register(shutil.rmtree, folder, ignore_errors=True)
-    return folder
-
-
-@cache
 def repository(name: str) -> Repository:
-    """Generate the releases once per process, checking that earlier revisions do not change.
-
-    The result is shared, so callers must not modify it.
-    """
+    """Return a case's releases, which are generated once per test run. Callers must not modify them."""
     case = (CASES | DEAD_LETTER_CASES)[name]
-    root = _folder() / name
-    shutil.rmtree(root, ignore_errors=True)  # left by a failed attempt
-    old = release(root / "old", case.before).folder
-    new = root / "new"
+    root = shared_folder(f"releases/{name}", partial(_write_releases, case))
+    return Repository(tuple(Release(folder, _head(folder)) for folder in _release_folders(case, root)))
+
+
+def _release_folders(case: Case, root: Path) -> list[Path]:
+    return [root / "old", root / "new", *(root / f"settled{number or ''}" for number in range(case.settled))]
+
+
+def _write_releases(case: Case, root: Path) -> None:
+    """Generate the releases, checking that earlier revisions do not change."""
+    old, new, *settled = folders = _release_folders(case, root)
+    release(old, case.before)
     shutil.copytree(old, new)
     for handler, name in case.moves.items():
         (new / handler).rename(new / name)
@@ -119,15 +116,12 @@ def repository(name: str) -> Repository:
         # The user has to update env.py so that Alembic inspects the inbox's schema.
         shutil.copy(release(root / "fresh", case.after).folder / ENVIRONMENT, new / ENVIRONMENT)
     _fill_in(new)
-    folders = [old, new]
-    for number in range(case.settled):
-        folders.append(root / f"settled{number or ''}")
-        shutil.copytree(folders[-2], folders[-1])
-        inboxgen(folders[-1], "new", SPEC, "--settled")
-        _fill_in(folders[-1])
+    for before, after in pairwise([new, *settled]):
+        shutil.copytree(before, after)
+        inboxgen(after, "new", SPEC, "--settled")
+        _fill_in(after)
     for before, after in pairwise(folders):
         _unchanged(before, after)
-    return Repository(tuple(Release(folder, _head(folder)) for folder in folders))
 
 
 def release(folder: Path, text: str) -> Release:

@@ -3,8 +3,11 @@
 from __future__ import annotations
 
 import contextlib
+import hashlib
 import io
+import shutil
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 from sqlalchemy import URL, create_engine, text
@@ -17,6 +20,8 @@ from inboxgen.schema import build_table
 from inboxgen.spec import load
 from tests.databases.alembic.projects import ProcessResult, alembic
 from tests.generator.changes.cases import Case
+from tests.support.shared_folders import shared_folder
+from tests.support.trees import generate
 
 SPEC = "orders.yaml"
 ROWS = 200
@@ -49,9 +54,10 @@ class Repository:
         return Answer(code, output.getvalue())
 
     def begin(self, case: Case) -> None:
-        """Generate the first spec of a case."""
-        made = self.new(case.specs[0], "--init-alembic")
-        assert made.code == 0, made.output
+        """Fill the empty repository with the tree of a case's first spec, which is generated once per test run."""
+        spec = case.specs[0].encode()
+        first = shared_folder(f"first/{hashlib.sha256(spec).hexdigest()}", partial(generate, spec, SPEC))
+        shutil.copytree(first, self.root, dirs_exist_ok=True)
 
     def change(self, case: Case) -> Answer:
         """Do the user's manual steps, and generate the second spec of a case."""
