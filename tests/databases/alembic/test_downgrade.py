@@ -67,6 +67,7 @@ def has_inbox(url: URL) -> bool:
     [(0, 0), (WINDOW - 60, None), (2 * WINDOW, WINDOW - 60), (WINDOW - 60, 2 * WINDOW)],
     ids=str,
 )
+@pytest.mark.reduced_matrix("sqlite-*", "postgresql-*", "mysql-pymysql-*")
 def test_downgrade_aborts_while_a_marker_is_within_retention(
     tmp_path: Path, engine_url: URL, received: int, processed: int | None
 ) -> None:

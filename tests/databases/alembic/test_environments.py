@@ -61,6 +61,7 @@ def test_round_trip_in_the_generated_environment(tmp_path: Path, engine_url: URL
 
 
 @pytest.mark.parametrize("template", STOCK)
+@pytest.mark.reduced_matrix("sqlite-*")
 def test_round_trip_in_a_stock_environment(tmp_path: Path, engine_url: URL, template: str) -> None:
     inbox = make_inbox()
     write_package(tmp_path, inbox)
@@ -76,6 +77,7 @@ def test_round_trip_in_a_stock_environment(tmp_path: Path, engine_url: URL, temp
 
 
 @pytest.mark.parametrize("name", ['in "b`o]x', "in {box", "o'clock"])
+@pytest.mark.reduced_matrix("sqlite-*", "postgresql-*", "mysql-pymysql-*")
 def test_alembic_finds_a_table_whose_name_needs_quotes(name: str, tmp_path: Path, engine_url: URL) -> None:
     repository = Repository(tmp_path)
     dialects = "postgresql, sqlite, mysql, mariadb"

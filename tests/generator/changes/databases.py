@@ -5,12 +5,19 @@ from __future__ import annotations
 import pytest
 from sqlalchemy import URL
 
+from tests.support.matrix import FULL_MATRIX
+
 DRIVERS = {
     "sqlite": "sqlite",
     "postgresql": "postgresql+psycopg",
     "mariadb": "mariadb+pymysql",
     "mysql": "mysql+pymysql",
 }
+
+
+def except_on(engine: str) -> pytest.MarkDecorator:
+    """Leave MySQL or MariaDB out of a test's `url`, unless the full matrix runs. The other one runs the same code."""
+    return pytest.mark.parametrize("url", [name for name in DRIVERS if FULL_MATRIX or name != engine], indirect=True)
 
 
 def url_of(request: pytest.FixtureRequest, engine: str) -> URL:

@@ -12,7 +12,7 @@ from inboxgen.spec import load
 from inboxgen.targets.package.operations.purge import BATCH
 from inboxgen.targets.sql.purge import purge_scripts
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
-from tests.generator.changes.databases import url_of
+from tests.generator.changes.databases import except_on, url_of
 from tests.generator.changes.repositories import Repository, count, execute
 from tests.generator.changes.test_adoption import INSTANT, KEY, SPEC, create, generate, insert, rejected, unique_keys
 from tests.generator.changes.test_upgrade import up
@@ -65,6 +65,7 @@ def test_the_checks_hold_online_offline_and_in_the_sql_file(repository, url):
         assert KEY in unique_keys(url)
 
 
+@except_on("mariadb")
 def test_each_override_lifts_only_its_own_check(repository, url):
     execute(url, create(url.get_backend_name()))
     insert(url, ("m1", "retired"))

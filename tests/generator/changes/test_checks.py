@@ -10,7 +10,7 @@ from sqlalchemy import URL
 from sqlalchemy.exc import IntegrityError
 
 from tests.generator.changes.cases import CASES
-from tests.generator.changes.databases import url_of
+from tests.generator.changes.databases import except_on, url_of
 from tests.generator.changes.repositories import Repository, count, execute, fill
 from tests.generator.changes.test_upgrade import up
 
@@ -51,6 +51,7 @@ def test_an_overlong_stored_key_aborts(tmp_path: Path, url: URL) -> None:
     up(repository, url, "upgrade head", "check")
 
 
+@except_on("mariadb")
 def test_unexpired_backfilled_markers_abort(tmp_path: Path, url: URL) -> None:
     repository = prepared("add_key_column", url, tmp_path)
     case = CASES["add_key_column"]
@@ -67,6 +68,7 @@ def test_unexpired_backfilled_markers_abort(tmp_path: Path, url: URL) -> None:
     assert count(url, "inbox") == 20
 
 
+@except_on("mysql")
 def test_incomplete_claims_abort(tmp_path: Path, url: URL) -> None:
     """Without its state column, an incomplete claim would look like a processed message."""
     repository = prepared("external_to_transaction", url, tmp_path)

@@ -28,6 +28,7 @@ from tests.databases.migrations.chains import (
     sqlite_connection,
 )
 from tests.generator.changes.repositories import SPEC, Repository
+from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import NoServer
 
 EDITS = ("widen", "swap", "dead_letters", "dialect", "partition")
@@ -84,7 +85,9 @@ def inbox(folder: Path, edits: Collection[str]) -> Inbox:
     return load(folder / SPEC)
 
 
-SUBSETS = [subset for size in range(2, len(EDITS) + 1) for subset in combinations(EDITS, size)]
+# The pairs cover how any two edits interact.
+SIZES = range(2, len(EDITS) + 1) if FULL_MATRIX else (2, len(EDITS))
+SUBSETS = [subset for size in SIZES for subset in combinations(EDITS, size)]
 
 
 @pytest.mark.parametrize("edits", SUBSETS, ids="+".join)

@@ -35,6 +35,7 @@ def prepared(url: URL, root: Path) -> Repository:
 
 
 @pytest.mark.parametrize("command", ["upgrade head", "downgrade base"])
+@pytest.mark.reduced_matrix("postgresql-*")
 def test_a_revision_times_out_behind_a_reader(tmp_path: Path, url: URL, command: str) -> None:
     repository = prepared(url, tmp_path)
     with ThreadPoolExecutor() as threads, create_engine(url, poolclass=NullPool).connect() as reader:

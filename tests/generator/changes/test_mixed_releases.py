@@ -9,6 +9,7 @@ from sqlalchemy import URL
 
 from tests.databases.migrations.processes import call
 from tests.generator.changes.cases import CASES
+from tests.generator.changes.databases import except_on
 from tests.generator.changes.instance import deliver
 from tests.generator.changes.repositories import Repository, count
 from tests.generator.changes.test_upgrade import up
@@ -40,6 +41,7 @@ def expanded(name: str, url: URL, folder: Path) -> tuple[Repository, Replicas, R
     return new, Replicas(roots[0], url), Replicas(roots[1], url)
 
 
+@except_on("mysql")
 def test_add_key_column(tmp_path: Path, url: URL) -> None:
     repository, old, new = expanded("add_key_column", url, tmp_path)
     assert old.deliver("message_id=a", "message_id=b", "message_id=a") == ["PROCESSED", "PROCESSED", "DUPLICATE"]
@@ -55,6 +57,7 @@ def test_add_key_column(tmp_path: Path, url: URL) -> None:
     assert count(url, "inbox") == 4
 
 
+@except_on("mariadb")
 def test_remove_key_column(tmp_path: Path, url: URL) -> None:
     repository, old, new = expanded("remove_key_column", url, tmp_path)
     assert old.deliver("message_id=a,tenant=#1", "message_id=a,tenant=#2") == ["PROCESSED", "RefusedWithoutMarker"]

@@ -75,6 +75,7 @@ def live_through(edit, url, folder, *, first="", can_rerun=True):
 
 @with_and_without_columns
 @pytest.mark.parametrize("engine", ["postgresql", "mysql", "mariadb"])
+@pytest.mark.reduced_matrix("postgresql-*")
 def test_naming_the_default_schema(engine, columns, request, tmp_path):
     url = url_of(request, engine)
     edit = in_schema("public" if engine == "postgresql" else url.database) + columns

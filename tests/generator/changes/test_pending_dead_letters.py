@@ -10,6 +10,7 @@ from sqlalchemy.pool import NullPool
 from tests.conftest import missing
 from tests.databases.migrations.clients import run_script
 from tests.databases.migrations.databases import Database
+from tests.generator.changes.databases import except_on
 from tests.generator.changes.repositories import count, execute, value
 from tests.product.upgrades.trees import Tree
 from tests.runtime.operations.command_line import caller
@@ -92,6 +93,7 @@ def assert_recoverable(command, spec, letter, advice):
     assert command(spec, f"dead-letters show {letter} --raw").out == BODY
 
 
+@except_on("mariadb")
 def test_removing_a_key_column(removal, url, command):
     tree, (created, expanded, contracted) = removal
     tree.migrate(url, f"upgrade {created}")
@@ -124,6 +126,7 @@ def test_a_marker_that_appears_during_a_replay_keeps_the_letter(removal, url, co
     assert_recoverable(command, WITHOUT_SOURCE, second, "may belong to another message")
 
 
+@except_on("mysql")
 def test_narrowing_a_key_column(narrowing, url, command):
     tree, (created, narrowed) = narrowing
     tree.migrate(url, f"upgrade {created}")
@@ -136,6 +139,7 @@ def test_narrowing_a_key_column(narrowing, url, command):
     tree.migrate(url)
 
 
+@except_on("mysql")
 def test_changes_without_a_revision(removal, url, command):
     tree, (created, *_) = removal
     tree.migrate(url, f"upgrade {created}")
@@ -148,6 +152,7 @@ def test_changes_without_a_revision(removal, url, command):
     assert_recoverable(command, WITHOUT_CREDIT, with_marker, "Restore the consumer")
 
 
+@except_on("mariadb")
 def test_the_inbox_is_not_dropped_with_its_dead_letters(removal, url):
     tree, (created, *_) = removal
     tree.migrate(url, f"upgrade {created}")

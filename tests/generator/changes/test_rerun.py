@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from itertools import zip_longest
 from pathlib import Path
 from types import ModuleType
 
@@ -123,16 +124,15 @@ def fail_everywhere(module: ModuleType, kind: str, engine: Engine) -> None:
     after = shape(engine)
     counts["downgrade"] = run(module, "downgrade", engine)
     assert shape(engine) == before
-    for direction, wanted, back in (("upgrade", after, "downgrade"), ("downgrade", before, "")):
-        # On SQLite, a revision is one transaction.
-        for number in range(counts[direction] + 1) if kind != "sqlite" else [counts[direction]]:
-            if direction == "downgrade":
-                run(module, "upgrade", engine)
-            with pytest.raises(DBAPIError, match="no_such_table"):
-                run(module, direction, engine, fails_at=number)
+    # On SQLite, a revision is one transaction.
+    failures = [range(count + 1) if kind != "sqlite" else [count] for count in counts.values()]
+    # Each round trip fails once in each direction, as long as that direction has statements left.
+    for numbers in zip_longest(*failures):
+        for direction, wanted, number in zip(counts, (after, before), numbers, strict=True):
+            if number is not None:
+                with pytest.raises(DBAPIError, match="no_such_table"):
+                    run(module, direction, engine, fails_at=number)
             run(module, direction, engine)
             assert shape(engine) == wanted, (direction, number)
-            if back:
-                run(module, back, engine)
-            rebuild_tables(engine)
+        rebuild_tables(engine)
     run(module, "upgrade", engine)

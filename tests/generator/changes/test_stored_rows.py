@@ -4,6 +4,7 @@ import pytest
 
 from inboxgen import targets
 from inboxgen.targets.package.dead_letters import DeadLettersContext
+from tests.generator.changes.databases import except_on
 from tests.generator.changes.repositories import count, execute, fill
 from tests.product.upgrades.trees import ALL_TABLES, KEY_CHANGE, Tree
 
@@ -151,6 +152,7 @@ def test_a_released_tree_without_claims_has_no_legacy_keys(tmp_path, rendered):
     assert not rendered[-1].keeps_legacy("tenant_idempotency_keys")
 
 
+@except_on("mariadb")
 def test_a_key_change_aborts_while_an_open_claim_has_no_stored_key(tmp_path, url):
     tree = Tree(tmp_path)
     spec = f"inbox: orders\ndialects: [{url.get_backend_name()}]\n{EXTERNAL}"

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.generator.changes.databases import except_on
 from tests.product.upgrades.trees import Tree
 
 SPEC = "inbox: orders\ndialects: [postgresql, sqlite, mysql, mariadb]\nconsumers: [credit]\n"
@@ -12,6 +13,7 @@ DEAD_LETTERS = "dead_letters: {max_failures: 5}\n"
 RENAME = "table: {name: markers, was: inbox}\n"
 
 
+@except_on("mariadb")
 def test_the_new_key_is_built_with_the_new_uniqueness(url, tmp_path):
     tree = Tree(tmp_path)
     tree.generate("--init-alembic", spec=SPEC + ONE_COLUMN)

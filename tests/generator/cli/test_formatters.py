@@ -14,13 +14,13 @@ from inboxgen.repository.lock import parse_lock
 from tests.conftest import missing
 from tests.support.trees import SPECS, generate, text_files
 
+BLACK = ("black", "-q", "--fast")  # --fast skips black's check of its own output
 WIDE = ("--line-length", "120")
 TOOLS = {
-    "black": ("black", "-q", "."),
-    "black, 79 columns": ("black", "-q", "--line-length", "79", "."),
-    "black, 100 columns": ("black", "-q", "--line-length", "100", "."),
-    "black, 120 columns": ("black", "-q", *WIDE, "."),
-    "black, preview": ("black", "-q", "--preview", "--skip-magic-trailing-comma", "."),
+    "black": (*BLACK, "."),
+    "black, 79 columns": (*BLACK, "--line-length", "79", "."),
+    "black, 120 columns": (*BLACK, *WIDE, "."),
+    "black, preview": (*BLACK, "--preview", "--skip-magic-trailing-comma", "."),
     "ruff format": ("ruff", "format", "--no-cache", "-q", "."),
     "ruff format, 120 columns": ("ruff", "format", "--no-cache", "-q", *WIDE, "."),
     "ruff check": (

@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.matrix import FULL_MATRIX
 from tests.support.trees import EXAMPLES, SPECS, files, tree
 
 ROOT = Path(__file__).parents[3]
@@ -44,7 +45,7 @@ def test_output_is_independent_of_the_environment(example: str, environment: dic
     assert files(tmp_path) == files(tree(example))
 
 
-@pytest.mark.parametrize("example", SOME)
+@pytest.mark.parametrize("example", SOME if FULL_MATRIX else ["custom_names"])
 def test_output_is_independent_of_the_working_directory(example: str, tmp_path: Path) -> None:
     service = tmp_path / "a service"
     elsewhere = tmp_path / "elsewhere"

@@ -23,6 +23,7 @@ from tests.support.servers import MARIADB_DRIVER, MYSQL_DRIVER, POSTGRESQL_DRIVE
 from tests.support.trees import RUNNABLE, generate, inbox
 
 # The three lists together cover each key type, each kind of consumer and each branch of the test's template.
+# bytes_key runs on each database in test_concurrent_runs_on_one_database.
 WITHOUT_SERVER = (
     "ascii_key",
     "async_api",
@@ -37,7 +38,6 @@ WITHOUT_SERVER = (
 )
 ON_POSTGRESQL = (
     "async_api",
-    "bytes_key",
     "custom_names",
     "digest_key",
     "external",
@@ -47,7 +47,7 @@ ON_POSTGRESQL = (
     "per_tenant",
     "schema",
 )
-ON_MARIADB = ("async_api", "bytes_key", "custom_names", "digest_key", "kafka_fallback", "mariadb_mysql")
+ON_MARIADB = ("async_api", "custom_names", "digest_key", "kafka_fallback", "mariadb_mysql")
 # The race between two processes takes most of a run's time, and its code differs only by API and database.
 WITH_SECOND_PROCESS = ("async_api", "bytes_key", "smallest")
 

@@ -48,16 +48,21 @@ def paths(places: Iterable[Path]) -> str:
     return os.pathsep.join(map(str, places))
 
 
+def sharing_the_runtime(example: str, files: dict[str, str]) -> dict[str, str]:
+    """Make most examples import the runtime itself, so that a type checker need not read seventy copies of it."""
+    if FULL_MATRIX or example in WITH_OWN_CORE:
+        return files
+    return {
+        path: CORE_IMPORT.sub("from inboxgen.runtime", text) for path, text in files.items() if "/_core/" not in path
+    }
+
+
 def test_mypy_strict(tmp_path: Path) -> None:
-    """Most examples import the runtime itself here, so that mypy need not read seventy copies of it."""
     for example in RUNNABLE:
         module = inbox(example).module
         files = {f"{module}/{path}": text for path, text in text_files(source_folder(example) / module).items()}
         files |= text_files(tree(example) / "tests")
-        if not FULL_MATRIX and example not in WITH_OWN_CORE:
-            files = {path: CORE_IMPORT.sub("from inboxgen.runtime", text) for path, text in files.items()}
-            files = {path: text for path, text in files.items() if "/_core/" not in path}
-        write(tmp_path, files)
+        write(tmp_path, sharing_the_runtime(example, files))
     for number, script in enumerate({file.read_text() for file in migrations(RUNNABLE)}):
         (tmp_path / f"migration_{number}.py").write_text(script)  # they all have the same module names
     pytest.importorskip("mypy")
@@ -70,10 +75,15 @@ def migrations(examples: Iterable[str]) -> list[Path]:
 
 def test_basedpyright_strict(tmp_path: Path) -> None:
     pytest.importorskip("basedpyright")
+    for example in EXAMPLES:
+        write(tmp_path / example, sharing_the_runtime(example, text_files(tree(example))))
+    write(tmp_path / "inboxgen/runtime", text_files(ROOT / "inboxgen/runtime"))
+    (tmp_path / "inboxgen/__init__.py").touch()
+    modules = covering_modules(tmp_path / example for example in EXAMPLES)
     config = {
         "typeCheckingMode": "strict",
-        "include": [str(file) for file in covering_modules(map(tree, EXAMPLES))],
-        "extraPaths": [str(source_folder(example)) for example in EXAMPLES],
+        "include": ["inboxgen", *(str(file) for file in modules if FULL_MATRIX or "_core" not in file.parts)],
+        "extraPaths": [str(tmp_path / example / inbox(example).package.parent) for example in EXAMPLES],
         "pythonVersion": "3.13",
     }
     (tmp_path / "pyrightconfig.json").write_text(json.dumps(config))

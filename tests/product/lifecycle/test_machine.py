@@ -8,10 +8,11 @@ from hypothesis import HealthCheck, Phase
 from hypothesis.stateful import run_state_machine_as_test
 
 from tests.product.lifecycle.machine import Lifecycle
+from tests.support.matrix import FULL_MATRIX
 
 DEFAULT_SEEDS = {"sqlite": "1", "postgresql": "2", "mariadb": "3"}
 # After ten examples, Hypothesis mostly mutates earlier ones. Many short runs reach more states than one long run.
-EXAMPLES_PER_SEED = 9
+EXAMPLES_PER_SEED = 9 if FULL_MATRIX or "INBOXGEN_TEST_LIFECYCLE_SEEDS" in os.environ else 5
 STEPS_PER_EXAMPLE = 25
 
 

@@ -76,6 +76,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
 
 
 @pytest.mark.parametrize(("released", "shares_count"), [(ALL_TABLES, False), (ALL_TABLES_0_3, True)])
+@pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
 def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
@@ -107,6 +108,7 @@ def test_markers_of_the_callers_transaction_stay_usable(url, tmp_path):
     ],
     indirect=["url"],
 )
+@pytest.mark.reduced_matrix("*-sqlite", "*own_decoder-postgresql")
 def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_path):
     good, dead, resent, replayed = ({"id": name} for name in ("good", "dead", "resent", "replayed"))
     keyless = {"note": "no id"}
