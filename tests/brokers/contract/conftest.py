@@ -18,6 +18,7 @@ from tests.brokers.contract.service import Service
 from tests.brokers.transport.fault_proxy import FaultProxy
 from tests.brokers.transport.workers import ForkServer
 from tests.conftest import NOT_APPLICABLE, missing
+from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import POSTGRESQL_DRIVER, NoServer, postgresql_database
 
 FOLDER = Path(__file__).parent
@@ -42,7 +43,7 @@ def pytest_generate_tests(metafunc):
     adapters, unavailable = _discover()
     if metafunc.definition.get_closest_marker("core"):
         adapters = [adapter for adapter in adapters if adapter.runs_core_cases]
-    if metafunc.definition.get_closest_marker("optional"):
+    if metafunc.definition.get_closest_marker("optional") and not FULL_MATRIX:
         adapters = [adapter for adapter in adapters if adapter.runs_optional_cases]
     if marker := metafunc.definition.get_closest_marker("adapters"):
         adapters = [adapter for adapter in adapters if any(fnmatch(adapter.name, pattern) for pattern in marker.args)]
@@ -51,8 +52,33 @@ def pytest_generate_tests(metafunc):
 
 
 @pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(items):
-    """Group the cases by adapter, so that few xdist workers have to start each broker and generate its packages."""
+def pytest_collection_modifyitems(config, items):
+    if not FULL_MATRIX:
+        repeated = _repeated_table_cases(items)
+        config.hook.pytest_deselected(items=[item for item in items if item in repeated])
+        items[:] = [item for item in items if item not in repeated]
+    _group_by_adapter(items)
+
+
+def _repeated_table_cases(items):
+    """Return the `one_destination` cases for the table whose adapter also runs them on the broker's destination."""
+    cases = {
+        (item.function, item.callspec.params["adapter"], item.callspec.params["destination"]): item
+        for item in items
+        if item.get_closest_marker("one_destination") and _adapter_name(item)
+    }
+    return {
+        cases[test, adapter, "table"]
+        for (test, adapter, destination), item in cases.items()
+        if destination == "broker"
+        and (test, adapter, "table") in cases
+        and not adapter.runs_core_cases
+        and all(adapter.supports(feature) for marker in item.iter_markers("needs") for feature in marker.args)
+    }
+
+
+def _group_by_adapter(items):
+    """Sort the cases so that few xdist workers have to start each broker and generate its packages."""
     positions = [index for index, item in enumerate(items) if item.path.parent == FOLDER and _adapter_name(item)]
     grouped = sorted((items[index] for index in positions), key=_adapter_name)
     for index, item in zip(positions, grouped, strict=True):

@@ -65,6 +65,7 @@ def test_dead_letter_can_be_sent_back(service):
     service.assert_outcome(["m"], dead=["m"])
 
 
+@pytest.mark.optional
 def test_statement_timeout_does_not_block_other_messages(service):
     service.publish(message("slow", "time out"))
     worker = service.start()

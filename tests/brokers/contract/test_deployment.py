@@ -11,6 +11,7 @@ needs = pytest.mark.needs
 
 
 @needs(Feature.SHARED_STREAM)
+@pytest.mark.optional
 def test_two_services_each_receive_the_whole_stream(deploy):
     orders = deploy()
     billing = deploy(inbox="billing")
@@ -23,6 +24,7 @@ def test_two_services_each_receive_the_whole_stream(deploy):
     assert sorted(billing.effects()) == ids
 
 
+@pytest.mark.optional
 def test_renamed_consumer_continues_where_it_stopped(service):
     service.publish(message("old"))
     worker = service.start()

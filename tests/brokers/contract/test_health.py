@@ -12,6 +12,7 @@ STALL_SECONDS = 1
 OPTIONS = ("--stall-timeout", str(STALL_SECONDS))
 
 
+@pytest.mark.optional
 def test_idle_worker_is_healthy_and_hung_worker_is_not(service):
     worker = service.start(*OPTIONS)
     service.wait_until_healthy(worker)

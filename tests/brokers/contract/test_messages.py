@@ -82,6 +82,7 @@ def test_message_without_id_is_dead_lettered(letters):
 
 
 @needs(Feature.SIZE_LIMIT)
+@pytest.mark.one_destination
 def test_maximum_size_bodies(any_service):
     service = any_service
     service.source.publish_largest("good", message("good", "fail once").body)
@@ -105,6 +106,7 @@ def test_forwarded_id_does_not_replace_the_message_id(service):
 
 
 @needs(Feature.OTHER_CLIENTS)
+@pytest.mark.optional
 def test_messages_from_another_client(service):
     service.source.publish_as_other_client(message("good", "fail once"))
     service.source.publish_as_other_client(message("bad", "fail"))

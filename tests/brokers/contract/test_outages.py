@@ -77,6 +77,8 @@ def test_silent_connection_is_replaced(service):
         service.assert_outcome(["before", "after"])
 
 
+@pytest.mark.optional
+@pytest.mark.one_destination
 def test_repeated_database_outages_are_not_failures(any_service, database_proxy):
     service = any_service
     url, proxy = database_proxy

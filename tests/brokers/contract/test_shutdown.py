@@ -34,6 +34,7 @@ def test_sigterm_abandons_a_hung_handler_after_the_grace_period(service):
     service.assert_outcome(["hung", "prefetched"])
 
 
+@pytest.mark.optional
 def test_sigkill_loses_nothing(service):
     service.publish(message("before"), message("m", "block"), message("after"))
     worker = service.start()
@@ -81,6 +82,7 @@ def test_sigterm_does_not_wait_for_another_workers_lease(deploy):
     "destination", [pytest.param("broker", marks=needs(Feature.BROKER_DEAD_LETTERS, Feature.CRASH_COUNT)), "table"]
 )
 @needs(Feature.CRASH_ISOLATION)
+@pytest.mark.one_destination
 def test_poison_message_among_prefetched_good_ones(any_service):
     service = any_service
     good = [message(f"good-{number}", "slow", group=number % 2) for number in range(4)]

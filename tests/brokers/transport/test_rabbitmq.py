@@ -183,6 +183,7 @@ def test_existing_tree_keeps_an_auto_delete_queue_alive(rabbit, caplog):
     assert channel.queue_declare(target.name, passive=True).method.consumer_count == 1
 
 
+@pytest.mark.reduced_matrix
 def test_declared_queues_never_drop_a_message(rabbit, caplog):
     target = rabbit.queue(CLASSIC)
     target.delete()
@@ -194,6 +195,7 @@ def test_declared_queues_never_drop_a_message(rabbit, caplog):
     assert take(target, ".dead", 1)[0][0].message_id == "m"
 
 
+@pytest.mark.reduced_matrix
 def test_prefetch_is_raised_only_where_it_is_safe(rabbit, caplog):
     target = rabbit.queue(CLASSIC)
     channel = target.connection.channel()
@@ -213,6 +215,7 @@ def test_prefetch_is_raised_only_where_it_is_safe(rabbit, caplog):
     assert rabbit.open(target.name, prefetch=7).prefetch == 7
 
 
+@pytest.mark.reduced_matrix
 def test_queues_and_retries_of_a_released_worker_are_kept(rabbit, caplog):
     pika = import_module("pika")
     target = rabbit.queue()
@@ -265,6 +268,7 @@ def test_copies_keep_the_content_but_not_foreign_metadata(rabbit):
 @pytest.mark.parametrize(
     ("action", "suffix", "destination"), [("dead_letter", ".dead", ".dead"), ("retry", ".wait-1s", "")]
 )
+@pytest.mark.reduced_matrix("*rabbitmq4*")
 def test_copy_is_stored_although_its_queue_was_deleted(rabbit, caplog, action, suffix, destination):
     target = rabbit.queue(CLASSIC)
     receiver = rabbit.open(target.name)
@@ -449,6 +453,7 @@ def test_single_active_consumer_hands_over_in_order(rabbit):
     assert [message.delivery.headers["message_id"] for message in rabbit.receive(waiting)] == ["a"]
 
 
+@pytest.mark.reduced_matrix
 def test_single_active_consumers_that_stop_do_not_use_up_the_deliveries(rabbit):
     target = rabbit.queue({"x-single-active-consumer": True})
     target.send(b"{}", "m")

@@ -92,6 +92,7 @@ def crash_in_handler(server, id, *ids, **headers):
 
 @on_every_database
 @every_batch
+@pytest.mark.reduced_matrix
 def test_a_crash_leaves_every_unfinished_item_for_replay(server):
     server.errors["b"] = LookupError()
     crash_in_handler(server, "c", "a", "b", "c", "d", None)
@@ -114,6 +115,7 @@ def test_a_crash_leaves_every_unfinished_item_for_replay(server):
 
 @every_batch
 @pytest.mark.parametrize("recovery", ["replay", "resend"])
+@pytest.mark.reduced_matrix("*-own")
 def test_a_crash_at_any_commit_loses_nothing_once_something_is_stored(server, recovery):
     for commit in count(1):
         ids = [f"{name}{commit}" for name in "abc"]
@@ -212,6 +214,7 @@ def test_purge_keeps_the_marker_of_a_waiting_duplicate(server):
 
 @on_every_database
 @both_decoders
+@pytest.mark.reduced_matrix("each-*", "*-postgresql")
 def test_simultaneous_copies_are_accepted_and_leave_no_row(server):
     copies = 14
     together = Barrier(copies)

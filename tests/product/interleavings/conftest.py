@@ -15,9 +15,28 @@ from tests.runtime.races.conftest import LEVELS
 from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import MYSQL_DRIVER, POSTGRESQL_DRIVER, NoServer, mysql_database, postgresql_database
 
-SAMPLE_SIZE = int(os.environ.get("INBOXGEN_TEST_SCHEDULES", "12")) or None
 SERVERS = {"postgresql": (postgresql_database, POSTGRESQL_DRIVER), "mysql": (mysql_database, MYSQL_DRIVER)}
 EVERY_LEVEL = [(on, level) for on in (*SERVERS, "sqlite") for level in LEVELS[on]]
+MAIN_LEVELS = [
+    *(("postgresql", level) for level in LEVELS["postgresql"]),
+    ("mysql", "REPEATABLE READ"),
+    ("sqlite", "wal"),
+]
+
+
+def level_id(pair):
+    return "-".join(pair).replace(" ", "-").lower()
+
+
+# For scenarios whose schedules are slow.
+on_main_levels = pytest.mark.parametrize(
+    "database", EVERY_LEVEL if FULL_MATRIX else MAIN_LEVELS, ids=level_id, indirect=True
+)
+
+
+def sample_size(database):
+    default = 12 if FULL_MATRIX or database.name == "postgresql" else 6
+    return int(os.environ.get("INBOXGEN_TEST_SCHEDULES", default)) or None
 
 
 @pytest.fixture
@@ -38,7 +57,7 @@ def open_database(tmp_path):
         yield open_database
 
 
-@pytest.fixture(params=EVERY_LEVEL, ids=lambda pair: "-".join(pair).replace(" ", "-").lower())
+@pytest.fixture(params=EVERY_LEVEL, ids=level_id)
 def database(request, open_database):
     return open_database(*request.param)
 
@@ -47,7 +66,9 @@ def database(request, open_database):
 def explore(database, request, record_property):
     """Provide a function that explores a scenario on `database`. The test's name is the seed."""
 
-    def explore(scenario, limit=None if FULL_MATRIX else SAMPLE_SIZE):
+    default_limit = None if FULL_MATRIX else sample_size(database)
+
+    def explore(scenario, limit=default_limit):
         count = search.explore(database, scenario, limit=limit, seed=request.node.name)
         record_property("schedules", count)
         assert count > 1
@@ -56,9 +77,9 @@ def explore(database, request, record_property):
 
 
 @pytest.fixture
-def sample(explore):
+def sample(explore, database):
     """Like `explore`, for a scenario with thousands of schedules. Even the full matrix runs only a sample."""
-    return partial(explore, limit=SAMPLE_SIZE)
+    return partial(explore, limit=sample_size(database))
 
 
 @pytest.fixture(autouse=True)

@@ -6,6 +6,7 @@ from itertools import combinations
 import pytest
 
 from tests.product.interleavings.broker import Message
+from tests.product.interleavings.conftest import on_main_levels
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation, in_turn
 from tests.product.interleavings.operations import OperatedShop
@@ -160,6 +161,7 @@ def test_operations(explore, name):
 
 @pytest.mark.reduced_matrix
 @pytest.mark.parametrize("prepare_actors", [purge_and_completion_of_an_old_claim, release_as_done_and_replay_and_copy])
+@on_main_levels
 def test_sample_with_a_sent_mail(sample, prepare_actors):
     sample(operations(prepare_actors))
 

@@ -4,6 +4,7 @@ from functools import partial
 
 import pytest
 
+from tests.product.interleavings.conftest import on_main_levels
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation, in_turn
 from tests.product.interleavings.rollout import UNDECODABLE, VALID, Rollout
@@ -40,7 +41,7 @@ def expand_key(database):
     return Race({"previous": rollout.instance("previous", VALID), "revision": migrate_and_deploy}, rollout.check)
 
 
-@pytest.mark.reduced_matrix
+@on_main_levels
 def test_expand_revision(explore):
     explore(expand_key)
 
@@ -48,12 +49,14 @@ def test_expand_revision(explore):
 @pytest.mark.reduced_matrix
 @pytest.mark.parametrize("release", ["previous", "new"])
 @pytest.mark.parametrize("scenario", [drop_dead_letters, contract_key])
+@on_main_levels
 def test_contract_revision(explore, scenario, release):
     explore(partial(scenario, racing=[release]))
 
 
 @pytest.mark.reduced_matrix
 @pytest.mark.parametrize("scenario", [drop_dead_letters, contract_key])
+@on_main_levels
 def test_sample_with_both_releases(sample, scenario):
     sample(partial(scenario, racing=["previous", "new"]))
 

@@ -9,6 +9,7 @@ import pytest
 from sqlalchemy.orm import sessionmaker
 
 from tests.brokers.webhooks.batches import EACH
+from tests.product.interleavings.conftest import on_main_levels
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation
 from tests.product.interleavings.tables import EFFECTS, empty_tables
@@ -116,6 +117,7 @@ def test_requests(explore, name):
 
 @pytest.mark.reduced_matrix
 @pytest.mark.parametrize("first_fails_for", [None, "b"], ids=["succeeds", "fails"])
+@on_main_levels
 def test_sample_of_batches_in_opposite_orders(sample, first_fails_for):
     sample(requests(["a", "b"], ["b", "a"], first_fails_for=first_fails_for))
 

@@ -15,17 +15,8 @@ from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import NoServer
 
 ALL_DRIVERS = DRIVERS | {"asyncmy-on-mysql": ("mysql", "mysql+asyncmy", True)}
-# A sync and an async driver for each database.
-MAIN_DRIVERS = (
-    "sqlite3",
-    "aiosqlite",
-    "psycopg",
-    "asyncpg",
-    "pymysql",
-    "asyncmy",
-    "pymysql-on-mysql",
-    "asyncmy-on-mysql",
-)
+# A sync and an async driver for each database. MySQL and MariaDB share their drivers, so they take one each.
+MAIN_DRIVERS = ("sqlite3", "aiosqlite", "psycopg", "asyncpg", "asyncmy", "pymysql-on-mysql")
 
 
 def drivers_of(*databases):

@@ -14,7 +14,12 @@ from tests.runtime.dead_letters.harness import ASYNC_DRIVERS, SPEC, Harness
 from tests.runtime.operations.command_line import Call, caller
 from tests.runtime.races.databases import database
 from tests.support.generated import generated
+from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import NoServer
+
+EVERY_SETUP = [f"{on} {api}" for on in ASYNC_DRIVERS for api in ("sync", "async")]
+# The sync code is derived from the async code, so MySQL and MariaDB take one API each.
+MAIN_SETUPS = [setup for setup in EVERY_SETUP if setup not in ("mysql async", "mariadb sync")]
 
 
 @pytest.fixture(scope="session")
@@ -49,7 +54,7 @@ def call(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) ->
     return caller(monkeypatch, capsys)
 
 
-@pytest.fixture(params=[f"{on} {api}" for on in ASYNC_DRIVERS for api in ("sync", "async")])
+@pytest.fixture(params=EVERY_SETUP if FULL_MATRIX else MAIN_SETUPS)
 def harness(request: pytest.FixtureRequest, harness_on: Callable[..., Harness]) -> Harness:
     """Provide a new message on each database, sync and async."""
     return harness_on(*request.param.split())

@@ -46,6 +46,8 @@ COVERING_SUBSETS = tuple(
     if len(subset) in (1, len(Dialect))
     or set(subset) in ({Dialect.POSTGRESQL, Dialect.SQLITE}, {Dialect.MYSQL, Dialect.MARIADB})
 )
+# Every pair is enough to show what two databases do to each other's code.
+TESTED_SUBSETS = tuple(subset for subset in SUBSETS if FULL_MATRIX or len(subset) in (1, 2, len(Dialect)))
 prune_imports = cache(formatting.run_ruff)
 
 
@@ -136,7 +138,7 @@ def temporary_listeners() -> Iterator[None]:
         event.remove(*listener)
 
 
-@pytest.mark.parametrize("dialects", SUBSETS, ids="-".join)
+@pytest.mark.parametrize("dialects", TESTED_SUBSETS, ids="-".join)
 @pytest.mark.slow
 def test_package_imports_and_statements_compile(
     dialects: tuple[Dialect, ...], tmp_path: Path, monkeypatch: pytest.MonkeyPatch

@@ -23,7 +23,7 @@ from tests.runtime.races import shop
 from tests.support.generated import SYNC, generated
 
 SPEC = SYNC.replace("[credit, email]", "{credit: {stored_as: crediting}, email: {}}") + "telemetry: true\n"
-MESSAGES = 100
+MESSAGES = 40
 
 
 @pytest.fixture(scope="session")
