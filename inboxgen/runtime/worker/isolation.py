@@ -7,10 +7,18 @@ keeps the usual case, without a suspect, free of signaling between the loops.
 import time
 from math import inf
 from threading import Lock
+from typing import NamedTuple
 
 # A handler that runs for longer is no longer waited for: it may never return.
 MAX_WAIT_SECONDS = 30
 CHECK_SECONDS = 0.01
+
+
+class _Place(NamedTuple):
+    """A loop's place in the queue for a turn."""
+
+    since: float  # when its suspect arrived
+    expires: float  # a waiting loop may hang
 
 
 class Isolation:
@@ -24,8 +32,7 @@ class Isolation:
         self.loops = loops
         self._mutex = Lock()
         self._running: dict[object, float] = {}  # when to stop waiting, by loop
-        self._waiting: dict[object, float] = {}  # when its suspect arrived, by loop
-        self._place_ends: dict[object, float] = {}  # a waiting loop may hang
+        self._waiting: dict[object, _Place] = {}  # by loop
         self._owner: object = None
         self._turn_ends = 0.0
         self._is_exclusive = False
@@ -43,18 +50,17 @@ class Isolation:
             if since is None:
                 self._waiting.pop(loop, None)
             else:
-                self._waiting[loop] = since
-                self._place_ends[loop] = time.monotonic() + MAX_WAIT_SECONDS
+                self._waiting[loop] = _Place(since, time.monotonic() + MAX_WAIT_SECONDS)
 
     def take_turn(self, loop: object) -> bool:
         """Take the turn if `loop` is next, and return whether it has the turn."""
         with self._mutex:
             if self._is_taken_from(loop):
                 return False
-            own = self._waiting.get(loop, inf)
+            own = self._waiting[loop].since if loop in self._waiting else inf
             is_next = all(
-                own <= since or self._place_ends[other] < time.monotonic()
-                for other, since in self._waiting.items()
+                own <= place.since or place.expires < time.monotonic()
+                for place in self._waiting.values()
             )
             if not is_next and self._owner is not loop:
                 return False

@@ -12,7 +12,7 @@ from tests.support.generated import Change, generated, package_sources
 # Shorter delays for every transport, and for those that have a `run` command.
 CONSTANTS = {"_core/deliveries/rules.MAX_DELAY_SECONDS": 0.1}
 RUN_CONSTANTS = {
-    "_core/{io}/worker/channel._DESTINATION_CHECK_SECONDS": 1,
+    "_core/{io}/worker/channel._BROKER_CHECK_SECONDS": 1,
     "_core/{io}/worker/channel._REJECTED_SECONDS": 0.2,
     "_core/{io}/worker/channel._RELEASE_SECONDS": 1,
     "_core/{io}/worker/loop.POLL_SECONDS": 0.1,

@@ -276,14 +276,12 @@ def test_a_loop_that_hangs_loses_its_place_in_the_queue_for_a_turn(worker, monke
     assert isolation.take_turn("other")
 
 
-@pytest.mark.parametrize(
-    ("lost", "waiting", "released"),
-    [(1, ["a", "b"], []), (2, ["a"], []), (2, ["a", "b"], ["a", "b"]), (3, ["a", "b"], [])],
-)
-def test_suspects_that_keep_returning_together_are_separated_once(worker, lost, waiting, released):
-    for name in ("running", *waiting):
+@pytest.mark.parametrize("lost", [1, 2, 3])
+@pytest.mark.parametrize(("counts_releases", "released"), [(True, []), (False, ["a", "b"])])
+def test_suspects_behind_a_running_one_are_released_only_if_that_is_free(worker, lost, counts_releases, released):
+    for name in ("running", "a", "b"):
         worker.send(name, lost=lost)
-    worker.override(counts_releases=True)
+    worker.override(counts_releases=counts_releases)
     channel = worker.channel()
     channel.begin(channel.receive(3, 0)[:1])
     assert worker.settled("release") == released

@@ -14,12 +14,10 @@ from . import flavor as tasks
 from .receiver import Receiver
 
 _MAINTENANCE_SECONDS = 0.25
-_DESTINATION_CHECK_SECONDS = 10
+_BROKER_CHECK_SECONDS = 10
 _REJECTED_SECONDS = 2  # until a rejected settlement is repeated
 _RELEASE_SECONDS = 5  # the longest that prefetched messages wait for a slow handler
 _UNHEALTHY_SECONDS = 90  # after a rejected acknowledgement, unless another succeeds
-# A message reaches this count only once, so separating it costs at most one delivery.
-_SEPARATING_DELIVERY = 3
 
 
 class Channel(Generic[Raw]):
@@ -53,7 +51,7 @@ class Channel(Generic[Raw]):
         self._running_since = 0.0
         self._renewed_at = 0.0
         self._polled_at = 0.0
-        self._destinations_checked_at = monotonic()
+        self._broker_checked_at = monotonic()
 
     @property
     def is_blocked(self) -> bool:
@@ -193,23 +191,7 @@ class Channel(Generic[Raw]):
         self._acknowledge()
         if not self.keeps_suspects:
             self._release(self._bystanders(suspect))
-        elif not self.receiver.records_attempts:
-            self._separate(self._bystanders(suspect))
         self.receiver.record_attempt(suspect)
-
-    def _separate(self, bystanders: Sequence[Message[Raw]]) -> None:
-        """Release suspects that keep returning together, to be received one by one.
-
-        Otherwise the last of them would share a crash with each of the others.
-        """
-        groups = [
-            group
-            for message in bystanders
-            if message.delivery.envelope.delivery_count == _SEPARATING_DELIVERY
-            and (group := self.backlog.group_of(message))[0] is message
-        ]
-        if len(groups) > 1:  # a single one returns alone anyway
-            self._release([message for group in groups for message in group])
 
     def _bystanders(self, suspect: Message[Raw]) -> list[Message[Raw]]:
         # Its group stays here, because no other worker could receive it meanwhile.
@@ -285,7 +267,7 @@ class Channel(Generic[Raw]):
             self._warn("cannot renew the lock on a message", error)
 
     def _check_broker(self) -> None:
-        if monotonic() < self._destinations_checked_at + _DESTINATION_CHECK_SECONDS:
+        if monotonic() < self._broker_checked_at + _BROKER_CHECK_SECONDS:
             return
         try:
             self.receiver.check_destinations()
@@ -293,7 +275,7 @@ class Channel(Generic[Raw]):
             self._warn("failed messages may have no destination", error)
         held = self.backlog.count_held()
         self.reached_limit = self.receiver.find_reached_limit(held)
-        self._destinations_checked_at = monotonic()
+        self._broker_checked_at = monotonic()
 
     def _release_prefetched(self) -> None:
         """Let other loops and workers have the messages behind a slow handler."""
