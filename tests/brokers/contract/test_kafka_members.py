@@ -277,6 +277,17 @@ def test_polls_between_handlers_keep_few_records_and_their_order(connect, source
     assert places(messages) == [(0, offset) for offset in range(10)]
 
 
+@pytest.mark.parametrize("is_released", [True, False])
+def test_only_records_that_were_not_released_are_suspects_for_the_next_member(connect, source, is_released):
+    publish(source, 0, 0)
+    first = connect()
+    fetched = receive(first, 2)
+    if is_released:
+        first.release(fetched)
+    first.close()
+    assert [message.is_suspect for message in receive(connect(), 2)] == [not is_released] * 2
+
+
 def test_static_members_of_one_process_have_their_own_ids(service, source):
     ids = ["a", "b"]
     worker = service.start(concurrency=2, broker_url=f"{source.url}{PATIENT}&group.instance.id=pod")

@@ -18,6 +18,7 @@ def start_two_loops(service):
 
 def begin_first_attempts(service):
     worker = start_two_loops(service)
+    service.wait_until(lambda: service.source.is_balanced(2), "each loop to have its share")
     for group, message_id in enumerate(RETRIES):
         service.publish(message(message_id, "block, then fail", group=group))
         service.wait_for_call(message_id)
@@ -52,16 +53,30 @@ def check_retries_in_another_process(service):
     assert_concurrent_calls(service, 2)
 
 
-# Kafka is missing because a blocked handler delays the assignment of the second partition.
-@pytest.mark.adapters("nats", "redis", "rabbitmq3*", "sqs*", "service-bus*")
+@pytest.mark.adapters("nats", "rabbitmq3-pika", "sqs*", "service-bus*")
 def test_retries_run_concurrently_in_another_process(deploy):
     check_retries_in_another_process(deploy(table=True))
 
 
-# RabbitMQ can push the copy for a retry to the stopping worker, whose release makes it a suspect.
 @pytest.mark.adapters("nats", "redis")
 def test_retries_run_concurrently_in_another_process_without_the_table(service):
     check_retries_in_another_process(service)
+
+
+@pytest.mark.adapters("kafka")
+def test_retries_run_concurrently_in_other_members(service, source):
+    # Static members take over their partitions without a rebalance, which a blocked handler would delay.
+    source.url += "&session.timeout.ms=45000&group.instance.id=pod"
+    check_retries_in_another_process(service)
+
+
+# These retry with a new message, about which the process that sent it knows no more than any other.
+@pytest.mark.adapters("rabbitmq4*", "celery*")
+def test_republished_retries_run_concurrently(service):
+    begin_first_attempts(service)
+    for message_id in RETRIES:
+        service.controls.release(message_id, call=1)
+    assert_concurrent_calls(service, 2)
 
 
 @pytest.mark.adapters("rabbitmq4-pika", "dramatiq*")

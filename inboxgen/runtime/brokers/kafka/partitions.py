@@ -78,7 +78,8 @@ class Partition:
         return messages
 
     def put_back(self, messages: Sequence[Message[Receipt]]) -> None:
-        """Queue unfinished records again."""
+        """Queue unfinished records again. No handler may be using the partition."""
+        self.unmark_in_flight()
         self.waiting += messages
         self.waiting.sort(key=lambda message: message.raw.offset)
 
