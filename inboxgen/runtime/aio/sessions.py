@@ -1,11 +1,16 @@
 """Create sessions from a factory, a scoped session or an engine."""
 
 from collections.abc import AsyncGenerator, Callable
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
+from contextlib import (
+    AbstractAsyncContextManager,
+    asynccontextmanager,
+    nullcontext,
+    suppress,
+)
 from functools import cache
 from typing import Any, Generic, TypeVar, cast
 
-from sqlalchemy import Engine
+from sqlalchemy import Engine, orm
 from sqlalchemy.ext.asyncio import (
     AsyncEngine,
     AsyncSession,
@@ -14,6 +19,7 @@ from sqlalchemy.ext.asyncio import (
 )
 
 from ..definition import Inbox
+from ..errors import AtomicityError
 
 _S = TypeVar("_S", bound=AsyncSession)
 _T = TypeVar("_T")
@@ -93,3 +99,28 @@ async def check_binds(inbox: Inbox, sessions: Factory) -> None:
     """Raise AtomicityError if the sessions have `binds` that omit the inbox."""
     async with open_session(inbox, sessions) as session:
         inbox.check_binds(session.sync_session)
+
+
+def warn_of_missing_bind(inbox: Inbox, sessions: object) -> None:
+    """Log a warning if a sessionmaker has `binds` that omit the inbox.
+
+    The application may still be setting itself up. So this raises nothing, and leaves
+    alone a factory that is a function or not yet imported, and a routing `get_bind`.
+    """
+    factory: Any = sessions
+    if issubclass(type(sessions), async_scoped_session):
+        factory = factory.session_factory
+    is_plain: bool = type(factory) is async_sessionmaker
+    if not is_plain or not factory.kw.get("binds"):
+        return
+    with suppress(Exception):  # The application's session class may need a request.
+        session = factory()  # It never connects, so there is nothing to close.
+        if session.sync_session.__class__.get_bind is not orm.Session.get_bind:
+            return
+        try:
+            inbox.check_binds(session.sync_session)
+        except AtomicityError as error:
+            inbox.log.warning(
+                "deliveries will fail unless the sessions are configured later: %s",
+                error,
+            )

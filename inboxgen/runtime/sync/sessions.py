@@ -2,14 +2,15 @@
 """Create sessions from a factory, a scoped session or an engine."""
 
 from collections.abc import Callable, Generator
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import cache
 from typing import Any, Generic, TypeVar, cast
 
-from sqlalchemy import Engine
+from sqlalchemy import Engine, orm
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from ..definition import Inbox
+from ..errors import AtomicityError
 
 _S = TypeVar("_S", bound=Session)
 _T = TypeVar("_T")
@@ -89,3 +90,28 @@ def check_binds(inbox: Inbox, sessions: Factory) -> None:
     """Raise AtomicityError if the sessions have `binds` that omit the inbox."""
     with open_session(inbox, sessions) as session:
         inbox.check_binds(session)
+
+
+def warn_of_missing_bind(inbox: Inbox, sessions: object) -> None:
+    """Log a warning if a sessionmaker has `binds` that omit the inbox.
+
+    The application may still be setting itself up. So this raises nothing, and leaves
+    alone a factory that is a function or not yet imported, and a routing `get_bind`.
+    """
+    factory: Any = sessions
+    if issubclass(type(sessions), scoped_session):
+        factory = factory.session_factory
+    is_plain: bool = type(factory) is sessionmaker
+    if not is_plain or not factory.kw.get("binds"):
+        return
+    with suppress(Exception):  # The application's session class may need a request.
+        session = factory()  # It never connects, so there is nothing to close.
+        if session.__class__.get_bind is not orm.Session.get_bind:
+            return
+        try:
+            inbox.check_binds(session)
+        except AtomicityError as error:
+            inbox.log.warning(
+                "deliveries will fail unless the sessions are configured later: %s",
+                error,
+            )

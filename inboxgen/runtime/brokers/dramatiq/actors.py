@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from logging import Logger
 from time import sleep
 from typing import Any, Generic, TypeVar
@@ -43,7 +44,7 @@ class Actors(Generic[_S]):
         names: The actor's name for each consumer.
         handle: `Dispatcher.handle`.
         has_recorded_end: `Dispatcher.has_recorded_end`.
-        check_wiring: The check at a worker's startup, if there is one.
+        check_wiring: The check at a worker's startup.
     """
 
     middleware: tuple[type[Middleware], ...] = (CurrentMessage,)
@@ -56,7 +57,7 @@ class Actors(Generic[_S]):
         names: Mapping[str, str],
         handle: Callable[[_S, str, Delivery], Decision],
         has_recorded_end: Callable[[_S, str, Delivery], bool],
-        check_wiring: Callable[[_S], None] | None = None,
+        check_wiring: Callable[[_S], None],
     ) -> None:
         self._log = log
         self._names = names
@@ -72,8 +73,8 @@ class Actors(Generic[_S]):
         for required in self.middleware:
             if not any(isinstance(added, required) for added in broker.middleware):
                 broker.add_middleware(required())
-        if check := self._check_wiring:
-            broker.add_middleware(_CheckWiring(lambda: check(sessions), self._exit))
+        check = partial(self._check_wiring, sessions)
+        broker.add_middleware(_CheckWiring(check, self._exit))
         unlimited: dict[str, Any] = dict.fromkeys(LIMITS & broker.actor_options)
         for consumer, name in self._names.items():
             register = actor(

@@ -32,9 +32,9 @@ class AsyncActors(Actors[_S]):
         names: Mapping[str, str],
         handle: Callable[[_S, str, Delivery], Awaitable[Decision]],
         has_recorded_end: Callable[[_S, str, Delivery], Awaitable[bool]],
-        check_wiring: Callable[[_S], Awaitable[None]] | None = None,
+        check_wiring: Callable[[_S], Awaitable[None]],
     ) -> None:
-        check = async_to_sync(check_wiring) if check_wiring else None
+        check = async_to_sync(check_wiring)
         super().__init__(
             log, names, async_to_sync(handle), async_to_sync(has_recorded_end), check
         )
