@@ -42,7 +42,7 @@ class Tasks:
         self._inbox = inbox
         self._dispatcher = dispatcher
         self._names = names
-        self._suspects = Suspects()
+        self._suspects = Suspects(dispatcher.has_recorded_end)
 
     def check_at_startup(self, app: Any, check_wiring: Callable[[], None]) -> None:
         """Stop a misconfigured worker of `app` before it receives a task."""
@@ -87,10 +87,7 @@ class Tasks:
         self, task: Any, sessions: Factory, consumer: str, content: object
     ) -> None:
         delivery = read_request(task.request, content)
-        is_suspect = delivery.lost > 0 and not self._dispatcher.has_recorded_end(
-            sessions, consumer, delivery
-        )
-        with self._suspects.one_at_a_time(is_suspect):
+        with self._suspects.one_at_a_time(sessions, consumer, delivery):
             decision = self._dispatcher.handle(sessions, consumer, delivery)
         if decision.action is Action.DEAD_LETTER:
             raise exceptions.Ignore  # acknowledges the task, but stops its chain

@@ -62,9 +62,8 @@ class Actors(Generic[_S]):
         self._log = log
         self._names = names
         self._handle = handle
-        self._has_recorded_end = has_recorded_end
         self._check_wiring = check_wiring
-        self._suspects = Suspects()
+        self._suspects = Suspects(has_recorded_end)
 
     def register(self, broker: Broker, sessions: _S, queue_name: str) -> None:
         """Register an actor for each consumer, and the middleware that they need."""
@@ -121,11 +120,10 @@ class Actors(Generic[_S]):
     def _process(self, sessions: _S, consumer: str, delivery: Delivery) -> Decision:
         latest = LatestAttempt()
         try:
-            is_redelivered = delivery.envelope.delivery_count > 1
-            is_suspect = is_redelivered and not self._has_recorded_end(
-                sessions, consumer, delivery
-            )
-            with self._suspects.one_at_a_time(is_suspect), watch_attempts(latest):
+            with (
+                self._suspects.one_at_a_time(sessions, consumer, delivery),
+                watch_attempts(latest),
+            ):
                 return self._handle(sessions, consumer, delivery)
         except self.interruptions as error:
             message_id = printable(delivery.headers["message_id"])
