@@ -13,7 +13,7 @@ from tests.runtime.caller.application import Base
 from tests.support.generated import generated
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\ndead_letters: true\n"
-LAMBDA = "broker: {kind: sqs, client: lambda}"
+LAMBDA = "broker: {kind: sqs, client: lambda}\nproducer: eventbridge"
 
 
 def transport_for(lines):
