@@ -1,5 +1,6 @@
 """The Flask application with its inbox, on each database."""
 
+import sys
 from importlib import import_module
 
 import pytest
@@ -66,3 +67,11 @@ def shop(engine, monkeypatch):
             db.session.execute(table.delete())
         db.session.commit()
         db.engine.dispose()
+
+
+@pytest.fixture(autouse=True)
+def reset_celery():
+    """Creating a Celery worker makes `result.get()` raise in the whole process, which would fail later tests."""
+    yield
+    if state := sys.modules.get("celery._state"):
+        state._set_task_join_will_block(False)
