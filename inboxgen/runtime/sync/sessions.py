@@ -101,12 +101,14 @@ def warn_of_missing_bind(inbox: Inbox, sessions: object) -> None:
     factory: Any = sessions
     if issubclass(type(sessions), scoped_session):
         factory = factory.session_factory
-    is_plain: bool = type(factory) is sessionmaker
-    if not is_plain or not factory.kw.get("binds"):
+    if type(factory) is not sessionmaker:
+        return
+    plain = cast("sessionmaker[Session]", factory)
+    if not plain.kw.get("binds"):
         return
     with suppress(Exception):  # The application's session class may need a request.
-        session = factory()  # It never connects, so there is nothing to close.
-        if session.__class__.get_bind is not orm.Session.get_bind:
+        session = plain()  # It never connects, so there is nothing to close.
+        if type(session).get_bind is not orm.Session.get_bind:
             return
         try:
             inbox.check_binds(session)
