@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping
 from contextlib import suppress
+from functools import partial
 from logging import Logger
 from time import sleep
 from typing import Any, Generic, TypeVar
@@ -43,7 +44,7 @@ class Actors(Generic[_S]):
         names: The actor's name for each consumer.
         handle: `Dispatcher.handle`.
         has_recorded_end: `Dispatcher.has_recorded_end`.
-        check_wiring: The check at a worker's startup, if there is one.
+        check_wiring: The check at a worker's startup.
     """
 
     middleware: tuple[type[Middleware], ...] = (CurrentMessage,)
@@ -56,14 +57,13 @@ class Actors(Generic[_S]):
         names: Mapping[str, str],
         handle: Callable[[_S, str, Delivery], Decision],
         has_recorded_end: Callable[[_S, str, Delivery], bool],
-        check_wiring: Callable[[_S], None] | None = None,
+        check_wiring: Callable[[_S], None],
     ) -> None:
         self._log = log
         self._names = names
         self._handle = handle
-        self._has_recorded_end = has_recorded_end
         self._check_wiring = check_wiring
-        self._suspects = Suspects()
+        self._suspects = Suspects(has_recorded_end)
 
     def register(self, broker: Broker, sessions: _S, queue_name: str) -> None:
         """Register an actor for each consumer, and the middleware that they need."""
@@ -72,8 +72,8 @@ class Actors(Generic[_S]):
         for required in self.middleware:
             if not any(isinstance(added, required) for added in broker.middleware):
                 broker.add_middleware(required())
-        if check := self._check_wiring:
-            broker.add_middleware(_CheckWiring(lambda: check(sessions), self._exit))
+        check = partial(self._check_wiring, sessions)
+        broker.add_middleware(_CheckWiring(check, self._exit))
         unlimited: dict[str, Any] = dict.fromkeys(LIMITS & broker.actor_options)
         for consumer, name in self._names.items():
             register = actor(
@@ -120,11 +120,10 @@ class Actors(Generic[_S]):
     def _process(self, sessions: _S, consumer: str, delivery: Delivery) -> Decision:
         latest = LatestAttempt()
         try:
-            is_redelivered = delivery.envelope.delivery_count > 1
-            is_suspect = is_redelivered and not self._has_recorded_end(
-                sessions, consumer, delivery
-            )
-            with self._suspects.one_at_a_time(is_suspect), watch_attempts(latest):
+            with (
+                self._suspects.one_at_a_time(sessions, consumer, delivery),
+                watch_attempts(latest),
+            ):
                 return self._handle(sessions, consumer, delivery)
         except self.interruptions as error:
             message_id = printable(delivery.headers["message_id"])
