@@ -11,6 +11,7 @@ A producer passes the message's id as the task id, and its fields as keyword arg
 from typing import Any
 
 from ._core.brokers.celery.tasks import Tasks
+from ._core.sync.sessions import warn_of_missing_bind
 from .deliveries import DISPATCHER
 from .runtime import INBOX, Sessions
 
@@ -20,4 +21,5 @@ _TASKS = Tasks(INBOX, DISPATCHER, TASK_NAMES)
 
 def add_tasks(app: Any, sessions: Sessions) -> None:
     """Register a task for each consumer."""
+    _TASKS.check_at_startup(app, lambda: warn_of_missing_bind(INBOX, sessions))
     _TASKS.register(app, sessions)

@@ -11,12 +11,18 @@ A message is identified by its `message_id`, and its fields are keyword argument
 from dramatiq import Broker
 
 from ._core.brokers.dramatiq.actors import Actors
+from ._core.sync.sessions import warn_of_missing_bind
 from .deliveries import DISPATCHER
 from .runtime import INBOX, Sessions
 
+
+def _check_binds(sessions: Sessions) -> None:
+    warn_of_missing_bind(INBOX, sessions)
+
+
 ACTOR_NAMES = {"credit": "dramatiq.credit", "email": "dramatiq.email"}
 _ACTORS = Actors[Sessions](
-    INBOX.log, ACTOR_NAMES, DISPATCHER.handle, DISPATCHER.has_recorded_end
+    INBOX.log, ACTOR_NAMES, DISPATCHER.handle, DISPATCHER.has_recorded_end, _check_binds
 )
 
 

@@ -12,6 +12,7 @@ from typing import Any
 
 from ._core.brokers.aws_lambda.events import Response
 from ._core.sync.brokers.aws_lambda.functions import Functions
+from ._core.sync.sessions import warn_of_missing_bind
 from .deliveries import DISPATCHER
 from .runtime import INBOX, Sessions
 from .wiring import check_wiring
@@ -31,4 +32,5 @@ def sqs_handler(
     With less than `reserve_seconds` left, an invocation starts no further message.
     With `backfill`, messages that are older than the retention period are applied.
     """
+    warn_of_missing_bind(INBOX, sessions)
     return _FUNCTIONS.handler(consumer, sessions, reserve_seconds, backfill)

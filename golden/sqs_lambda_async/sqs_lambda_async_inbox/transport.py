@@ -11,6 +11,7 @@ from collections.abc import Callable
 from typing import Any
 
 from ._core.aio.brokers.aws_lambda.functions import Functions
+from ._core.aio.sessions import warn_of_missing_bind
 from ._core.brokers.aws_lambda.events import Response
 from .deliveries import DISPATCHER
 from .runtime import INBOX, Sessions
@@ -26,4 +27,5 @@ def sqs_handler(
 
     With less than `reserve_seconds` left, an invocation starts no further message.
     """
+    warn_of_missing_bind(INBOX, sessions)
     return _FUNCTIONS.handler(consumer, sessions, reserve_seconds)

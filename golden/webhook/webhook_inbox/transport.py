@@ -9,6 +9,7 @@ from dataclasses import replace
 
 from fastapi import APIRouter
 
+from ._core.aio.sessions import warn_of_missing_bind
 from ._core.aio.webhook.endpoint import Endpoint
 from ._core.webhook.fastapi_routes import OnGet, build_router
 from ._core.webhook.fastapi_routes import Verify as Verify
@@ -55,6 +56,7 @@ def webhooks(
     settings = replace(SETTINGS, success_status=success_status)
     routes = settings.routes(verify, on_get)
     endpoint = _new_endpoint(sessions, settings, id_from)
+    warn_of_missing_bind(INBOX, sessions)
     return build_router(endpoint, routes, verify, on_get, checks_at_startup=True)
 
 
