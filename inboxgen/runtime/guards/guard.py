@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from sqlalchemy import Connection, CursorResult, Dialect, Engine, Table, exc
+from sqlalchemy import Connection, Dialect, Engine, Insert, Table, Update, exc
 
 from ..classifier import Verdict
 from ..databases import Database
@@ -155,9 +155,11 @@ class GuardedDatabase(Database):
     def after_begin(self, guard: Guard, cursor: Any) -> None:
         """React to the first statement that leaves the driver in a transaction."""
 
-    def wrote_marker(self, guard: Guard, result: CursorResult[Any]) -> bool:
-        """Return whether a claim that raised no error wrote its row."""
-        return result.rowcount == 1
+    def claim(
+        self, connection: Connection, guard: Guard, statement: Insert | Update
+    ) -> bool:
+        """Execute a claim for `guard.marker`, and return whether it wrote its row."""
+        return connection.execute(statement, guard.marker).rowcount == 1
 
     def set_savepoint(self, connection: Connection) -> None:
         """Set a savepoint that disappears if the transaction ends."""

@@ -3,7 +3,7 @@
 import re
 from typing import Any
 
-from sqlalchemy import CursorResult, Dialect, exc
+from sqlalchemy import Connection, Dialect, Insert, Update, exc
 
 from ..databases.mssql import TRANCOUNT, SQLServer, skip_row_counts
 from . import AtomicityError
@@ -31,8 +31,11 @@ class GuardedSQLServer(SQLServer, GuardedDatabase):
             if row is not None:
                 guard.marker[guard.inbox.id] = int(row[0])
 
-    def wrote_marker(self, guard: Guard, result: CursorResult[Any]) -> bool:
+    def claim(
+        self, connection: Connection, guard: Guard, statement: Insert | Update
+    ) -> bool:
         """Look for the id, because SET NOCOUNT hides the row count."""
+        connection.execute(statement, guard.marker)
         return guard.inbox.id in guard.marker
 
     def check_server(self, guard: Guard) -> None:

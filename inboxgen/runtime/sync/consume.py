@@ -156,15 +156,13 @@ class Marking(Generic[_S, _R]):
             statement = step.statement[guard.database]
             guard.marker |= step.values
         try:
-            result = connection.execute(statement, guard.marker)
+            wrote = guard.database.claim(connection, guard, statement)
         except Exception as error:  # a handle_error listener can replace the DBAPIError
             fault = self.inbox.classifier.diagnose(error)
             if fault in _CONFLICTS:
                 return _Conflict(error, timed_out=fault is Fault.LOCK_WAIT)
             raise
-        if guard.database.wrote_marker(guard, result):
-            return None
-        return _Conflict(RefusedWithoutMarker())
+        return None if wrote else _Conflict(RefusedWithoutMarker())
 
     def _process(
         self,
