@@ -36,6 +36,12 @@ class RunArguments:
         """Add the arguments."""
         self._add_sources(parser)
         self._add_limits(parser)
+        parser.add_argument(
+            "--no-delivery-log",
+            action="store_true",
+            help="do not log processed messages; duplicates, failures and all other "
+            "outcomes are still logged",
+        )
 
     def broker_options(self, options: Namespace) -> dict[str, str | None]:
         """Return the values of the arguments that only this inbox's receivers know."""

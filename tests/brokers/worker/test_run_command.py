@@ -1,5 +1,6 @@
 """The command `run` reports mistakes at startup, and keeps going after that."""
 
+import logging
 import sys
 from dataclasses import replace
 from functools import partial
@@ -69,6 +70,34 @@ def test_a_mistaken_argument_is_a_usage_error(run, worker, arguments, expected):
     result = run(*arguments)
     assert result.code == 2
     assert expected in result.err
+
+
+@pytest.mark.parametrize("consumer", ["credit", "bulk"], ids=["single", "batched"])
+@pytest.mark.parametrize(("flags", "processed_lines"), [((), 2), (("--no-delivery-log",), 0)])
+def test_only_the_lines_for_processed_messages_can_be_turned_off(
+    run, package, worker, caplog, consumer, flags, processed_lines
+):
+    caplog.set_level(logging.INFO, package.__name__)
+    caplog.set_level(logging.NOTSET, f"{package.__name__}.processed")  # to have the level restored
+
+    def on_message(name):
+        if name == "bad":
+            raise ValueError("no such account")
+
+    def acknowledge(receiver, messages):
+        acknowledged.extend(messages)
+        if len(acknowledged) == 3:
+            worker.stop.set()
+
+    acknowledged = []
+    worker.on_message = on_message
+    worker.override(acknowledge=acknowledge)
+    for name in ("bad", "a", "b", "a"):
+        worker.send(name)
+    assert run(consumer, *flags, *BROKER).code == 0
+    assert caplog.text.count("processed: acknowledged") == processed_lines
+    assert caplog.text.count("duplicate: acknowledged") == 1
+    assert "ValueError: no such account: will be retried" in caplog.text
 
 
 def test_a_missing_client_names_its_requirement(run):

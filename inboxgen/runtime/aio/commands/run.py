@@ -5,7 +5,7 @@ from collections.abc import AsyncGenerator, Awaitable, Callable, Iterable
 from contextlib import aclosing
 from dataclasses import dataclass
 from functools import partial
-from logging import Logger
+from logging import WARNING, Logger
 from pathlib import Path
 from time import monotonic
 from typing import TypeVar
@@ -57,7 +57,7 @@ one process, run the command several times, on one host or on many.
         return WorkerEngineSetup(total_concurrency(options))
 
     async def run(self, sessions: _Sessions, options: Namespace) -> CommandResult:
-        """Consume messages until a signal arrives, and log one line per delivery."""
+        """Consume messages until a signal arrives."""
         client = self.arguments.client
         try:
             serve = self.import_serve(**self.arguments.broker_options(options))
@@ -69,6 +69,8 @@ one process, run the command several times, on one host or on many.
         consumers = [consumer for consumer, _ in options.subscriptions]
         await self.check_wiring(sessions, consumers)
         configure_logging(self.log)
+        if options.no_delivery_log:
+            self.dispatcher.processed_log.setLevel(WARNING)
         forward_client_errors(client.loggers, options.broker, self.log)
         await self._serve_until_signal(serve, sessions, options)
         return CommandResult({"stopped": True}, "stopped")

@@ -1,6 +1,7 @@
 """The interface through which a transport hands over its deliveries."""
 
 from collections.abc import AsyncGenerator, Sequence
+from logging import Logger
 from typing import Protocol
 
 from ...decoding.delivery import Delivery
@@ -18,6 +19,11 @@ class Dispatcher(Protocol):
     @property
     def settings(self) -> DeliverySettings:
         """The consumers, and the limits on their deliveries."""
+        ...
+
+    @property
+    def processed_log(self) -> Logger:
+        """The logger of processed messages, which can be turned off on its own."""
         ...
 
     async def handle(

@@ -47,6 +47,7 @@ class Call(NamedTuple, Generic[_K]):
     decoder: Decoder[_K]
     observer: Observer
     log: Logger
+    processed_log: Logger
 
     def lacks_key(self, item: Item) -> bool:
         """Return whether the item will be dead-lettered without a key."""
@@ -74,10 +75,11 @@ class Call(NamedTuple, Generic[_K]):
         trace: Exception | None = None,
     ) -> None:
         """Log what becomes of a message, with the traceback of `trace`."""
-        if not self.log.isEnabledFor(level):
+        log = self.processed_log if reason == "processed" else self.log
+        if not log.isEnabledFor(level):
             return
         details = (self.consumer, printable(key), reason, action.value)
-        self.log.log(level, "%s, %s: %s: %s", *details, exc_info=trace, stacklevel=2)
+        log.log(level, "%s, %s: %s: %s", *details, exc_info=trace, stacklevel=2)
 
 
 class Attempt(Protocol[_K]):

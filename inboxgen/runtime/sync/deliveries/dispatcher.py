@@ -2,6 +2,7 @@
 """The interface through which a transport hands over its deliveries."""
 
 from collections.abc import Generator, Sequence
+from logging import Logger
 from typing import Protocol
 
 from ...decoding.delivery import Delivery
@@ -19,6 +20,11 @@ class Dispatcher(Protocol):
     @property
     def settings(self) -> DeliverySettings:
         """The consumers, and the limits on their deliveries."""
+        ...
+
+    @property
+    def processed_log(self) -> Logger:
+        """The logger of processed messages, which can be turned off on its own."""
         ...
 
     def handle(

@@ -49,6 +49,7 @@ class Pipeline(Generic[_K]):
 
     settings: DeliverySettings
     log: Logger
+    processed_log: Logger
     decoder: Decoder[_K]
     rules: Rules
     attempts: Attempts[_K]
@@ -168,7 +169,8 @@ class Pipeline(Generic[_K]):
 
     def _call(self, sessions: Factory, consumer: str, backfill: bool) -> Call[_K]:
         observer = self.observers[consumer] if self.observers else _UNOBSERVED
-        return Call(sessions, consumer, backfill, self.decoder, observer, self.log)
+        logs = (self.log, self.processed_log)
+        return Call(sessions, consumer, backfill, self.decoder, observer, *logs)
 
     def _handle_each(
         self, call: Call[_K], deliveries: Sequence[Delivery]
