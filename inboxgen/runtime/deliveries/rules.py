@@ -65,7 +65,8 @@ class Rules:
         if lease is not None:  # wait for the other worker
             action, delay = self.while_in_progress, lease.total_seconds()
         else:
-            action, delay = self.action_for_outcome(outcome), _backoff_seconds(attempt)
+            action = self.action_for_outcome(outcome)
+            delay = 0 if action is Action.ACKNOWLEDGE else _backoff_seconds(attempt)
         return Ending(outcome, outcome.value, action, delay)
 
     def for_error(self, error: Exception, attempt: int) -> Ending:

@@ -3,7 +3,6 @@
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from logging import INFO
 from time import perf_counter
 from typing import Generic, NamedTuple, TypeVar
 
@@ -123,8 +122,7 @@ class BatchConsumer(Generic[_K, _M]):
                 pipeline.rules.action_for_outcome(result.outcome) is Action.ACKNOWLEDGE
             ):
                 call.observer.record(key, started, result.outcome.name.lower())
-                call.report(INFO, key, result.outcome.value, Action.ACKNOWLEDGE)
-                part.decision = Decision(Action.ACKNOWLEDGE, 0, {})
+                part.decision = call.acknowledge(key, result.outcome.value)
         for part, key, error in failed:
             if isinstance(error, AtomicityError):
                 # A retry could find a marker that has no effect. Record all of these

@@ -151,6 +151,8 @@ class Pipeline(Generic[_K]):
             observer.record(key, started, handled.outcome.name.lower())
             ending = self.rules.for_outcome(handled, attempt.number)
         announce_attempt(None)
+        if ending.action is Action.ACKNOWLEDGE:
+            return call.acknowledge(key, ending.reason)
         return await attempt.conclude(key, ending)
 
     async def fail(

@@ -152,6 +152,8 @@ class Pipeline(Generic[_K]):
             observer.record(key, started, handled.outcome.name.lower())
             ending = self.rules.for_outcome(handled, attempt.number)
         announce_attempt(None)
+        if ending.action is Action.ACKNOWLEDGE:
+            return call.acknowledge(key, ending.reason)
         return attempt.conclude(key, ending)
 
     def fail(

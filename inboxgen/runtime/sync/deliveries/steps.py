@@ -3,7 +3,7 @@
 
 from collections.abc import Sequence
 from contextlib import AbstractContextManager
-from logging import Logger
+from logging import INFO, Logger
 from typing import Any, Generic, NamedTuple, Protocol, TypeAlias, TypeVar
 
 from ...decoding.decoder import Decoder
@@ -67,6 +67,11 @@ class Call(NamedTuple, Generic[_K]):
         except Undecodable:
             return False
 
+    def acknowledge(self, key: _K | None, reason: str) -> Decision:
+        """Log a message that is finished, and so needs no counters or delay."""
+        self.report(INFO, key, reason, Action.ACKNOWLEDGE)
+        return Decision(Action.ACKNOWLEDGE, 0, {})
+
     def report(
         self,
         level: int,
@@ -98,7 +103,7 @@ class Attempt(Protocol[_K]):
         ...
 
     def conclude(self, key: _K | None, ending: Ending) -> Decision:
-        """Count and log the ending. `key` is None if it could not be read."""
+        """Count and log a failure. `key` is None if it could not be read."""
         ...
 
 

@@ -105,20 +105,19 @@ class TableAttempt(Generic[_K]):
         """Store a message that was not processed, and log the ending."""
         level = INFO if ending.error is None else ERROR
         trace = ending.error if ending.action is Action.RETRY else None
-        if ending.action is not Action.ACKNOWLEDGE:
-            try:
-                failure = self._record(key, ending)
-            except Exception as error:
-                ending = self._leave_unstored(ending, error)
-                level = ERROR
-            else:
-                if failure.dead:
-                    ending = ending._replace(action=self._attempts.action_when_stored)
-                elif failure.exhausted and self._attempts.in_framework:
-                    # There is nowhere else to keep it.
-                    ending = ending._replace(action=Action.RETRY)
-                elif failure.exhausted:
-                    return _leave_to_broker(ending.reason)
+        try:
+            failure = self._record(key, ending)
+        except Exception as error:
+            ending = self._leave_unstored(ending, error)
+            level = ERROR
+        else:
+            if failure.dead:
+                ending = ending._replace(action=self._attempts.action_when_stored)
+            elif failure.exhausted and self._attempts.in_framework:
+                # There is nowhere else to keep it.
+                ending = ending._replace(action=Action.RETRY)
+            elif failure.exhausted:
+                return _leave_to_broker(ending.reason)
         self.call.report(level, key, ending.reason, ending.action, trace)
         headers = self._headers(ending)
         return Decision(ending.action, ending.delay, headers, ending.is_outage)

@@ -163,7 +163,8 @@ class Loop(Generic[Raw]):
         if self.health.in_outage:
             return 1
         affordable = int(_PREFETCH_SECONDS / max(self._seconds_per_message, 1e-6))
-        wanted = max(affordable, self.subscription.batch_size)
+        size = self.subscription.batch_size
+        wanted = max(1, affordable // size) * size  # a remainder costs a transaction
         return min(wanted, self.channel.receiver.prefetch)
 
     def _dispatch(self, messages: list[Message[Raw]]) -> None:
