@@ -1,128 +1,102 @@
-"""The cost of consuming one message, relative to the same business write without an inbox.
+"""The throughput of the generated functions on PostgreSQL, and what the package costs other queries in its process.
 
-All variants share a driver and a session factory, and are interleaved so that background load affects them equally.
-
-Run: python -m tests.benchmarks.handler [messages per turn] [turns]
+Run: python -m tests.benchmarks.handler
 """
 
-from __future__ import annotations
-
-import sys
-import time
-from collections.abc import Callable
-from contextlib import ExitStack
-from functools import partial
+from argparse import ArgumentParser
 from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
-from types import ModuleType
-from uuid import uuid4
 
-from sqlalchemy import URL, create_engine, text
-from sqlalchemy.orm import Session, sessionmaker
+from tests.benchmarks.calls import Setup
+from tests.benchmarks.figures import Ratio, print_header, print_row, save
+from tests.benchmarks.latency import DELAYED, LOOPBACK, routes_to
+from tests.benchmarks.library import Database, Variant, add_arguments, generate, measure, url_text
+from tests.support.servers import POSTGRESQL_DRIVER, postgresql_database
 
-from tests.benchmarks import round_trips
-from tests.support.features import find_marker
-from tests.support.generated import generated
-from tests.support.servers import NoServer, mariadb_database, mysql_database, postgresql_database
-
-SPEC = """
-inbox: orders
-dialects: [postgresql, sqlite, mysql, mariadb]
-consumers: {credit: {}, email: {fast_path: true}}
-"""
-ORDER = text("INSERT INTO business_order (number, amount) VALUES (:number, :amount)")
+NEW = "`consume_*`"
+AGAINST_HAND = "`consume_*`, against the hand-written claim"
+ASYNCPG = "asyncpg `consume_*` with the worker's engine, against a default asyncpg engine"
 
 
-def place_order(session: Session, message: object) -> None:
-    """Perform the business write that all variants share."""
-    session.execute(ORDER, {"number": str(uuid4()), "amount": 10})
-
-
-def bare(sessions: sessionmaker[Session]) -> None:
-    """Consume a message without an inbox."""
-    with sessions() as session:
-        place_order(session, None)
-        session.commit()
-
-
-def ratios(url: URL, package: ModuleType, messages: int, turns: int) -> dict[str, list[float]]:
-    """Return each variant's time per message relative to the baseline, with one ratio per turn."""
-    engine = create_engine(url)
-    package.models.Base.metadata.create_all(engine)
-    with engine.begin() as connection:
-        connection.execute(text("CREATE TABLE business_order (number VARCHAR(40) PRIMARY KEY, amount INTEGER)"))
-    sessions = sessionmaker(engine)
-    taken = package.MessageKey(message_id=uuid4())
-
-    def handle(consumer: str = "credit", key: object = None) -> None:
-        key = key or package.MessageKey(message_id=uuid4())
-        package.runtime.consume(sessions, consumer, key, None, place_order)
-
-    def fast() -> None:
-        key = package.MessageKey(message_id=uuid4())
-        if not find_marker(package, sessions, "email", key):
-            handle("email", key)
-
-    def unguarded() -> None:
-        """Insert a marker without any guards, which is the lower bound for an inbox."""
-        marker = {"message_id": uuid4(), "consumer": "credit"}
-        with sessions() as session:
-            claim = package.runtime.INBOX.backends[session.connection().dialect.name].claim
-            assert session.connection().execute(claim, marker).rowcount == 1
-            place_order(session, None)
-            session.commit()
-
-    handle(key=taken)
-    variants: dict[str, Callable[[], None]] = {
-        "marker alone, no guards": unguarded,
-        "new message": handle,
-        "new message, fast_path": fast,
-        "duplicate": lambda: handle(key=taken),
+def comparisons(url, folders):
+    """Return the variant and its baseline for each row of the table."""
+    bare = Setup(url_text(url.set(drivername=POSTGRESQL_DRIVER)))
+    inbox = bare._replace(folder=folders["sync"])
+    bare_asyncpg = Setup(url_text(url.set(drivername="postgresql+asyncpg")))
+    inbox_asyncpg = bare_asyncpg._replace(folder=folders["async"], has_worker_engine=True)
+    plain = Variant(bare, "plain")
+    return {
+        "Hand-written `ON CONFLICT DO NOTHING`": (Variant(bare, "by_hand"), plain),
+        NEW: (Variant(inbox, "new"), plain),
+        AGAINST_HAND: (Variant(inbox, "new"), Variant(bare, "by_hand")),
+        "`consume_*`, 10% duplicates": (Variant(inbox, "some_duplicates"), plain),
+        "`consume_*`, only duplicates": (Variant(inbox, "duplicates"), plain),
+        "`consume_*` with `fast_path`": (Variant(inbox, "fast_path"), plain),
+        "`consume_*`, with a statement listener here and in the baseline": (
+            Variant(inbox._replace(has_listener=True), "new"),
+            Variant(bare._replace(has_listener=True), "plain"),
+        ),
+        "100 writes in one transaction, no inbox": (Variant(bare, "plain_batch"), plain),
+        "`batch: each`, 100 messages": (Variant(inbox, "each"), plain),
+        "`batch: each`, one of 100 fails": (Variant(inbox, "each_with_failure"), plain),
+        "`batch: whole`, 100 messages with `executemany`": (Variant(inbox, "whole"), plain),
+        ASYNCPG: (Variant(inbox_asyncpg, "new"), Variant(bare_asyncpg, "plain")),
     }
-    found: dict[str, list[float]] = {name: [] for name in variants}
-    without = partial(bare, sessions)
-    _seconds(without, messages)
-    for _ in range(turns):
-        for name, variant in variants.items():
-            seconds = _seconds(without, messages)
-            found[name].append(_seconds(variant, messages) / seconds)
-    engine.dispose()
-    return found
 
 
-def _seconds(variant: Callable[[], None], messages: int) -> float:
-    start = time.perf_counter()
-    for _ in range(messages):
-        variant()
-    return time.perf_counter() - start
+def compare_throughput(url, folders, database, options):
+    ratios = {}
+    rates = {}
+    with routes_to(url) as routes:
+        for name, route in routes.items():
+            rows = comparisons(url.set(**route), folders)
+            costs = measure([variant for pair in rows.values() for variant in pair], [database], options)
+            for title, (variant, baseline) in rows.items():
+                ratios[title, name] = Ratio.of(costs[baseline].seconds, costs[variant].seconds)
+            _, plain = rows[NEW]
+            rates[name] = 1 / median(costs[plain].seconds)
+    print_header("Throughput relative to no inbox", *routes)
+    print_row("No inbox, messages/s", *(f"{rate:,.0f}" for rate in rates.values()))
+    for title in rows:
+        print_row(title, *(ratios[title, name] for name in routes))
+    save("psycopg", ratios[NEW, DELAYED])
+    save("hand-written", ratios[AGAINST_HAND, LOOPBACK])
+    save("asyncpg", ratios[ASYNCPG, DELAYED])
 
 
-def main(messages: int = 200, turns: int = 15) -> None:
-    """Print the round trips, then the minimum, median and maximum ratio for each database and variant."""
-    round_trips.main()
-    package = generated(SPEC)
-    print(f"{turns} turns of {messages} messages; time per message relative to the write without an inbox")
-    print(f"{'database':<24}{'variant':<26}{'min':>7}{'median':>8}{'max':>10}")
-    with ExitStack() as stack:
-        folder = Path(stack.enter_context(TemporaryDirectory()))
-        urls = [URL.create("sqlite", database=str(folder / "orders.db"))]
-        for database, driver in (
-            (postgresql_database, "postgresql+psycopg"),
-            (mariadb_database, "mariadb+pymysql"),
-            (mysql_database, "mysql+pymysql"),
-        ):
-            try:
-                urls.append(stack.enter_context(database()).set(drivername=driver))
-            except NoServer as missing:
-                print(f"skipped: {missing}")
-        for url in urls:
-            for variant, found in ratios(url, package, messages, turns).items():
-                low = min(found)
-                middle = median(found)
-                high = max(found)
-                print(f"{url.drivername:<24}{variant:<26}{low:>7.2f}{middle:>8.2f}{high:>10.2f}")
+def compare_unrelated_queries(url, folders, database, options):
+    bare = Setup(url_text(url.set(drivername=POSTGRESQL_DRIVER)))
+    inbox = bare._replace(folder=folders["sync"])
+    rows = {
+        "That has imported the package": inbox,
+        "That has also delivered messages": inbox._replace(first_path="new"),
+        "Without the package, which shows the noise": bare._replace(copy=1),
+    }
+    costs = measure(
+        [Variant(setup, "plain") for setup in (bare, *rows.values())], [database], options, on_one_core=True
+    )
+    baseline = costs[Variant(bare, "plain")].cpu_seconds
+    print_header("An unrelated one-statement transaction in a process", "Extra CPU time")
+    for title, setup in rows.items():
+        middle, low, high = (ratio - 1 for ratio in Ratio.of(costs[Variant(setup, "plain")].cpu_seconds, baseline))
+        print_row(title, f"{middle:+.1%} ({low:+.1%} to {high:+.1%})")
+
+
+def main():
+    parts = {"throughput": compare_throughput, "unrelated": compare_unrelated_queries}
+    parser = ArgumentParser(description=__doc__)
+    parser.add_argument("--only", choices=parts, help="print only this table")
+    add_arguments(parser, rounds=7, seconds=4)
+    options = parser.parse_args()
+
+    with TemporaryDirectory() as name, postgresql_database() as url:
+        folders = {api: generate(Path(name, api), api=api, dialects=["postgresql"]) for api in ("sync", "async")}
+        database = Database(url.set(drivername=POSTGRESQL_DRIVER), folders["sync"])
+        for part in [options.only] if options.only else parts:
+            parts[part](url, folders, database, options)
+    print(f"\nThe median and range of {options.rounds} rounds.")
 
 
 if __name__ == "__main__":
-    main(*map(int, sys.argv[1:]))
+    main()

@@ -38,6 +38,7 @@ class SharedTopic:
     kind = "kafka"
     client = "confluent-kafka"
     api = "sync"
+    driver = "psycopg"
     name = TOPIC
 
     def __init__(self, nodes):
@@ -52,9 +53,9 @@ class SharedTopic:
         for future in self._admin.create_topics(topics).values():
             future.result()
 
-    def publish(self, count):
-        """Make the topic hold at least `count` records."""
-        while self.count < count:
+    def publish(self, amounts):
+        """Make the topic hold the records up to the end of this range."""
+        while self.count < amounts.stop:
             body = json.dumps({"amount": self.count})
             headers = {"message_id": str(uuid4())}
             self._producer.produce(TOPIC, body, partition=self.count % len(REPLICAS), headers=headers)
@@ -62,7 +63,7 @@ class SharedTopic:
 
     def feed(self, stop):
         while not stop.wait(1 / RECORDS_PER_SECOND):
-            self.publish(self.count + 1)
+            self.publish(range(self.count + 1))
 
     def is_replicated(self):
         with suppress(KafkaException):

@@ -1,6 +1,6 @@
 """The baseline of the worker benchmark: consumers without an inbox, retries or logging.
 
-Each commits one INSERT per message, and then acknowledges the message.
+Each commits one INSERT per message. Like the worker, it receives and acknowledges many messages at once.
 """
 
 import asyncio
@@ -10,19 +10,15 @@ import sys
 from inspect import iscoroutinefunction
 from urllib.parse import urlsplit
 
-from sqlalchemy import create_engine, text
+from sqlalchemy import create_engine
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
+from tests.benchmarks.ledger import handle, handle_async
+
+# The worker's defaults.
 PREFETCH = 50
-
-
-def handle(session, message):
-    session.execute(text("INSERT INTO ledger (amount) VALUES (:amount)"), {"amount": int(message["amount"])})
-
-
-async def handle_async(session, message):
-    await session.execute(text("INSERT INTO ledger (amount) VALUES (:amount)"), {"amount": int(message["amount"])})
+KAFKA_PREFETCH = 500
 
 
 def consume_rabbitmq(sessions, url, queue):
@@ -33,7 +29,9 @@ def consume_rabbitmq(sessions, url, queue):
     for method, _, body in channel.consume(queue):
         with sessions.begin() as session:
             handle(session, json.loads(body))
-        channel.basic_ack(method.delivery_tag)
+        # After half of the window, so that the broker refills it while the other half is processed.
+        if method.delivery_tag % (PREFETCH // 2) == 0:
+            channel.basic_ack(method.delivery_tag, multiple=True)
 
 
 def consume_kafka(sessions, url, topic):
@@ -48,12 +46,14 @@ def consume_kafka(sessions, url, topic):
     consumer = Consumer(settings)
     consumer.subscribe([topic])
     while True:
-        record = consumer.poll()
-        if record.error():
-            continue
-        with sessions.begin() as session:
-            handle(session, json.loads(record.value()))
-        consumer.store_offsets(record)  # the client commits it in the background
+        latest = {}
+        for record in [consumer.poll(), *consumer.consume(KAFKA_PREFETCH - 1, timeout=0)]:
+            if not record.error():
+                with sessions.begin() as session:
+                    handle(session, json.loads(record.value()))
+                latest[record.partition()] = record
+        for record in latest.values():
+            consumer.store_offsets(record)  # the client commits it in the background
 
 
 async def consume_nats(sessions, url, stream):
@@ -62,10 +62,12 @@ async def consume_nats(sessions, url, stream):
     connection = await nats.connect(url)
     subscription = await connection.jetstream().pull_subscribe(stream, "plain")
     while True:
-        for message in await subscription.fetch(PREFETCH, timeout=600):
+        messages = await subscription.fetch(PREFETCH, timeout=600)
+        for message in messages:
             async with sessions.begin() as session:
                 await handle_async(session, json.loads(message.data))
-            await message.ack()
+        for message in messages:
+            await message.ack()  # the client buffers these, and sends them together
 
 
 async def consume_redis(sessions, url, stream):
@@ -75,10 +77,10 @@ async def consume_redis(sessions, url, stream):
     await client.xgroup_create(stream, "plain", "0")
     while True:
         for _, entries in await client.xreadgroup("plain", "plain", {stream: ">"}, PREFETCH, block=1000):
-            for entry_id, fields in entries:
+            for _, fields in entries:
                 async with sessions.begin() as session:
                     await handle_async(session, fields)
-                await client.xack(stream, "plain", entry_id)
+            await client.xack(stream, "plain", *(entry_id for entry_id, _ in entries))
 
 
 def main(broker, source):

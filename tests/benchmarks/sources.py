@@ -1,4 +1,7 @@
-"""Temporary queues, topics and streams that the worker benchmark fills in bulk."""
+"""Temporary queues, topics and streams that the worker benchmark fills in bulk.
+
+Each also names the kind of worker that reads it. The two asynchronous ones use different database drivers.
+"""
 
 import asyncio
 import json
@@ -15,8 +18,10 @@ from tests.brokers.transport.servers import kafka_settings, server_url
 
 NATS_URL = os.environ.get("INBOXGEN_TEST_NATS_URL", "nats://127.0.0.1:4222")
 REDIS_URL = os.environ.get("INBOXGEN_TEST_REDIS_URL", "redis://127.0.0.1:6379")
-MESSAGE = {"amount": 1}
-BODY = json.dumps(MESSAGE).encode()
+
+
+def body(amount):
+    return json.dumps({"amount": amount}).encode()
 
 
 class RabbitQueue:
@@ -24,6 +29,7 @@ class RabbitQueue:
     kind = "rabbitmq"
     client = "pika"
     api = "sync"
+    driver = "psycopg"
 
     def __init__(self, name):
         self.name = name
@@ -41,10 +47,10 @@ class RabbitQueue:
         self._channel.queue_declare(name, durable=True, arguments=arguments)
         self._channel.tx_select()
 
-    def publish(self, count):
-        for _ in range(count):
+    def publish(self, amounts):
+        for amount in amounts:
             properties = pika.BasicProperties(message_id=str(uuid4()), delivery_mode=pika.DeliveryMode.Persistent)
-            self._channel.basic_publish("", self.name, BODY, properties)
+            self._channel.basic_publish("", self.name, body(amount), properties)
         self._channel.tx_commit()
 
     def close(self):
@@ -58,6 +64,7 @@ class KafkaTopic:
     kind = "kafka"
     client = "confluent-kafka"
     api = "sync"
+    driver = "psycopg"
 
     def __init__(self, name):
         self.name = name
@@ -68,9 +75,9 @@ class KafkaTopic:
         for future in self._admin.create_topics([NewTopic(topic, 1) for topic in self._topics]).values():
             future.result()
 
-    def publish(self, count):
-        for _ in range(count):
-            self._producer.produce(self.name, BODY, headers={"message_id": str(uuid4())})
+    def publish(self, amounts):
+        for amount in amounts:
+            self._producer.produce(self.name, body(amount), headers={"message_id": str(uuid4())})
         self._producer.flush()
 
     def close(self):
@@ -83,16 +90,17 @@ class NatsStream:
     kind = "nats"
     client = "nats-py"
     api = "async"
+    driver = "psycopg"
 
     def __init__(self, name):
         self.name = name
         self.url = NATS_URL
         self._call(lambda jetstream: jetstream.add_stream(name=name, subjects=[name]))
 
-    def publish(self, count):
+    def publish(self, amounts):
         async def publish_all(jetstream):
-            for _ in range(count):
-                await jetstream.publish_async(self.name, BODY, headers={"Nats-Msg-Id": str(uuid4())})
+            for amount in amounts:
+                await jetstream.publish_async(self.name, body(amount), headers={"Nats-Msg-Id": str(uuid4())})
             await jetstream.publish_async_completed()
 
         self._call(publish_all)
@@ -118,16 +126,17 @@ class RedisStream:
     kind = "redis"
     client = "faststream"
     api = "async"
+    driver = "asyncpg"
 
     def __init__(self, name):
         self.name = name
         self.url = REDIS_URL
         self._client = redis.Redis.from_url(self.url)
 
-    def publish(self, count):
+    def publish(self, amounts):
         pipeline = self._client.pipeline(transaction=False)
-        for _ in range(count):
-            pipeline.xadd(self.name, {"message_id": str(uuid4()), **MESSAGE})
+        for amount in amounts:
+            pipeline.xadd(self.name, {"message_id": str(uuid4()), "amount": amount})
         pipeline.execute()
 
     def close(self):

@@ -6,6 +6,7 @@ Run: python -m tests.benchmarks.worker_memory
 from argparse import ArgumentParser
 
 from tests.benchmarks.consumer_process import BATCH, SINGLE, running
+from tests.benchmarks.figures import print_header, print_row
 from tests.benchmarks.sources import SOURCES
 
 CHECKPOINTS = (10_000, 50_000, 100_000)
@@ -27,11 +28,10 @@ def main():
     parser.add_argument("--no-batch", action="store_true", help="use a consumer without `batch: each`")
     options = parser.parse_args()
 
-    print("| Broker |", " | ".join(f"MiB after {total:,}" for total in CHECKPOINTS), "|")
-    print("|---|" + "---|" * len(CHECKPOINTS))
+    print_header("Broker", *(f"MiB after {total:,}" for total in CHECKPOINTS))
     for broker in options.brokers:
         sizes = measure(SOURCES[broker], SINGLE if options.no_batch else BATCH)
-        print(f"| {SOURCES[broker].title} |", " | ".join(f"{size:.1f}" for size in sizes), "|", flush=True)
+        print_row(SOURCES[broker].title, *(f"{size:.1f}" for size in sizes))
 
 
 if __name__ == "__main__":

@@ -1,0 +1,24 @@
+"""The business write of the throughput benchmarks. Baselines and handlers call the same functions."""
+
+from sqlalchemy import text
+
+WRITE = text("INSERT INTO ledger (amount) VALUES (:amount)")
+
+
+def handle(session, message):
+    session.execute(WRITE, {"amount": int(message["amount"])})
+
+
+async def handle_async(session, message):
+    await session.execute(WRITE, {"amount": int(message["amount"])})
+
+
+def handle_batch(session, messages):
+    session.execute(WRITE, [{"amount": int(message["amount"])} for message in messages])
+
+
+def install_handler(package_folder, consumer, function):
+    """Make one of the functions above the handler of a generated consumer."""
+    name = "handle_batch" if function is handle_batch else "handle"
+    source = f"from {__name__} import {function.__name__} as {name}\n"
+    (package_folder / "handlers" / f"{consumer}.py").write_text(source)
