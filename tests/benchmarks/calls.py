@@ -5,7 +5,9 @@ Each path has its own engine, so that no path disturbs the prepared statements o
 """
 
 import asyncio
+import gc
 import json
+import logging
 import sys
 from importlib import import_module
 from time import perf_counter, process_time
@@ -157,6 +159,7 @@ class Server:
     def take_turn(self, path):
         if path not in self._paths:
             self._paths[path] = Paths(self._create_sessions(), self._inbox)
+            gc.collect()  # otherwise the imports cause a full collection in some measured turn
         turn = getattr(self._paths[path], path)()
         started, cpu_started = perf_counter(), process_time()
         if self._is_async:
@@ -194,6 +197,7 @@ async def _worker_sessions(url):
 
 
 def main():
+    logging.getLogger().addHandler(logging.NullHandler())  # hides the warnings about the failing message
     with asyncio.Runner() as runner:
         server = Server(Setup(*json.loads(sys.stdin.readline())), runner)
         for line in sys.stdin:
