@@ -1,7 +1,7 @@
 """The arguments of the command `run`."""
 
 import os
-from argparse import ArgumentParser, ArgumentTypeError, Namespace
+from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, Namespace
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -9,6 +9,11 @@ from ..commands.results import UsageError
 from .health import STALL_SECONDS
 
 UNCHANGED_TOPIC_IDS = "KAFKA_UNCHANGED_TOPIC_IDS"  # the default of its flag
+
+_BACKFILL_HELP = (
+    "process records that are older than the retention period and have no marker, "
+    "although they may have been processed before"
+)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,7 +70,7 @@ class RunArguments:
             default=os.environ.get("BROKER_URL"),
             help="URL of the broker (default: $BROKER_URL)",
         )
-        parser.set_defaults(declare=False, backfill=False)  # if they are not offered
+        parser.set_defaults(declare=False)  # if it is not offered
         if self.client.declares:
             parser.add_argument(
                 "--declare",
@@ -95,13 +100,13 @@ class RunArguments:
             help="the most messages to receive at once, per unit of concurrency "
             "(default: depends on the broker)",
         )
-        if self.checks_age:
-            parser.add_argument(
-                "--backfill",
-                action="store_true",
-                help="process records that are older than the retention period and "
-                "have no marker, although they may have been processed before",
-            )
+        # Without the check, old records are processed anyway. The flag is hidden then,
+        # but still accepted, because earlier releases offered it on RabbitMQ.
+        parser.add_argument(
+            "--backfill",
+            action="store_true",
+            help=_BACKFILL_HELP if self.checks_age else SUPPRESS,
+        )
         parser.add_argument(
             "--grace",
             type=float,

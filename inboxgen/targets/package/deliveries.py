@@ -11,6 +11,8 @@ from inboxgen.targets.package.shared import SharedContext
 
 # The field of the body that a preset's producer changes when it resends a message.
 _BODY_COUNTERS = {"pubsub": "deliveryAttempt", "stripe": "pending_webhooks"}
+# These report when they stored a message. RabbitMQ's `timestamp` property is whatever the producer sets.
+_BROKERS_WITH_TIMESTAMPS = ("kafka", "sqs", "azure-service-bus", "nats", "redis")
 
 
 @dataclass(frozen=True)
@@ -73,8 +75,7 @@ class DeliveriesContext(DispatchContext):
     @property
     def checks_age(self) -> bool:
         """Whether the worker looks for records that are older than the retention period."""
-        has_broker_timestamp = not self.client.integration_call or self.client.broker == "sqs"
-        return self.inbox.retention is not None and has_broker_timestamp
+        return self.inbox.retention is not None and self.client.broker in _BROKERS_WITH_TIMESTAMPS
 
     @property
     def batches(self) -> list[Consumer]:

@@ -19,7 +19,7 @@ inbox: orders
 dialects: [postgresql, sqlite]
 key: {message_id: string(100)}
 consumers: {credit: {batch: each}}
-broker: {kind: rabbitmq, client: pika}
+broker: {kind: azure-service-bus, client: azure-servicebus}
 retention: 30d
 dead_letters: {max_failures: 3}
 """
