@@ -25,6 +25,7 @@ _REASONS: dict[Loc, str] = {
     ("consumers", "broker_name"): _NO_WORKER,
     ("consumers", "handles"): _NO_DECODING,
     ("consumers", "ignore"): _NO_DECODING,
+    ("consumers", "tombstones"): _NO_DECODING,
     ("consumers", "ignore_older"): _NO_DECODING,
     ("consumers", "fingerprint"): _NO_DECODING,
     ("consumers", "result"): _NO_HANDLER,

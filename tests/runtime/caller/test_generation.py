@@ -48,6 +48,8 @@ DEDUPLICATE = "    with sessions.begin() as session, deduplicate_credit(session,
         (CALLER.replace("{}", "{effect: external}"), "effect"),
         (CALLER.replace("{}", "{effect: natural}\n  email: {}"), "effect"),
         (CALLER.replace("{}", "{fingerprint: all}"), "fingerprint"),
+        (CALLER.replace("{}", "{tombstones: ignore}"), "tombstones"),
+        (CALLER.replace("{}", "{tombstones: Deleted}"), "tombstones"),
     ],
     ids=lambda value: "" if "\n" in value else value,
 )
