@@ -5,14 +5,19 @@ from __future__ import annotations
 import re
 
 from inboxgen.brokers import client_of
-from inboxgen.dialects.drivers import SQLALCHEMY_FOR_ALL_DRIVERS, minimum_sqlalchemy
+from inboxgen.dialects.drivers import SQLALCHEMY_FOR_ALL_DRIVERS, SQLALCHEMY_FOR_MSSQL_PYTHON, minimum_sqlalchemy
 from inboxgen.model import Inbox
 from inboxgen.repository.decisions import Action
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.project import dependencies, project_folders
 
-# The distributions of the synchronous drivers that do not work with the oldest supported SQLAlchemy.
-_NEED_NEWER_SQLALCHEMY = {"psycopg", "pg8000", "mysqlclient", "mysql-connector-python", "mariadb"}
+# The SQLAlchemy that a driver's distribution needs, if that can be newer than what the spec needs.
+_SQLALCHEMY_BY_DRIVER = {
+    **dict.fromkeys(
+        ("psycopg", "pg8000", "mysqlclient", "mysql-connector-python", "mariadb"), SQLALCHEMY_FOR_ALL_DRIVERS
+    ),
+    "mssql-python": SQLALCHEMY_FOR_MSSQL_PYTHON,
+}
 _VERSION = r"(\d+(?:\.\d+)*)"
 
 
@@ -23,8 +28,8 @@ def dependency_steps(inbox: Inbox, plan: Plan) -> list[str]:
     changes = []
     # An undeclared SQLAlchemy is not reported, because libraries such as SQLModel install it.
     if plan.before is None and "sqlalchemy" in declared:
-        needs_newer = declared.keys() & _NEED_NEWER_SQLALCHEMY
-        version = SQLALCHEMY_FOR_ALL_DRIVERS if needs_newer else minimum_sqlalchemy(inbox)
+        for_drivers = [version for driver, version in _SQLALCHEMY_BY_DRIVER.items() if driver in declared]
+        version = max([minimum_sqlalchemy(inbox), *for_drivers], key=_numbers)
         changes += _changes(f"SQLAlchemy>={version}", declared)
     client = client_of(inbox)
     created = {step.path for step in plan.changes if step.action is Action.CREATE}

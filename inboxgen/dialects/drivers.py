@@ -12,8 +12,9 @@ from types import MappingProxyType
 
 from inboxgen.model import Api, Dialect, Inbox
 
-# Every driver works with this version of SQLAlchemy.
+# Every driver for which this version of SQLAlchemy has a dialect works with it.
 SQLALCHEMY_FOR_ALL_DRIVERS = "2.0.40"
+SQLALCHEMY_FOR_MSSQL_PYTHON = "2.1"  # the first with a dialect for it
 # These drivers also work with older versions, which read an INSERT's row count only after closing the cursor.
 OLDEST_SQLALCHEMY = "2.0.23"
 DRIVERS_FOR_OLDEST_SQLALCHEMY = ("psycopg2", "sqlite3", "pymysql")
@@ -89,6 +90,8 @@ DRIVERS: Mapping[str, Driver] = MappingProxyType(
 
 def minimum_sqlalchemy(inbox: Inbox) -> str:
     """Return the oldest version of SQLAlchemy with which the package has a working driver for each dialect."""
+    if drivers_for(Dialect.MSSQL, inbox.drivers) == ("mssql-python",):
+        return SQLALCHEMY_FOR_MSSQL_PYTHON
     drivers = [name for name in inbox.drivers if name in DRIVERS_FOR_OLDEST_SQLALCHEMY]
     if inbox.caller_transaction or not all(drivers_for(dialect, drivers) for dialect in inbox.dialects):
         return SQLALCHEMY_FOR_ALL_DRIVERS

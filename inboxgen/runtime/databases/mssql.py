@@ -40,6 +40,8 @@ class SQLServer(Database):
     known_drivers: ClassVar[Mapping[str, Driver]] = {
         "pyodbc": Driver(),
         "pymssql": Driver(_pymssql_autocommits),
+        # Only SQLAlchemy 2.1 can create its engine. The import does not require that
+        # version, because the package may be used with another database.
         "mssqlpython": Driver(),
         "aioodbc": Driver(),
     }

@@ -71,6 +71,7 @@ def test_metadata_that_is_passed_as_an_argument(tmp_path):
         ("SQLAlchemy==2.0.9", ["upgrade SQLAlchemy from 2.0.9 to 2.0.23 or later and add flask>=3.1"]),
         ("SQLAlchemy==2.0.23\nFlask\npsycopg2-binary", []),
         ("SQLAlchemy==2.0.23\nFlask\npsycopg[binary]", ["upgrade SQLAlchemy from 2.0.23 to 2.0.40 or later"]),
+        ("SQLAlchemy==2.0.40\nFlask\npsycopg\nmssql-python", ["upgrade SQLAlchemy from 2.0.40 to 2.1 or later"]),
         ("Flask==3.0.0", ["upgrade flask from 3.0.0 to 3.1 or later"]),
         ("SQLAlchemy==2.0.40\nFlask>=2", []),
     ],
@@ -79,6 +80,12 @@ def test_missing_and_outdated_dependencies(tmp_path, requirements, expected):
     tree = repository(tmp_path, {"requirements.txt": requirements, "db/env.py": ENV})
     output = tree.generate(spec=SPEC + "broker: {kind: webhook, client: flask}\n")
     assert re.findall("in your dependencies, (.*)", output) == expected
+
+
+def test_a_spec_whose_only_driver_is_mssql_python_needs_sqlalchemy_2_1(tmp_path):
+    tree = repository(tmp_path, {"requirements.txt": "SQLAlchemy==2.0.40", "db/env.py": ENV})
+    output = tree.generate(spec="inbox: orders\ndialects: [mssql]\ndrivers: [mssql-python]\nconsumers: [credit]\n")
+    assert "upgrade SQLAlchemy from 2.0.40 to 2.1 or later" in output
 
 
 def test_formatting_for_python_3_14_is_not_an_edit(tmp_path):
