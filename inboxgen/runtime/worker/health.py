@@ -14,14 +14,13 @@ class Health:
 
     def __init__(self, consumer: str, stall_seconds: float, log: Logger) -> None:
         self.is_receiving = False
-        self.is_blocked = False
         self._consumer = consumer
         self._stall_seconds = stall_seconds
         self._log = log
         self._progress_at = monotonic()
         self._outage_ends = 0.0
         self._was_stalled = False
-        self._is_at_limit = False
+        self._is_blocked = False
         self._next_limit_log = 0.0
 
     @property
@@ -45,13 +44,13 @@ class Health:
         if is_outage:
             self._outage_ends = self._progress_at + delay + _OUTAGE_MARGIN_SECONDS
 
-    def record_limit(self, problem: str | None) -> None:
-        """Record and log the limit that keeps new messages out, or that none does."""
-        self._is_at_limit = problem is not None
-        if self._is_at_limit and monotonic() >= self._next_limit_log:
+    def record_blockage(self, by_broker: bool, limit: str | None) -> None:
+        """Record whether the broker or a limit holds messages up, and log the limit."""
+        self._is_blocked = by_broker or limit is not None
+        if limit is not None and monotonic() >= self._next_limit_log:
             self._next_limit_log = monotonic() + _LIMIT_LOG_SECONDS
             self._log.error(
-                "%s: failing messages block all others: %s", self._consumer, problem
+                "%s: failing messages block all others: %s", self._consumer, limit
             )
 
     def check(self) -> bool:
@@ -65,5 +64,5 @@ class Health:
                 self._stall_seconds,
             )
         self._was_stalled = is_stalled
-        is_failing = is_stalled or self.in_outage or self.is_blocked
-        return self.is_receiving and not is_failing and not self._is_at_limit
+        is_failing = is_stalled or self.in_outage or self._is_blocked
+        return self.is_receiving and not is_failing

@@ -102,8 +102,7 @@ class Loop(Generic[Raw]):
         finally:
             self._queue_for_turn(backlog.next_suspect())
             self._isolation.end_turn(self)
-        self.health.is_blocked = self.channel.is_blocked
-        self.health.record_limit(self._reached_limit())
+        self.health.record_blockage(self.channel.is_blocked, self._reached_limit())
         if self._pause_seconds:
             tasks.wait(self._stop, self._pause_seconds)
             self._pause_seconds = 0
