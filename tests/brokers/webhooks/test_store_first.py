@@ -1,6 +1,7 @@
 """A request's items are recoverable before the first handler runs, and leave no row once they are applied."""
 
 import json
+import logging
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, contextmanager
@@ -215,7 +216,7 @@ def test_purge_keeps_the_marker_of_a_waiting_duplicate(server):
 @on_every_database
 @both_decoders
 @pytest.mark.reduced_matrix("each-*", "*-postgresql")
-def test_simultaneous_copies_are_accepted_and_leave_no_row(server):
+def test_simultaneous_copies_are_accepted_and_leave_no_row(server, caplog):
     copies = 14
     together = Barrier(copies)
 
@@ -226,7 +227,13 @@ def test_simultaneous_copies_are_accepted_and_leave_no_row(server):
     server.post_batch()  # imports the modules
     with ThreadPoolExecutor(copies) as pool:
         for ids in ("a", "bcd"):
-            assert list(pool.map(send, [ids] * copies, range(copies))) == [204] * copies
+            caplog.clear()
+            statuses = list(pool.map(send, [ids] * copies, range(copies)))
+            # InnoDB can roll back a copy to end a deadlock. Nothing else may make the provider resend one.
+            errors = [record.getMessage() for record in caplog.records if record.levelno >= logging.ERROR]
+            assert statuses.count(503) <= sum("Deadlock found" in error for error in errors), errors
+            statuses = [server.post_batch(*ids) if status == 503 else status for status in statuses]
+            assert statuses == [204] * copies
     assert (server.effects, server.rows) == (Counter("abcd"), [])
 
 
