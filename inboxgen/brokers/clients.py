@@ -100,7 +100,7 @@ _SERVICE_BUS = {
 }
 _NATS = {
     Action.ACKNOWLEDGE: "`ack`",
-    Action.RETRY: "`nack` with the delay; NATS counts the failure",
+    Action.RETRY: "`nack` with the delay; the worker counts the failure",
     Action.BACK_OFF: _RETRY_IN_WORKER,
     Action.DEAD_LETTER: "publish a confirmed copy with the reason to the stream `<stream>-<durable>-dead`, then `ack`",
 }
@@ -108,7 +108,7 @@ _REDIS = {
     Action.ACKNOWLEDGE: "`XACK`",
     Action.RETRY: "`XCLAIM` sets the failure count, and an idle time that makes the entry claimable after the delay",
     Action.BACK_OFF: "retry, and pause this subscription during the delay",
-    Action.DEAD_LETTER: "add a copy with the reason to the stream `<stream>:<consumer>:dead`, then `XACK`",
+    Action.DEAD_LETTER: "add a copy with the reason to the stream `<stream>:<group>:dead`, then `XACK`",
 }
 
 CLIENTS = (

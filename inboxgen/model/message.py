@@ -6,7 +6,7 @@ import hashlib
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-# Increment this when the generated fingerprint.py or results.py changes how it serializes a value.
+# Increment this when runtime/features/fingerprints.py or the generated results.py changes how it serializes a value.
 _SERIALIZATION_VERSION = 1
 _ROOTS = ("body", "header", "key", "property", "whole_body")
 

@@ -275,7 +275,7 @@ def _check_existing(spec: shape.Spec, report: Report, settings: shape.Table, nam
 
 
 def _check_apostrophes(spec: shape.Spec, report: Report, settings: shape.Table) -> None:
-    # Only adopted tables are affected: they may use BIGSERIAL, whereas generated tables use an identity column.
+    # An existing table may use BIGSERIAL, if adopted or created by release 0.1. A new one has an identity column.
     if not settings.was or Dialect.POSTGRESQL not in spec.dialects or spec.migrations == "none":
         return
     for key, name in (("name", settings.name), ("schema", settings.schema_)):
