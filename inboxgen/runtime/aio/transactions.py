@@ -2,7 +2,7 @@
 
 from abc import ABC, abstractmethod
 from collections.abc import AsyncGenerator, Callable
-from contextlib import AbstractAsyncContextManager, asynccontextmanager, closing
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import lru_cache
 from logging import Logger
 from typing import Generic, TypeVar, cast
@@ -84,19 +84,21 @@ async def new_transaction(
         await session.begin()
         connection = await session.connection(bind_arguments=dict(inbox.bind))
         guard = Guard(inbox, session.sync_session, core_connection(connection))
-        with closing(guard):
+        try:
+            yield session, connection, guard
+            if warning is not None:
+                _warn_once(inbox.log, warning)
+            if database.rolls_back_by_closing and connection.in_transaction():
+                await _close_uncommitted(inbox, session, connection)
+        except Exception as error:
+            await _after_error(session, connection, guard, error)
+            raise
+        finally:
             try:
-                yield session, connection, guard
-                if warning is not None:
-                    _warn_once(inbox.log, warning)
-                if database.rolls_back_by_closing and connection.in_transaction():
-                    await _close_uncommitted(inbox, session, connection)
-            except Exception as error:
-                await _after_error(session, connection, guard, error)
-                raise
-            finally:
                 if needs_rollback(session):
                     await _roll_back(inbox, session)
+            finally:
+                guard.close()
 
 
 async def commit(session: AsyncSession, guard: Guard) -> None:

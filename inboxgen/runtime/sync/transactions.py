@@ -3,7 +3,7 @@
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Generator
-from contextlib import AbstractContextManager, closing, contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from functools import lru_cache
 from logging import Logger
 from typing import Generic, TypeVar, cast
@@ -82,19 +82,21 @@ def new_transaction(
         session.begin()
         connection = session.connection(bind_arguments=dict(inbox.bind))
         guard = Guard(inbox, session, core_connection(connection))
-        with closing(guard):
+        try:
+            yield session, connection, guard
+            if warning is not None:
+                _warn_once(inbox.log, warning)
+            if database.rolls_back_by_closing and connection.in_transaction():
+                _close_uncommitted(inbox, session, connection)
+        except Exception as error:
+            _after_error(session, connection, guard, error)
+            raise
+        finally:
             try:
-                yield session, connection, guard
-                if warning is not None:
-                    _warn_once(inbox.log, warning)
-                if database.rolls_back_by_closing and connection.in_transaction():
-                    _close_uncommitted(inbox, session, connection)
-            except Exception as error:
-                _after_error(session, connection, guard, error)
-                raise
-            finally:
                 if needs_rollback(session):
                     _roll_back(inbox, session)
+            finally:
+                guard.close()
 
 
 def commit(session: Session, guard: Guard) -> None:
