@@ -154,6 +154,23 @@ def test_a_batch_stops_only_the_group_that_failed(worker):
     assert "a3" not in worker.attempts
 
 
+def test_a_batch_consumer_receives_whole_batches(worker):
+    limits = []
+    receive = worker.receiver_class(holds=False).receive
+
+    def record_limit(receiver, limit, timeout):
+        limits.append(limit)
+        return receive(receiver, min(limit, 20), timeout)
+
+    # With `records_attempts`, the first message is not received alone.
+    worker.override(receive=record_limit, default_prefetch=100_000, records_attempts=True)
+    for number in range(300):
+        worker.send(f"m{number}")
+    with worker.running("bulk"):
+        worker.wait_for("acknowledge", "m299")
+    assert {limit % 100 for limit in limits} == {0}
+
+
 @pytest.mark.parametrize("consumer", ["credit", "bulk"])
 def test_a_held_message_delays_only_its_group(worker, consumer):
     for name in ("a1", "a2", "b1"):
