@@ -10,6 +10,7 @@ from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
 from ...definition import Key
+from ...deliveries.counters import REASON_HEADER
 from ...deliveries.decisions import Action, Decision
 from ...deliveries.rules import Ending, Handled
 from ...text import printable
@@ -69,7 +70,7 @@ class Call(NamedTuple, Generic[_K]):
     def acknowledge(self, key: _K | None, reason: str) -> Decision:
         """Log a message that is finished, and so needs no counters or delay."""
         self.report(INFO, key, reason, Action.ACKNOWLEDGE)
-        return Decision(Action.ACKNOWLEDGE, 0, {})
+        return Decision(Action.ACKNOWLEDGE, 0, {REASON_HEADER: reason})
 
     def report(
         self,
