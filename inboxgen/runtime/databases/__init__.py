@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, TypeVar
 
 import sqlalchemy as sa
 from sqlalchemy.ext.compiler import compiles
@@ -21,6 +21,17 @@ SQLALCHEMY_FOR_ALL_DRIVERS = (2, 0, 40)
 OLDEST_SQLALCHEMY = (2, 0, 23)
 # Longer statements usually contain data, and would make the cache large.
 _MAX_CACHED_LENGTH = 4096
+
+_T = TypeVar("_T")
+
+
+def cached_by_sql(function: Callable[[str], _T]) -> Callable[[str], _T]:
+    """Cache a result that depends only on the text of a statement.
+
+    Most handlers execute the same few statements for every message.
+    """
+    cached = lru_cache(maxsize=256)(function)
+    return lambda sql: function(sql) if len(sql) > _MAX_CACHED_LENGTH else cached(sql)
 
 
 class Driver(NamedTuple):
@@ -58,16 +69,10 @@ class Syntax:
         self.keywords = keywords
         self.ignored = ignored
         self.forbidden = forbidden
-        # Most handlers execute the same few statements for every message.
-        self._cached_search = lru_cache(maxsize=256)(self._search)
+        self.forbidden_command = cached_by_sql(self._forbidden_command)
 
-    def forbidden_command(self, sql: str) -> str | None:
+    def _forbidden_command(self, sql: str) -> str | None:
         """Return the first command in `sql` that a handler must not execute, if any."""
-        if len(sql) > _MAX_CACHED_LENGTH:
-            return self._search(sql)
-        return self._cached_search(sql)
-
-    def _search(self, sql: str) -> str | None:
         if not self.keywords.search(sql.upper()):
             return None
         match = re.search(self.forbidden, re.sub(self.ignored, " ", sql))

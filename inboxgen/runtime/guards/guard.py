@@ -2,12 +2,14 @@
 
 import re
 from collections.abc import Callable
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, ClassVar
+from weakref import ref
 
 from sqlalchemy import Connection, Dialect, Engine, Insert, Table, Update, exc
 
 from ..classifier import Verdict
-from ..databases import Database
+from ..databases import Database, cached_by_sql
 from ..definition import Inbox
 from . import AtomicityError
 
@@ -16,6 +18,9 @@ if TYPE_CHECKING:
 
 # The key of the Guard in Session.info and Connection.info. Each inbox has its own.
 GUARD_KEY = __name__
+# The guards that are open in any thread. While there is none, listeners need not look
+# for one. The references are weak because a signal handler's exception can skip close().
+OPEN_GUARDS: set[ref["Guard"]] = set()
 SAVEPOINT = "inbox_marker"
 SET_SAVEPOINT = f"SAVEPOINT {SAVEPOINT}"
 RELEASE_SAVEPOINT = f"RELEASE SAVEPOINT {SAVEPOINT}"
@@ -79,6 +84,8 @@ class Guard:
                 "gives each session its own connection.",
                 misconfigured=True,
             )
+        self._reference: ref[Guard] = ref(self, OPEN_GUARDS.discard)
+        OPEN_GUARDS.add(self._reference)
         session.info[GUARD_KEY] = self
         self.connection_info[GUARD_KEY] = self
 
@@ -88,6 +95,7 @@ class Guard:
             # The pool may already have given the connection to another delivery.
             if info.get(GUARD_KEY) is self:
                 del info[GUARD_KEY]
+        OPEN_GUARDS.discard(self._reference)
 
     def check(self) -> None:
         """Raise AtomicityError unless the marker's transaction is still intact."""
@@ -131,6 +139,11 @@ class GuardedDatabase(Database):
     rolls_back_by_closing: ClassVar[bool] = False
     # The errors after which the connection must not be reused.
     invalidating_errors: ClassVar[tuple[type[Exception], ...]] = ()
+
+    @cached_property
+    def match_savepoint(self) -> Callable[[str], re.Match[str] | None]:
+        """A function that applies `savepoint_statement` to a statement."""
+        return cached_by_sql(self.savepoint_statement.match)
 
     def check_table(self, engine: Engine, table: Table) -> str | None:
         """Reject a table that cannot roll back. Return a warning if that is unknown."""

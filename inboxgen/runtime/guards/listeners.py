@@ -19,7 +19,14 @@ from sqlalchemy.orm import Session
 
 from ..text import describe
 from . import AtomicityError
-from .guard import COMMIT_BY_HANDLER, GUARD_KEY, TRANSACTION_ENDED, Guard, active_guard
+from .guard import (
+    COMMIT_BY_HANDLER,
+    GUARD_KEY,
+    OPEN_GUARDS,
+    TRANSACTION_ENDED,
+    Guard,
+    active_guard,
+)
 from .other_sessions import note_statement
 
 # Drivers raise these for a parameter that they cannot convert.
@@ -35,7 +42,7 @@ def _before_statement(
     executemany: bool,
 ) -> tuple[str, object]:
     """Reject a forbidden statement, and count any other as unfinished."""
-    guard = active_guard(connection)
+    guard = active_guard(connection) if OPEN_GUARDS else None
     if guard is None:
         note_statement(connection, sql)
         return sql, parameters
@@ -58,7 +65,7 @@ def _may_execute(guard: Guard, connection: Connection, sql: str) -> bool:
     """Return False if `sql` could run outside the marker's transaction."""
     if guard.unfinished:
         # Let a rollback after an error fail by itself: classify() then finds the error.
-        savepoint = guard.database.savepoint_statement.match(sql)
+        savepoint = guard.database.match_savepoint(sql)
         if savepoint and savepoint["rollback"]:
             return True
         if connection.dialect.driver == "pymssql":
@@ -75,7 +82,7 @@ def _after_statement(
     executemany: bool,
 ) -> None:
     """Count a statement as finished. SQLAlchemy calls this only after a success."""
-    guard = active_guard(connection)
+    guard = active_guard(connection) if OPEN_GUARDS else None
     if guard is None:
         return
     database = guard.database
@@ -86,7 +93,7 @@ def _after_statement(
     if not guard.has_begun and not guard.driver.has_left_transaction(connection):
         guard.has_begun = True
         database.after_begin(guard, cursor)
-    if savepoint := database.savepoint_statement.match(sql):
+    if savepoint := database.match_savepoint(sql):
         name = savepoint["name"].strip("\"'`[]").lower()
         if savepoint["rollback"] and name in guard.unfinished_at_savepoint:
             guard.unfinished = guard.unfinished_at_savepoint[name]
@@ -116,7 +123,9 @@ def _on_error(context: ExceptionContext) -> None:
 def _before_commit(connection: Connection) -> None:
     """Allow only the runtime's own commit, and only of an intact transaction."""
     # SQLAlchemy itself rejects the commit of an invalidated connection.
-    guard = None if connection.invalidated else active_guard(connection)
+    if not OPEN_GUARDS or connection.invalidated:
+        return
+    guard = active_guard(connection)
     if guard is None:
         return
     try:
@@ -138,7 +147,7 @@ def _before_commit(connection: Connection) -> None:
 
 def _after_commit(session: Session) -> None:
     """Count the COMMIT as finished, unless the session only released a savepoint."""
-    if guard := session.info.get(GUARD_KEY):
+    if OPEN_GUARDS and (guard := session.info.get(GUARD_KEY)):
         guard.committed = not guard.connection.in_transaction()
         if guard.committed:
             guard.unfinished -= 1
@@ -146,7 +155,7 @@ def _after_commit(session: Session) -> None:
 
 def _after_begin(session: Session, transaction: object, connection: Connection) -> None:
     """Reject a second connection, whose writes would be committed separately."""
-    guard: Guard | None = session.info.get(GUARD_KEY)
+    guard: Guard | None = session.info.get(GUARD_KEY) if OPEN_GUARDS else None
     if guard and connection is not guard.connection and not guard.committed:
         guard.reject(
             "the handler began a second transaction. Use only the inbox's database, "

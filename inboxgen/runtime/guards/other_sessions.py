@@ -17,6 +17,7 @@ from sqlalchemy import Connection, Transaction, event
 from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin
 from sqlalchemy.orm.attributes import instance_state
 
+from ..databases import cached_by_sql
 from ..definition import Inbox
 
 UNCOMMITTED_WRITES = (
@@ -107,7 +108,7 @@ class OtherSessions:
                 session
             ):
                 return True
-        return any(transaction.is_active for transaction in self.written)
+        return bool(self.written) and any(item.is_active for item in self.written)
 
     def roll_back(self) -> None:
         """Undo the transactions that the handler began. A retry would repeat them."""
@@ -130,7 +131,9 @@ def _current_place() -> _Place:
 def current_watch() -> OtherSessions | None:
     """Return the watch on the handler that this thread or task is running."""
     reference = _watch.get()
-    watch = reference() if reference else None
+    if reference is None:
+        return None
+    watch = reference()
     return watch if watch and watch.owns(_current_place()) else None
 
 
@@ -168,10 +171,13 @@ def note_statement(connection: Connection, sql: str) -> None:
         or (flush and flush.is_active)
     ):
         return
-    if _WRITE.match(_COMMENT_OR_QUOTED.sub(" ", sql)) and not _autocommits(
-        watch.inbox, connection
-    ):
+    if _is_write(sql) and not _autocommits(watch.inbox, connection):
         watch.written.add(transaction)
+
+
+@cached_by_sql
+def _is_write(sql: str) -> bool:
+    return bool(_WRITE.match(_COMMENT_OR_QUOTED.sub(" ", sql)))
 
 
 def _autocommits(inbox: Inbox, connection: Connection) -> bool:

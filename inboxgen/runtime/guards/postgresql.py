@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 from ..databases.postgresql import PostgreSQL
 from . import AtomicityError
 from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
-from .replication import confirming_commit
+from .replication import ConfirmingCommit
 
 # These drivers report libpq's transaction status, which needs no round trip. asyncpg
 # reports a failed transaction as open, and pg8000 keeps the status private.
@@ -62,14 +62,16 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         if is_unused and guard.driver.has_left_transaction(guard.connection):
             return  # there was no claim, and the handler executed nothing
         driver = guard.connection.dialect.get_driver_connection(guard.dbapi_connection)
-        if driver.info.transaction_status != _PQTRANS_INTRANS or guard.has_restarted():
+        # psycopg's `info` has the same status, but creates two objects to return it.
+        libpq = driver.pgconn if hasattr(driver, "pgconn") else driver.info
+        if libpq.transaction_status != _PQTRANS_INTRANS or guard.has_restarted():
             raise AtomicityError(TRANSACTION_ENDED)
 
     def confirming_commit(
         self, session: Session, connection: Connection
     ) -> AbstractContextManager[None]:
         """Raise a transient error if the wait for the standby was canceled."""
-        return confirming_commit(session, connection)
+        return ConfirmingCommit(session, connection)
 
 
 def _has_expired(named_cursor: Any, psycopg2: Any) -> bool:

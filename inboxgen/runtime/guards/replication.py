@@ -4,8 +4,7 @@ If the wait for the standby is canceled, the COMMIT succeeds with only a warning
 failover could still undo it, so the message must not be acknowledged.
 """
 
-from collections.abc import Callable, Generator
-from contextlib import contextmanager
+from collections.abc import Callable
 from functools import partial
 from typing import Any
 
@@ -23,25 +22,34 @@ _MESSAGE = "canceling wait for synchronous replication"
 _Stop = Callable[[], None]
 
 
-@contextmanager
-def confirming_commit(session: Session, connection: Connection) -> Generator[None]:
-    """Raise a transient error if the enclosed commit did not wait for the standby."""
-    notices: list[str] = []
-    if collect := _COLLECTORS.get(connection.dialect.driver):
-        # The pool's `driver_connection` is None for a detached connection.
-        dbapi_connection: Any = connection.connection.dbapi_connection
-        driver = connection.dialect.get_driver_connection(dbapi_connection)
-        session.info[__name__] = collect(driver, notices)
-    try:
-        yield
-    finally:
-        _stop_collecting(session)
-    if any(_ROUTINE in notice or _MESSAGE in notice for notice in notices):
-        cause = UnconfirmedCommit(
-            "the wait for the synchronous standby was canceled, so only the primary is "
-            "known to have this commit"
-        )
-        raise exc.OperationalError("COMMIT", None, cause)
+class ConfirmingCommit:
+    """Raises a transient error if the enclosed commit did not wait for the standby."""
+
+    def __init__(self, session: Session, connection: Connection) -> None:
+        self._session = session
+        self._connection = connection
+        self._notices: list[str] = []
+
+    def __enter__(self) -> None:
+        dialect = self._connection.dialect
+        if collect := _COLLECTORS.get(dialect.driver):
+            # The pool's `driver_connection` is None for a detached connection.
+            dbapi_connection: Any = self._connection.connection.dbapi_connection
+            driver = dialect.get_driver_connection(dbapi_connection)
+            self._session.info[__name__] = collect(driver, self._notices)
+
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
+        _stop_collecting(self._session)
+        if error_type is None and any(map(_is_canceled_wait, self._notices)):
+            cause = UnconfirmedCommit(
+                "the wait for the synchronous standby was canceled, so only the "
+                "primary is known to have this commit"
+            )
+            raise exc.OperationalError("COMMIT", None, cause)
+
+
+def _is_canceled_wait(notice: str) -> bool:
+    return _ROUTINE in notice or _MESSAGE in notice
 
 
 def _stop_collecting(session: Session) -> None:

@@ -23,8 +23,14 @@ def _check_attached_databases(connection: Connection) -> None:
 
     See https://sqlite.org/lang_attach.html.
     """
-    databases = connection.exec_driver_sql(LIST_DATABASES)
-    names = [name for _, name, file in databases if file]
+    # This runs for every delivery, and SQLAlchemy's execution would cost many times as
+    # much as the statement, which reads only the connection's memory.
+    cursor = connection.connection.cursor()
+    try:
+        cursor.execute(LIST_DATABASES)
+        names = [name for _, name, file in cursor.fetchall() if file]
+    finally:
+        cursor.close()
     if len(names) <= 1:
         return
     for name in names:
