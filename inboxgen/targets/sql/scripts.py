@@ -48,6 +48,7 @@ _STATEMENT_COMMENTS = {
     "store key": "Sweep: store a missing idempotency key, unless another session is using the row.",
     "still open": "Check the transaction after each message of a batch. Returns 0 if the handler ended it.",
     "claim all": "Claim the rest of a batch (two messages shown). Rolled back unless all are new.",
+    "claim arrays": "Claim the rest of a batch, with an array for each column. Rolled back unless all are new.",
     "find all": "Find the messages of a batch that have markers, after that rollback.",
     "take letter": "Lock the dead-letter row of a failed or redelivered message, in a separate transaction.",
     "find letter": "Read the dead-letter row. This also locks a row that was inserted in the meantime.",

@@ -140,13 +140,16 @@ class _Statements:
 
     def batches(self) -> dict[str, str]:
         fingerprints = any(consumer.batch and consumer.fingerprint for consumer in self._inbox.consumers)
-        batch = BatchStatements(self._core, fingerprints=fingerprints)
+        batch = BatchStatements(self._core, fingerprints=fingerprints, distributed=bool(self._inbox.table.distribution))
         names = {}
         for parameter, column in zip(batch.row_parameters, batch.row_columns, strict=True):
             field = names[parameter] = self._fields[column.name]
             names |= {f"{parameter}_{index}": f"{field}_{index}" for index in range(EXAMPLE_BATCH_SIZE)}
-        claim = batch.claim(self._database, EXAMPLE_BATCH_SIZE)
-        return self._compile({"claim all": claim, "find all": batch.lookups[self._database]}, names)
+        if batch.uses_arrays(self._database):
+            claim = {"claim arrays": batch.array_claim}
+        else:
+            claim = {"claim all": batch.claim(self._database, EXAMPLE_BATCH_SIZE)}
+        return self._compile({**claim, "find all": batch.lookups[self._database]}, names)
 
     def letters(self, names: LetterTable) -> dict[str, str]:
         letters = build_letters(self._inbox, names, self._dialect, self._core)

@@ -220,7 +220,12 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
         for number, message_key in enumerate(both):
             claims += (*message_key, "consumer", *(f"{name}_{number}" for name in compared))
         sought = ("consumer", *(name for pair in zip(*both, strict=True) for name in pair))
-        shapes.append(Shape("INSERT", table, claimed, (), claims, upsert))
+        modifiers = upsert
+        if dialect is POSTGRESQL and not names.distribution:  # each column has one array
+            claims = ("consumer", *parameters[:-1], *compared)
+            sought = ("consumer", *parameters[:-1])
+            modifiers = (*upsert, "RETURNING 1")
+        shapes.append(Shape("INSERT", table, claimed, (), claims, modifiers))
         shapes.append(Shape("SELECT", table, key[:-1] + read[1:], (key[-1], *key[:-1]), sought, lock))
     if of.versions:
         shapes += expected_comparison(f"{of.name}_versions", dialect)

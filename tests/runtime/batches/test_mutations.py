@@ -72,7 +72,10 @@ BATCH = "_core/sync/features/batches/batch"
 CHUNK = "_core/sync/features/batches/chunk"
 STATEMENTS = "_core/features/batches/statements"
 UNSORTED = (Change("_core/features/batches/progress", "sorted(chunk, key=self.key_values.__getitem__)", "chunk"),)
-NO_COUNT = Change(STATEMENTS, "result.rowcount != len(block)", "False")
+NO_COUNTS = (
+    Change(STATEMENTS, "result.rowcount != len(block)", "False"),
+    Change(STATEMENTS, ".all()) == len(rows)", ".all()) >= 0"),
+)
 NO_READ_BACK = (
     Change(BATCH, "found = self._find(indexes)", 'found = dict.fromkeys(indexes, Report("duplicate"))'),
     Change(BATCH, "found = self._find(chunk.indexes)", 'found = dict.fromkeys(chunk.indexes, Report("duplicate"))'),
@@ -84,7 +87,8 @@ NO_LOCK = Change(STATEMENTS, "return markers.where(", "markers._for_update_arg =
 
 RULES: dict[str, tuple[str, tuple[Change, ...], Callable[[Shop], object], object, object]] = {
     "keys are claimed in their order": ("postgresql", UNSORTED, deliver_in_opposite_orders, 0, 1),
-    "claims are counted": ("sqlite", (NO_COUNT,), with_duplicates, "{1}", "{1, 2}"),
+    "claims are counted": ("sqlite", NO_COUNTS, with_duplicates, "{1}", "{1, 2}"),
+    "claims from arrays are counted": ("postgresql", NO_COUNTS, with_duplicates, "{1}", "{1, 2}"),
     "what was refused is read back": (
         "sqlite",
         NO_READ_BACK,

@@ -116,8 +116,9 @@ def feature_statements(package: ModuleType, inbox: Inbox, database: Any) -> Iter
         yield from (forms[database] for forms in (leases.claim, leases.complete, leases.change, leases.take_over))
         yield from (sweeps.expired(database), sweeps.close_claim(database))
     if any(consumer.batch for consumer in inbox.consumers):
-        yield package.batches.STATEMENTS.claim(database, 2)
-        yield package.batches.STATEMENTS.lookups[database]
+        batch = package.batches.STATEMENTS
+        yield batch.array_claim if batch.uses_arrays(database) else batch.claim(database, 2)
+        yield batch.lookups[database]
 
 
 @contextmanager

@@ -1,12 +1,14 @@
 """The statements that claim and look up several markers at once."""
 
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from typing import Any
 
 import sqlalchemy as sa
 
 from ...databases import Database, insert_if_new
 from ...definition import Inbox
+from .arrays import array_parameter
 
 # The values that differ between the markers of a batch: the key, then any fingerprint.
 Row = tuple[Any, ...]
@@ -27,11 +29,19 @@ class BatchStatements:
     """The batch statements of one inbox.
 
     `fingerprints` is true if any consumer that accepts batches compares fingerprints.
+    `distributed` is true if Citus distributes the table.
+
+    On PostgreSQL, each column's values are one array, so that one statement serves any
+    number of markers. Other databases have a parameter for each value. So does Citus,
+    which would pass the rows of an INSERT ... SELECT through temporary files.
     """
 
-    def __init__(self, inbox: Inbox, *, fingerprints: bool = False) -> None:
+    def __init__(
+        self, inbox: Inbox, *, fingerprints: bool = False, distributed: bool = False
+    ) -> None:
         self.inbox = inbox
         self.fingerprints = fingerprints
+        self._distributed = distributed
         *self.key_columns, self._consumer = inbox.unique_key
         self.row_columns = list(self.key_columns)
         if fingerprints and inbox.fingerprint:
@@ -46,11 +56,18 @@ class BatchStatements:
             database: self._lookup(database) for database in inbox.databases
         }
 
+    def uses_arrays(self, database: Database) -> bool:
+        """Return whether the statements on `database` take an array for each column."""
+        return "postgresql" in database.names and not self._distributed
+
     def claim_all(
         self, connection: sa.Connection, consumer: str, rows: Sequence[Row]
     ) -> bool:
         """Insert the markers of these messages. Return False unless all are new."""
         database = self.inbox.backend(connection.dialect).database
+        if self.uses_arrays(database):
+            arrays = self._by_column(consumer, rows)
+            return len(connection.execute(self.array_claim, arrays).all()) == len(rows)
         checks_itself = connection.dialect.name == "mssql"
         for block in self._blocks(rows):
             parameters = {"consumer": consumer}
@@ -70,13 +87,46 @@ class BatchStatements:
         Each key column is matched separately, so a composite key can match extra
         markers. The key's columns come first in a row.
         """
-        for block in self._blocks(keys):
-            columns = map(list, zip(*block, strict=True))
-            values = dict(zip(self.row_parameters, columns, strict=False))
-            yield self.lookups[database], {"consumer": consumer, **values}
+        if self.uses_arrays(database):
+            # The server tries every combination of a composite key's values.
+            size = _MAX_ROWS if len(self.key_columns) > 1 else max(len(keys), 1)
+            blocks = [keys[start : start + size] for start in range(0, len(keys), size)]
+        else:
+            blocks = list(self._blocks(keys))
+        for block in blocks:
+            yield self.lookups[database], self._by_column(consumer, block)
+
+    @cached_property
+    def array_claim(self) -> sa.Insert:
+        """The INSERT for any number of markers. It returns a row for each new one.
+
+        The row count is not enough. Citus can also manage a table that the spec does
+        not distribute, and it counts the rows that ON CONFLICT skips in this statement.
+        """
+        # Importing the dialect takes time, and other databases do not need it.
+        from sqlalchemy.dialects import postgresql
+
+        inbox = self.inbox
+        arrays = map(array_parameter, self.row_parameters, self.row_columns)
+        batch = sa.func.unnest(*arrays).table_valued(
+            *self.row_parameters, with_ordinality="place"
+        )
+        batch = batch.render_derived(name="batch")
+        now = inbox.backends["postgresql"].database.now()
+        consumer = sa.bindparam("consumer", type_=self._consumer.type)
+        values = [batch.c[name] for name in self.row_parameters]
+        # The order of the rows is the order of their locks.
+        rows = sa.select(*self._with_shared(values, consumer, now, now))
+        rows = rows.order_by(batch.c.place)
+        return (
+            postgresql.insert(inbox.table)
+            .from_select(self._inserted_columns(), rows, include_defaults=False)
+            .on_conflict_do_nothing(index_elements=inbox.unique_key)
+            .returning(sa.literal_column("1"))
+        )
 
     def claim(self, database: Database, count: int) -> sa.Insert:
-        """Return the INSERT for `count` markers."""
+        """Return the INSERT for `count` markers, with a parameter for each value."""
         if (database, count) not in self._claims:
             self._claims[database, count] = self._new_claim(database, count)
         return self._claims[database, count]
@@ -88,15 +138,6 @@ class BatchStatements:
         and compiling one takes longer than executing it.
         """
         inbox = self.inbox
-        key_length = len(self.key_columns)
-        # The columns that are the same in every row follow the key.
-        columns = [column.name for column in self.row_columns]
-        shared = {
-            inbox.consumer: ":consumer",
-            inbox.received_at: database.clock,
-            inbox.processed_at: database.clock,
-        }
-        columns[key_length:key_length] = shared
         rows: list[str] = []
         binds = [sa.bindparam("consumer", type_=self._consumer.type)]
         for index in range(count):
@@ -104,7 +145,7 @@ class BatchStatements:
             for name, column in zip(names, self.row_columns, strict=True):
                 binds.append(sa.bindparam(name, type_=column.type))
             row = [f":{name}" for name in names]
-            row[key_length:key_length] = shared.values()
+            row = self._with_shared(row, ":consumer", database.clock, database.clock)
             rows.append(f"({', '.join(row)})")
 
         sql = f"VALUES {', '.join(rows)}"
@@ -117,12 +158,35 @@ class BatchStatements:
             case _:
                 pass  # a duplicate raises an error
         values = sa.text(sql).bindparams(*binds).columns()
+        columns = self._inserted_columns()
         insert = insert.from_select(columns, values, include_defaults=False)
         return insert.execution_options(preserve_rowcount=True)
 
+    def _inserted_columns(self) -> list[str]:
+        inbox = self.inbox
+        names = [column.name for column in self.row_columns]
+        return self._with_shared(
+            names, inbox.consumer, inbox.received_at, inbox.processed_at
+        )
+
+    def _with_shared(self, row: Sequence[Any], *shared: Any) -> list[Any]:
+        """Insert what is the same for every marker after the key of `row`."""
+        key_length = len(self.key_columns)
+        return [*row[:key_length], *shared, *row[key_length:]]
+
+    def _by_column(self, consumer: str, rows: Sequence[Row]) -> dict[str, object]:
+        """Return parameters with a list of values for each column of `rows`."""
+        columns = map(list, zip(*rows, strict=True))
+        values = dict(zip(self.row_parameters, columns, strict=False))
+        return {"consumer": consumer, **values}
+
     def _lookup(self, database: Database) -> sa.Select[Any]:
         matches_keys = (
-            column.in_(sa.bindparam(name, expanding=True))
+            (
+                column == sa.any_(array_parameter(name, column))
+                if self.uses_arrays(database)
+                else column.in_(sa.bindparam(name, expanding=True))
+            )
             for column, name in zip(self.key_columns, self.row_parameters, strict=False)
         )
         markers = self.inbox.select_markers(database, *self.key_columns)
