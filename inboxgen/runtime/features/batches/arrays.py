@@ -26,7 +26,7 @@ class _Array(UserDefinedType[Sequence[object]]):
     def get_col_spec(self, **_: Any) -> str:
         return f"{self.element_type}[]"
 
-    def bind_processor(self, dialect: sa.Dialect) -> Callable[[Any], object]:
+    def bind_processor(self, dialect: sa.Dialect) -> Callable[..., object]:
         return list if dialect.driver == "asyncpg" else _array_text
 
 

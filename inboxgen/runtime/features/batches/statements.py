@@ -122,7 +122,7 @@ class BatchStatements:
             postgresql.insert(inbox.table)
             .from_select(self._inserted_columns(), rows, include_defaults=False)
             .on_conflict_do_nothing(index_elements=inbox.unique_key)
-            .returning(sa.literal_column("1"))
+            .returning(sa.literal_column("1", sa.Integer))
         )
 
     def claim(self, database: Database, count: int) -> sa.Insert:
