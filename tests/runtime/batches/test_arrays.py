@@ -111,10 +111,12 @@ def test_keys_are_stored_unchanged_in_key_order_and_found_again(shop, driver, co
 
 
 def test_a_large_batch_with_composite_keys_finds_all_its_duplicates(shop):
-    with connected(EVERY_TYPE, "psycopg", shop.engine.url) as (package, _, deliver):
+    with connected(EVERY_TYPE, "psycopg", shop.engine.url) as (package, engine, deliver):
         keys = keys_with(package, [f"{number:03}" for number in range(300)])
         deliver("credit", keys[1::2])
+        sent = record_statements(engine)
         assert deliver("credit", keys) == ["PROCESSED", "DUPLICATE"] * 150
+    assert sum("unnest" in sql for sql in sent) == 2  # one lookup was enough for the second claim to succeed
 
 
 def round_trips(driver, url, size, duplicates):
