@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 # The key of the Guard in Session.info and Connection.info. Each inbox has its own.
 GUARD_KEY = __name__
 # The guards that are open in any thread. While there is none, listeners need not look
-# for one. The references are weak because a signal handler's exception can skip close().
+# for one. The references are weak, because an interruption can skip close().
 OPEN_GUARDS: set[ref["Guard"]] = set()
 SAVEPOINT = "inbox_marker"
 SET_SAVEPOINT = f"SAVEPOINT {SAVEPOINT}"
