@@ -68,7 +68,7 @@ def main():
     parser = ArgumentParser(description=__doc__)
     parser.add_argument("checkout", type=lambda name: Path(name).resolve())
     parser.add_argument("--drivers", nargs="+", choices=DRIVERS, default=list(DRIVERS))
-    add_arguments(parser, rounds=5, seconds=4)
+    add_arguments(parser, rounds=5, seconds=6)
     options = parser.parse_args()
     # In any other folder, Python would find the installed inboxgen, and compare it with itself.
     if not (options.checkout / "inboxgen" / "__main__.py").exists():

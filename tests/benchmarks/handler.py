@@ -87,7 +87,7 @@ def main():
     parts = {"throughput": compare_throughput, "unrelated": compare_unrelated_queries}
     parser = ArgumentParser(description=__doc__)
     parser.add_argument("--only", choices=parts, help="print only this table")
-    add_arguments(parser, rounds=7, seconds=4)
+    add_arguments(parser, rounds=6, seconds=5)
     options = parser.parse_args()
 
     with TemporaryDirectory() as name, postgresql_database() as url:

@@ -10,7 +10,7 @@ import subprocess
 import sys
 from contextlib import ExitStack, contextmanager
 from random import Random
-from statistics import fmean
+from statistics import median
 from time import monotonic
 from typing import NamedTuple
 
@@ -43,7 +43,7 @@ class Variant(NamedTuple):
 
 
 class Costs(NamedTuple):
-    """A variant's mean time per message in each round. The CPU time is the client's."""
+    """A variant's time per message in its median turn of each round. The CPU time is the client's."""
 
     seconds: list[float]
     cpu_seconds: list[float]
@@ -100,6 +100,10 @@ class Caller:
     def send(self, line):
         print(line, file=self._process.stdin, flush=True)
 
+    def pin(self):
+        """Keep the process on the same core as the others, since cores can differ in speed."""
+        os.sched_setaffinity(self._process.pid, {min(os.sched_getaffinity(0))})
+
     def take_turn(self, path):
         """Return the wall time and the CPU time per message."""
         self.send(path)
@@ -112,14 +116,12 @@ class Caller:
 
 
 @contextmanager
-def _started(setup, on_one_core):
+def _started(setup):
     command = [sys.executable, "-m", "tests.benchmarks.calls"]
     with subprocess.Popen(command, cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         try:
             caller = Caller(process)
             caller.send(json.dumps(setup))
-            if on_one_core:
-                os.sched_setaffinity(process.pid, {min(os.sched_getaffinity(0))})
             yield caller
         finally:
             process.kill()
@@ -133,11 +135,15 @@ def measure(variants, databases, options, *, on_one_core=False):
         before = sum(database.count_effects() for database in databases)
         with ExitStack() as stack:
             setups = dict.fromkeys(variant.setup for variant in costs)
-            callers = {setup: stack.enter_context(_started(setup, on_one_core)) for setup in setups}
+            callers = {setup: stack.enter_context(_started(setup)) for setup in setups}
+            _warm_up(costs, callers)
+            if on_one_core:
+                for caller in callers.values():
+                    caller.pin()
             for variant, turns in _take_turns(list(costs), callers, random, options.seconds).items():
                 seconds, cpu_seconds = zip(*turns, strict=True)
-                costs[variant].seconds.append(fmean(seconds))
-                costs[variant].cpu_seconds.append(fmean(cpu_seconds))
+                costs[variant].seconds.append(median(seconds))
+                costs[variant].cpu_seconds.append(median(cpu_seconds))
         expected = sum(caller.effects for caller in callers.values())
         written = sum(database.count_effects() for database in databases) - before
         if written != expected:
@@ -145,14 +151,17 @@ def measure(variants, databases, options, *, on_one_core=False):
     return costs
 
 
-def _take_turns(variants, callers, random, seconds):
-    """Run one round, in which all variants have the same number of turns, and return their times."""
+def _warm_up(variants, callers):
     for setup, caller in callers.items():
         if setup.first_path:
             caller.take_turn(setup.first_path)
     for setup, path in variants:
         for _ in range(WARM_UP_TURNS.get(path, 1)):
             callers[setup].take_turn(path)
+
+
+def _take_turns(variants, callers, random, seconds):
+    """Run one round, in which all variants have the same number of turns, and return their times."""
     turns = {variant: [] for variant in variants}
     deadline = monotonic() + seconds
     while True:
