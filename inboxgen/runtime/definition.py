@@ -104,6 +104,8 @@ class Backend(NamedTuple):
     # On SQL Server, selects @@TRANCOUNT unless the claimed marker was rolled back. It
     # also takes the marker's id.
     confirm_claim: sa.Select[Any] | None
+    # On PostgreSQL, a claim that returns the transaction's id if it inserts its row.
+    claim_returning_id: sa.Insert | None
 
 
 class Inbox:
@@ -269,6 +271,7 @@ class Inbox:
             find,
             database.lookup_after_claim(find, self.table),
             database.confirm_claim(*self.matches_key, matches_id),
+            database.returning_transaction_id(claim),
         )
 
 

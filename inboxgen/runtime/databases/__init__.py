@@ -109,6 +109,13 @@ class Database:
         """Return an INSERT that fails or inserts nothing if `key` already exists."""
         return sa.insert(table)
 
+    def returning_transaction_id(self, claim: sa.Insert) -> sa.Insert | None:
+        """Adapt a claim to return the transaction's id, if the database has one.
+
+        The claim must not have been executed, or SQLAlchemy would ignore the change.
+        """
+        return None
+
     def lookup(self, query: sa.Select[Any], table: sa.Table) -> sa.Select[Any]:
         """Adapt a query for markers, so that its rows can be trusted."""
         return query
@@ -175,7 +182,9 @@ def insert_if_new(table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
     def compile_insert(insert: InsertIfNew, compiler: Any, **options: Any) -> str:
         columns = ", ".join(map(compiler.preparer.format_column, key))
         sql = compiler.visit_insert(insert, **options)
-        return f"{sql} ON CONFLICT ({columns}) DO NOTHING"
+        on_conflict = f" ON CONFLICT ({columns}) DO NOTHING"
+        end = sql.rindex(" RETURNING ") if len(insert.exported_columns) else len(sql)
+        return f"{sql[:end]}{on_conflict}{sql[end:]}"
 
     compiles(InsertIfNew)(compile_insert)
     return InsertIfNew(table)

@@ -75,6 +75,10 @@ class PostgreSQL(Database):
         """Add ON CONFLICT DO NOTHING."""
         return insert_if_new(table, key)
 
+    def returning_transaction_id(self, claim: sa.Insert) -> sa.Insert:
+        """Add a RETURNING clause. It names no column, so it needs no privilege."""
+        return claim.returning(sa.func.txid_current())
+
     def lookup(self, query: sa.Select[Any], table: sa.Table) -> sa.Select[Any]:
         """Also select whether the server has a synchronous standby."""
         return query.add_columns(_HAS_STANDBY)

@@ -64,6 +64,8 @@ class Guard:
         # The claim's column values, or nothing if there was no claim. On SQL Server, a
         # successful claim adds the id.
         self.marker: dict[str, object] = {}
+        # The server's id of the transaction, if the claim returned it.
+        self.transaction_id: int | None = None
 
         dialect = connection.dialect
         self.driver = inbox.check_engine(dialect, self.dbapi_connection)
@@ -168,8 +170,12 @@ class GuardedDatabase(Database):
     def check_server(self, guard: Guard) -> None:
         """Raise AtomicityError if the transaction failed or ended without an event."""
         try:
-            guard.connection.exec_driver_sql(RELEASE_SAVEPOINT)
+            self.ask_server(guard)
         except exc.DBAPIError as error:
             if guard.inbox.classifier.classify(error) is Verdict.TRANSIENT:
                 raise  # a lost connection or a cluster conflict is not the handler's
             raise AtomicityError(TRANSACTION_ENDED) from error
+
+    def ask_server(self, guard: Guard) -> None:
+        """Execute a statement that raises unless the transaction is intact."""
+        guard.connection.exec_driver_sql(RELEASE_SAVEPOINT)

@@ -5,13 +5,14 @@ from contextlib import AbstractContextManager, suppress
 from functools import partial
 from typing import Any
 
-from sqlalchemy import Connection, Dialect
+from sqlalchemy import Connection, Dialect, Insert, Update
 from sqlalchemy.orm import Session
 
 from ..databases.postgresql import PostgreSQL
 from . import AtomicityError
 from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
 from .replication import confirming_commit
+from .transaction_ids import can_return_id, check_id, claim_returning_id
 
 # These drivers report libpq's transaction status, which needs no round trip. asyncpg
 # reports a failed transaction as open, and pg8000 keeps the status private.
@@ -53,9 +54,17 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
             named_cursor = dialect.dbapi.extensions.cursor(cursor.connection, "inbox")
             guard.has_restarted = partial(_has_expired, named_cursor, dialect.dbapi)
 
+    def claim(
+        self, connection: Connection, guard: Guard, statement: Insert | Update
+    ) -> bool:
+        """Make the claim return the transaction's id, if that saves the savepoint."""
+        if can_return_id(connection, guard, statement):
+            return claim_returning_id(connection, guard)
+        return super().claim(connection, guard, statement)
+
     def check_server(self, guard: Guard) -> None:
-        """Read libpq's status, or else release the savepoint."""
-        if guard.uses_savepoint:
+        """Read libpq's status, or else ask the server."""
+        if guard.connection.dialect.driver not in _LIBPQ_DRIVERS:
             super().check_server(guard)
             return
         is_unused = not (guard.marker or guard.has_begun)
@@ -64,6 +73,13 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         driver = guard.connection.dialect.get_driver_connection(guard.dbapi_connection)
         if driver.info.transaction_status != _PQTRANS_INTRANS or guard.has_restarted():
             raise AtomicityError(TRANSACTION_ENDED)
+
+    def ask_server(self, guard: Guard) -> None:
+        """Compare the transaction's id, or else release the savepoint."""
+        if guard.transaction_id is None:
+            super().ask_server(guard)
+        else:
+            check_id(guard)
 
     def confirming_commit(
         self, session: Session, connection: Connection

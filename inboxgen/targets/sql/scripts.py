@@ -26,7 +26,7 @@ _STATEMENT_COMMENTS = {
     "keep result": "Store the handler's return value, in the handler's transaction.",
     "holds": "Verify before COMMIT that the marker will be durable. Must return one row with the value 1.",
     "depth": "Verify before COMMIT that the transaction is open, for consumers without markers. Must return 1.",
-    "set savepoint": "Set a savepoint {when}{drivers}. It is lost if the transaction ends early.",
+    "set savepoint": "Set a savepoint {when}{drivers}. It is lost if the transaction ends early.{asyncpg}",
     "release savepoint": "Release the savepoint before COMMIT{drivers}. Fails if the transaction ended early.",
     "files": "List the database files. If there are several, WAL mode is rejected: a crash could break atomicity.",
     "record version": "Record the entity's version after the claim. Changes no row unless the version is newer.",
@@ -56,6 +56,10 @@ _STATEMENT_COMMENTS = {
     "change letter": "Update the failure count and the last error.",
     "delete letter": "Delete the dead-letter row of a redelivered message, in the handler's transaction.",
 }
+_ASYNCPG_NOTE = (
+    " Where it can, asyncpg adds RETURNING txid_current() to the claim instead, and compares that with"
+    " txid_current_if_assigned() before COMMIT."
+)
 
 _DOWNGRADE_NOTES = "Downgrade script for this revision."
 _DROP_INBOX_NOTES = """\
@@ -90,6 +94,7 @@ def _statements_script(inbox: Inbox, dialect: Dialect) -> str:
     savepoint_drivers = drivers_checked_by(TransactionCheck.SAVEPOINT, drivers)
     placeholders = {
         "drivers": "" if len(savepoint_drivers) == len(drivers) else f" ({' and '.join(savepoint_drivers)} only)",
+        "asyncpg": _ASYNCPG_NOTE if "asyncpg" in savepoint_drivers else "",
         "duplicate_signal": "the row" if dialect is Dialect.MSSQL else "the row count",
         "when": "if no marker is inserted" if dialect is Dialect.MARIADB else "after the claim",
     }

@@ -82,7 +82,8 @@ def test_handler_that_continues_in_another_transaction(
 
 def test_asyncpg_transaction_status_misses_a_swallowed_error(counter_on: Callable[..., Counter]) -> None:
     """asyncpg reports a failed transaction as open. PostgreSQL then commits nothing, and the message is lost."""
-    by_status = Change(GUARD, RELEASE, "assert guard.dbapi_connection.driver_connection.is_in_transaction()")
+    status = "assert guard.dbapi_connection.driver_connection.is_in_transaction()"
+    by_status = Change(GUARD, "self.ask_server(guard)", status)
     for changes, result in (((), rolled_back()), ((by_status,), DeliveryResult("PROCESSED", 0, 0))):
         async_deliverer = AsyncDeliverer(
             counter_on("postgresql", generated(ASYNC, changes=changes)), "postgresql+asyncpg"

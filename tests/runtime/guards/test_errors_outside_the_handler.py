@@ -77,7 +77,7 @@ def test_a_connection_lost_at_release_savepoint_is_transient(counter_on):
     assert_retriable(counter, result.error)
 
 
-def test_a_connection_lost_at_release_savepoint_is_transient_async(counter_on):
+def test_a_connection_lost_at_the_final_check_is_transient_async(counter_on):
     pytest.importorskip("asyncpg")
     counter = counter_on("postgresql", generated(ASYNC))
     sessions = async_sessionmaker(async_engine(AsyncDeliverer(counter, "postgresql+asyncpg")))
