@@ -3,6 +3,7 @@
 A timeout that is set in the URL, or for the role on PostgreSQL, is left as it is.
 """
 
+from collections.abc import Mapping
 from contextlib import closing
 from typing import Any
 
@@ -10,6 +11,7 @@ from sqlalchemy import Engine, event, make_url
 
 from ..commands.engines import EngineSetup
 from ..commands.pooling import announced_pid, connect_args_for
+from .asyncpg_cache import cache_on_direct_connections
 
 CONNECT_SECONDS = 10
 LOCK_SECONDS = 30
@@ -23,12 +25,15 @@ _LIBPQ = {
 }
 _TIMEOUT = {"timeout": CONNECT_SECONDS}
 _MYSQL = {"connect_timeout": CONNECT_SECONDS}
-_TIMEOUTS: dict[str, dict[str, int]] = {
+_SQL_ATTR_LOGIN_TIMEOUT = 103  # defined by ODBC
+_TIMEOUTS: dict[str, Mapping[str, object]] = {
     **dict.fromkeys(("psycopg", "psycopg_async", "psycopg2"), _LIBPQ),
     **dict.fromkeys(("asyncpg", "pg8000", "pyodbc", "aioodbc"), _TIMEOUT),
     **dict.fromkeys(("aiomysql", "asyncmy", "pymysql", "mysqldb"), _MYSQL),
     **dict.fromkeys(("mariadbconnector", "mysqlconnector"), _MYSQL),
     "pymssql": {"login_timeout": CONNECT_SECONDS},
+    # Older versions apply the argument `timeout` to every statement instead.
+    "mssqlpython": {"attrs_before": {_SQL_ATTR_LOGIN_TIMEOUT: CONNECT_SECONDS}},
 }
 
 
@@ -65,6 +70,8 @@ class WorkerEngineSetup(EngineSetup):
         super().configure(engine)  # limits the wait on SQL Server
         if engine.dialect.name == "postgresql":
             event.listen(engine, "connect", _configure_postgresql)
+        if engine.driver == "asyncpg":
+            cache_on_direct_connections(engine)
         if engine.driver == "pg8000" and "timeout" not in engine.url.query:
             event.listen(engine, "connect", _end_pg8000_timeout)
 

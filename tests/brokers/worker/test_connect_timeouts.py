@@ -5,6 +5,7 @@ import socket
 import pytest
 from sqlalchemy.exc import DBAPIError
 
+from inboxgen.runtime.worker.engine import WorkerEngineSetup
 from tests.runtime.operations.command_line import command_engine
 from tests.support.generated import Change, generated
 
@@ -42,3 +43,10 @@ def test_pg8000_has_no_timeout_once_connected(postgresql_url):
     with engine.connect() as connection:
         assert connection.connection.driver_connection._usock.gettimeout() is None
     engine.dispose()
+
+
+def test_mssql_python_gets_a_login_timeout_and_no_query_timeout():
+    driver = pytest.importorskip("mssql_python")
+    pytest.importorskip("sqlalchemy.dialects.mssql.mssqlpython")
+    options = WorkerEngineSetup(1).options("mssql+mssqlpython://worker@127.0.0.1/shop")
+    assert options["connect_args"] == {"attrs_before": {driver.SQL_ATTR_LOGIN_TIMEOUT: 10}}
