@@ -151,6 +151,13 @@ def test_consume_sends_the_golden_statements(example: str, engine_url: URL) -> N
         event.listen(
             engine, "before_cursor_execute", lambda *call: sent.append(_normalize_lock_clause(normal(call[2])))
         )
+        if engine.name == "sqlite":  # only the driver sees the PRAGMA
+
+            def note_pragma(sql: str) -> None:
+                if sql.startswith("PRAGMA"):
+                    sent.append(sql)
+
+            event.listen(engine, "checkout", lambda driver, *_: driver.set_trace_callback(note_pragma))
         sessions = sessionmaker(engine)
         for outcome in ("PROCESSED", "DUPLICATE"):
             handled = module.runtime.consume(sessions, "credit", key, None, lambda session, message: None)
