@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import lru_cache
-from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, TypeVar
 
 import sqlalchemy as sa
 from sqlalchemy.ext.compiler import compiles
@@ -21,6 +21,17 @@ SQLALCHEMY_FOR_ALL_DRIVERS = (2, 0, 40)
 OLDEST_SQLALCHEMY = (2, 0, 23)
 # Longer statements usually contain data, and would make the cache large.
 _MAX_CACHED_LENGTH = 4096
+
+_T = TypeVar("_T")
+
+
+def cached_by_sql(function: Callable[[str], _T]) -> Callable[[str], _T]:
+    """Cache a result that depends only on the text of a statement.
+
+    Most handlers execute the same few statements for every message.
+    """
+    cached = lru_cache(maxsize=256)(function)
+    return lambda sql: function(sql) if len(sql) > _MAX_CACHED_LENGTH else cached(sql)
 
 
 class Driver(NamedTuple):
@@ -58,16 +69,10 @@ class Syntax:
         self.keywords = keywords
         self.ignored = ignored
         self.forbidden = forbidden
-        # Most handlers execute the same few statements for every message.
-        self._cached_search = lru_cache(maxsize=256)(self._search)
+        self.forbidden_command = cached_by_sql(self._forbidden_command)
 
-    def forbidden_command(self, sql: str) -> str | None:
+    def _forbidden_command(self, sql: str) -> str | None:
         """Return the first command in `sql` that a handler must not execute, if any."""
-        if len(sql) > _MAX_CACHED_LENGTH:
-            return self._search(sql)
-        return self._cached_search(sql)
-
-    def _search(self, sql: str) -> str | None:
         if not self.keywords.search(sql.upper()):
             return None
         match = re.search(self.forbidden, re.sub(self.ignored, " ", sql))
@@ -108,6 +113,13 @@ class Database:
     def insert(self, table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
         """Return an INSERT that fails or inserts nothing if `key` already exists."""
         return sa.insert(table)
+
+    def returning_transaction_id(self, claim: sa.Insert) -> sa.Insert | None:
+        """Adapt a claim to return the transaction's id, if the database has one.
+
+        The claim must not have been executed, or SQLAlchemy would ignore the change.
+        """
+        return None
 
     def lookup(self, query: sa.Select[Any], table: sa.Table) -> sa.Select[Any]:
         """Adapt a query for markers, so that its rows can be trusted."""
@@ -175,7 +187,9 @@ def insert_if_new(table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
     def compile_insert(insert: InsertIfNew, compiler: Any, **options: Any) -> str:
         columns = ", ".join(map(compiler.preparer.format_column, key))
         sql = compiler.visit_insert(insert, **options)
-        return f"{sql} ON CONFLICT ({columns}) DO NOTHING"
+        on_conflict = f" ON CONFLICT ({columns}) DO NOTHING"
+        end = sql.rindex(" RETURNING ") if len(insert.exported_columns) else len(sql)
+        return f"{sql[:end]}{on_conflict}{sql[end:]}"
 
     compiles(InsertIfNew)(compile_insert)
     return InsertIfNew(table)

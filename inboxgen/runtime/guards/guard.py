@@ -2,12 +2,14 @@
 
 import re
 from collections.abc import Callable
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, ClassVar
+from weakref import ref
 
 from sqlalchemy import Connection, Dialect, Engine, Insert, Table, Update, exc
 
 from ..classifier import Verdict
-from ..databases import Database
+from ..databases import Database, cached_by_sql
 from ..definition import Inbox
 from . import AtomicityError
 
@@ -16,6 +18,9 @@ if TYPE_CHECKING:
 
 # The key of the Guard in Session.info and Connection.info. Each inbox has its own.
 GUARD_KEY = __name__
+# The guards that are open in any thread. While there is none, listeners need not look
+# for one. The references are weak, because an interruption can skip close().
+OPEN_GUARDS: set[ref["Guard"]] = set()
 SAVEPOINT = "inbox_marker"
 SET_SAVEPOINT = f"SAVEPOINT {SAVEPOINT}"
 RELEASE_SAVEPOINT = f"RELEASE SAVEPOINT {SAVEPOINT}"
@@ -64,6 +69,8 @@ class Guard:
         # The claim's column values, or nothing if there was no claim. On SQL Server, a
         # successful claim adds the id.
         self.marker: dict[str, object] = {}
+        # The server's id of the transaction, if the claim returned it.
+        self.transaction_id: int | None = None
 
         dialect = connection.dialect
         self.driver = inbox.check_engine(dialect, self.dbapi_connection)
@@ -79,6 +86,8 @@ class Guard:
                 "gives each session its own connection.",
                 misconfigured=True,
             )
+        self._reference: ref[Guard] = ref(self, OPEN_GUARDS.discard)
+        OPEN_GUARDS.add(self._reference)
         session.info[GUARD_KEY] = self
         self.connection_info[GUARD_KEY] = self
 
@@ -88,6 +97,7 @@ class Guard:
             # The pool may already have given the connection to another delivery.
             if info.get(GUARD_KEY) is self:
                 del info[GUARD_KEY]
+        OPEN_GUARDS.discard(self._reference)
 
     def check(self) -> None:
         """Raise AtomicityError unless the marker's transaction is still intact."""
@@ -132,6 +142,11 @@ class GuardedDatabase(Database):
     # The errors after which the connection must not be reused.
     invalidating_errors: ClassVar[tuple[type[Exception], ...]] = ()
 
+    @cached_property
+    def match_savepoint(self) -> Callable[[str], re.Match[str] | None]:
+        """A function that applies `savepoint_statement` to a statement."""
+        return cached_by_sql(self.savepoint_statement.match)
+
     def check_table(self, engine: Engine, table: Table) -> str | None:
         """Reject a table that cannot roll back. Return a warning if that is unknown."""
         return None
@@ -168,8 +183,12 @@ class GuardedDatabase(Database):
     def check_server(self, guard: Guard) -> None:
         """Raise AtomicityError if the transaction failed or ended without an event."""
         try:
-            guard.connection.exec_driver_sql(RELEASE_SAVEPOINT)
+            self.ask_server(guard)
         except exc.DBAPIError as error:
             if guard.inbox.classifier.classify(error) is Verdict.TRANSIENT:
                 raise  # a lost connection or a cluster conflict is not the handler's
             raise AtomicityError(TRANSACTION_ENDED) from error
+
+    def ask_server(self, guard: Guard) -> None:
+        """Execute a statement that raises unless the transaction is intact."""
+        guard.connection.exec_driver_sql(RELEASE_SAVEPOINT)
