@@ -89,8 +89,8 @@ async def new_transaction(
                 yield session, connection, guard
                 if warning is not None:
                     _warn_once(inbox.log, warning)
-                if database.rolls_back_by_closing and connection.in_transaction():
-                    await _close_uncommitted(inbox, session, connection)
+                if not guard.committed and connection.in_transaction():
+                    await _end_uncommitted(session, connection, guard)
             except Exception as error:
                 await _after_error(session, connection, guard, error)
                 raise
@@ -216,12 +216,16 @@ async def _roll_back(inbox: Inbox, session: AsyncSession) -> None:
         await session.invalidate()
 
 
-async def _close_uncommitted(
-    inbox: Inbox, session: AsyncSession, connection: AsyncConnection
+async def _end_uncommitted(
+    session: AsyncSession, connection: AsyncConnection, guard: Guard
 ) -> None:
-    """Roll back by closing. After session.rollback(), the pool would send another."""
-    try:
-        await connection.close()
-    except Exception as error:
-        inbox.log.warning("rollback failed: %s", describe(error))
-    await session.close()
+    """Roll back with fewer round trips than session.rollback(), where possible."""
+    if roll_back := guard.database.quick_rollback(guard):
+        await connection.run_sync(roll_back)
+    elif guard.database.rolls_back_by_closing:
+        # After session.rollback(), the pool would send another ROLLBACK.
+        try:
+            await connection.close()
+        except Exception as error:
+            guard.inbox.log.warning("rollback failed: %s", describe(error))
+        await session.close()

@@ -143,6 +143,10 @@ class GuardedDatabase(Database):
         """
         return True
 
+    def describe_claim(self, connection: Connection) -> str | None:
+        """Say how the claim is sent on this connection, if there is a choice."""
+        return None
+
     def before_statement(
         self, guard: Guard, sql: str, parameters: object, context: Any
     ) -> str:
@@ -164,6 +168,10 @@ class GuardedDatabase(Database):
     def set_savepoint(self, connection: Connection) -> None:
         """Set a savepoint that disappears if the transaction ends."""
         connection.exec_driver_sql(SET_SAVEPOINT)
+
+    def quick_rollback(self, guard: Guard) -> Callable[[Connection], None] | None:
+        """Return any cheaper way to end a transaction in which no handler has run."""
+        return None
 
     def check_server(self, guard: Guard) -> None:
         """Raise AtomicityError if the transaction failed or ended without an event."""

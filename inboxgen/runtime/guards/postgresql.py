@@ -1,15 +1,16 @@
 """Guards a transaction on PostgreSQL."""
 
 import re
+from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
 from functools import partial
 from typing import Any
 
-from sqlalchemy import Connection, Dialect
+from sqlalchemy import Connection, Dialect, Insert, Update
 from sqlalchemy.orm import Session
 
 from ..databases.postgresql import PostgreSQL
-from . import AtomicityError
+from . import AtomicityError, pipeline
 from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
 from .replication import confirming_commit
 
@@ -27,6 +28,12 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
     def needs_savepoint(self, dialect: Dialect) -> bool:
         """Use a savepoint unless the driver reports libpq's status."""
         return dialect.driver not in _LIBPQ_DRIVERS
+
+    def describe_claim(self, connection: Connection) -> str:
+        """Say whether the claim has a round trip of its own, and why."""
+        if reason := pipeline.obstacle(connection):
+            return f"sent after BEGIN, because {reason}"
+        return "sent together with BEGIN"
 
     def before_statement(
         self, guard: Guard, sql: str, parameters: object, context: Any
@@ -52,6 +59,22 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         elif dialect.driver == "psycopg2":
             named_cursor = dialect.dbapi.extensions.cursor(cursor.connection, "inbox")
             guard.has_restarted = partial(_has_expired, named_cursor, dialect.dbapi)
+
+    def claim(
+        self, connection: Connection, guard: Guard, statement: Insert | Update
+    ) -> bool:
+        """Send the claim together with BEGIN, if possible."""
+        if pipeline.obstacle(connection):
+            return super().claim(connection, guard, statement)
+        return pipeline.claim(guard, statement) == 1
+
+    def quick_rollback(self, guard: Guard) -> Callable[[Connection], None] | None:
+        """Keep psycopg's prepared statements, unless a statement has failed."""
+        connection = guard.connection
+        is_intact = guard.has_begun and not (guard.unfinished or connection.invalidated)
+        if not is_intact or pipeline.obstacle(connection):
+            return None
+        return pipeline.roll_back
 
     def check_server(self, guard: Guard) -> None:
         """Read libpq's status, or else release the savepoint."""

@@ -87,8 +87,8 @@ def new_transaction(
                 yield session, connection, guard
                 if warning is not None:
                     _warn_once(inbox.log, warning)
-                if database.rolls_back_by_closing and connection.in_transaction():
-                    _close_uncommitted(inbox, session, connection)
+                if not guard.committed and connection.in_transaction():
+                    _end_uncommitted(session, connection, guard)
             except Exception as error:
                 _after_error(session, connection, guard, error)
                 raise
@@ -212,10 +212,14 @@ def _roll_back(inbox: Inbox, session: Session) -> None:
         session.invalidate()
 
 
-def _close_uncommitted(inbox: Inbox, session: Session, connection: Connection) -> None:
-    """Roll back by closing. After session.rollback(), the pool would send another."""
-    try:
-        connection.close()
-    except Exception as error:
-        inbox.log.warning("rollback failed: %s", describe(error))
-    session.close()
+def _end_uncommitted(session: Session, connection: Connection, guard: Guard) -> None:
+    """Roll back with fewer round trips than session.rollback(), where possible."""
+    if roll_back := guard.database.quick_rollback(guard):
+        roll_back(connection)
+    elif guard.database.rolls_back_by_closing:
+        # After session.rollback(), the pool would send another ROLLBACK.
+        try:
+            connection.close()
+        except Exception as error:
+            guard.inbox.log.warning("rollback failed: %s", describe(error))
+        session.close()

@@ -29,6 +29,7 @@ class Findings:
     def __init__(self) -> None:
         self.problems: list[Problem] = []
         self.skipped: dict[str, str] = {}  # The reason, by the name of the check.
+        self.claim: str | None = None  # How the claim is sent, if there is a choice.
 
     @property
     def is_standby(self) -> bool:
@@ -64,6 +65,8 @@ class Findings:
         lines += [f"warning: {warning}" for warning in warnings]
         for name, reason in self.skipped.items():
             lines.append(f"unknown: could not check {name}: {reason}")
+        if self.claim:
+            lines.append(f"claim: {self.claim}")
         if errors:
             status = "unhealthy"
         elif self.skipped:
@@ -77,6 +80,7 @@ class Findings:
             "findings": [problem._asdict() for problem in errors],
             "warnings": [warning._asdict() for warning in warnings],
             "unseen": self.skipped,
+            "claim": self.claim,
         }
         ok = not errors and self.skipped.keys().isdisjoint(ESSENTIAL)
         return CommandResult(data, "\n".join(lines), ok=ok)

@@ -4,12 +4,14 @@
 from argparse import ArgumentParser, Namespace
 from functools import partial
 
+from sqlalchemy import Connection
 from sqlalchemy.exc import DBAPIError
 
 from ...commands.probe.checks import Checks, find_missing
 from ...commands.probe.findings import Findings
 from ...commands.probe.trial import Trial
 from ...commands.results import CommandResult
+from ...guards.guard import GuardedDatabase
 from ..maintenance import in_transaction
 from ..sessions import Factory
 from .command import SessionCommand
@@ -53,6 +55,7 @@ it finds a problem. `inboxgen explain probe` lists the checks.
         if findings.problems:
             findings.skipped["anything else"] = "the schema is incomplete"
             return findings.report()
+        findings.claim = in_transaction(self._inbox, sessions, self._describe_claim)
         for check in checks:
             if check.name == "rights" and findings.is_standby:
                 findings.skipped[check.name] = _READ_ONLY
@@ -68,6 +71,11 @@ it finds a problem. `inboxgen explain probe` lists the checks.
         else:
             try_deliveries(self._trial, sessions, findings, live=options.live)
         return findings.report()
+
+    def _describe_claim(self, connection: Connection) -> str | None:
+        database = self._inbox.backend(connection.dialect).database
+        assert isinstance(database, GuardedDatabase)
+        return database.describe_claim(connection)
 
     def _check_other_tables(self, sessions: Factory, findings: Findings) -> None:
         """Report the inbox's other tables that are missing or lack columns."""
