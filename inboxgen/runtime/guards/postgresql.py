@@ -13,6 +13,7 @@ from ..databases.postgresql import PostgreSQL
 from . import AtomicityError, pipeline
 from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
 from .replication import confirming_commit
+from .transaction_ids import can_return_id, check_id, claim_returning_id
 
 # These drivers report libpq's transaction status, which needs no round trip. asyncpg
 # reports a failed transaction as open, and pg8000 keeps the status private.
@@ -63,10 +64,12 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
     def claim(
         self, connection: Connection, guard: Guard, statement: Insert | Update
     ) -> bool:
-        """Send the claim together with BEGIN, if possible."""
-        if pipeline.obstacle(connection):
-            return super().claim(connection, guard, statement)
-        return pipeline.claim(guard, statement) == 1
+        """Save a round trip, in the way that the driver allows."""
+        if pipeline.obstacle(connection) is None:
+            return pipeline.claim(guard, statement) == 1
+        if can_return_id(connection, guard, statement):
+            return claim_returning_id(connection, guard)
+        return super().claim(connection, guard, statement)
 
     def quick_rollback(self, guard: Guard) -> Callable[[Connection], None] | None:
         """Keep psycopg's prepared statements, unless a statement has failed."""
@@ -77,8 +80,8 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         return pipeline.roll_back
 
     def check_server(self, guard: Guard) -> None:
-        """Read libpq's status, or else release the savepoint."""
-        if guard.uses_savepoint:
+        """Read libpq's status, or else ask the server."""
+        if guard.connection.dialect.driver not in _LIBPQ_DRIVERS:
             super().check_server(guard)
             return
         is_unused = not (guard.marker or guard.has_begun)
@@ -87,6 +90,13 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         driver = guard.connection.dialect.get_driver_connection(guard.dbapi_connection)
         if driver.info.transaction_status != _PQTRANS_INTRANS or guard.has_restarted():
             raise AtomicityError(TRANSACTION_ENDED)
+
+    def ask_server(self, guard: Guard) -> None:
+        """Compare the transaction's id, or else release the savepoint."""
+        if guard.transaction_id is None:
+            super().ask_server(guard)
+        else:
+            check_id(guard)
 
     def confirming_commit(
         self, session: Session, connection: Connection
