@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from sqlalchemy import Connection, Dialect, Engine, Insert, Table, Update, exc
+from sqlalchemy import Connection, Engine, Insert, Table, Update, exc
 
 from ..classifier import Verdict
 from ..databases import Database
@@ -72,7 +72,7 @@ class Guard:
         self.backend = inbox.backend(dialect)
         assert isinstance(self.backend.database, GuardedDatabase)
         self.database = self.backend.database
-        self.uses_savepoint = self.database.needs_savepoint(dialect)
+        self.uses_savepoint = self.database.needs_savepoint(connection)
         # setdefault() is atomic, so only one of two threads can register first.
         first = self.connection_info.setdefault(GUARD_KEY, self)
         if first is not self and active_guard(connection):
@@ -138,7 +138,7 @@ class GuardedDatabase(Database):
         """Reject a table that cannot roll back. Return a warning if that is unknown."""
         return None
 
-    def needs_savepoint(self, dialect: Dialect) -> bool:
+    def needs_savepoint(self, connection: Connection) -> bool:
         """Return whether only a savepoint shows that the transaction failed or ended.
 
         It is set after the claim, and released before the commit.

@@ -3,7 +3,7 @@
 import re
 from typing import Any
 
-from sqlalchemy import Connection, Dialect, Insert, Update, exc
+from sqlalchemy import Connection, Insert, Update, exc
 
 from ..databases.mssql import TRANCOUNT, SQLServer, skip_row_counts
 from . import AtomicityError
@@ -18,7 +18,7 @@ class GuardedSQLServer(SQLServer, GuardedDatabase):
     # The connection's @@TRANCOUNT or its SET options may be wrong after these.
     invalidating_errors = (AtomicityError, exc.DBAPIError)
 
-    def needs_savepoint(self, dialect: Dialect) -> bool:
+    def needs_savepoint(self, connection: Connection) -> bool:
         """Use none, because SQL Server cannot release one."""
         return False
 

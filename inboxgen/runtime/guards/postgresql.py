@@ -6,18 +6,18 @@ from contextlib import AbstractContextManager, suppress
 from functools import partial
 from typing import Any
 
-from sqlalchemy import Connection, Dialect, Insert, Update
+import sqlalchemy
+from sqlalchemy import Connection, Insert, Update
 from sqlalchemy.orm import Session
 
 from ..databases.postgresql import PostgreSQL
-from . import AtomicityError, pipeline
+from . import AtomicityError, pipeline, private_api
 from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
 from .replication import confirming_commit
 from .transaction_ids import can_return_id, check_id, claim_returning_id
 
-# These drivers report libpq's transaction status, which needs no round trip. asyncpg
-# reports a failed transaction as open, and pg8000 keeps the status private.
-_LIBPQ_DRIVERS = ("psycopg", "psycopg2")
+# psycopg and psycopg2 report libpq's transaction status, which needs no round trip.
+# asyncpg reports a failed transaction as open, and pg8000 keeps the status private.
 _PQTRANS_INTRANS = 2
 # set_config() of the search path or the role, unless its is_local argument is true.
 _SESSION_SET_CONFIG = r"(?is)set_config(?=.*(search_path|\brole\b))(?!.*\btrue\b)"
@@ -26,15 +26,23 @@ _SESSION_SET_CONFIG = r"(?is)set_config(?=.*(search_path|\brole\b))(?!.*\btrue\b
 class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
     """PostgreSQL, with the checks of a managed transaction."""
 
-    def needs_savepoint(self, dialect: Dialect) -> bool:
-        """Use a savepoint unless the driver reports libpq's status."""
-        return dialect.driver not in _LIBPQ_DRIVERS
+    def needs_savepoint(self, connection: Connection) -> bool:
+        """Use a savepoint unless the driver shows libpq's status and each BEGIN."""
+        if connection.dialect.driver == "psycopg":
+            driver = connection.connection.driver_connection
+            return not private_api.can_watch_for_begin(driver)
+        return connection.dialect.driver != "psycopg2"
 
     def describe_claim(self, connection: Connection) -> str:
         """Say whether the claim has a round trip of its own, and why."""
+        text = "sent together with BEGIN"
         if reason := pipeline.obstacle(connection):
-            return f"sent after BEGIN, because {reason}"
-        return "sent together with BEGIN"
+            text = f"sent after BEGIN, because {reason}"
+        has_shortcuts = connection.dialect.driver in ("psycopg", "asyncpg")
+        version = sqlalchemy.__version__
+        if has_shortcuts and not private_api.is_tested("sqlalchemy", version):
+            text += f"; no shortcuts are used in the untested SQLAlchemy {version}"
+        return text
 
     def before_statement(
         self, guard: Guard, sql: str, parameters: object, context: Any
@@ -52,11 +60,9 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
     def after_begin(self, guard: Guard, cursor: Any) -> None:
         """Set `has_restarted`, as libpq's status is the same in a new transaction."""
         dialect: Any = guard.connection.dialect
-        if dialect.driver == "psycopg":
-            # psycopg fills this private cache whenever it sends a BEGIN.
+        if dialect.driver == "psycopg" and not guard.uses_savepoint:
             driver = dialect.get_driver_connection(guard.dbapi_connection)
-            driver._begin_statement = b""
-            guard.has_restarted = lambda: bool(driver._begin_statement)
+            guard.has_restarted = private_api.watch_for_begin(driver)
         elif dialect.driver == "psycopg2":
             named_cursor = dialect.dbapi.extensions.cursor(cursor.connection, "inbox")
             guard.has_restarted = partial(_has_expired, named_cursor, dialect.dbapi)
@@ -81,7 +87,7 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
 
     def check_server(self, guard: Guard) -> None:
         """Read libpq's status, or else ask the server."""
-        if guard.connection.dialect.driver not in _LIBPQ_DRIVERS:
+        if guard.uses_savepoint or guard.transaction_id is not None:
             super().check_server(guard)
             return
         is_unused = not (guard.marker or guard.has_begun)

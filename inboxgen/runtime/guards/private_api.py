@@ -1,12 +1,12 @@
-"""The private names of psycopg and SQLAlchemy that pipeline.py depends on.
+"""The private names of psycopg and SQLAlchemy that save time on PostgreSQL.
 
 An application upgrades these libraries without regenerating this package, and any
-release can change such a name. Each library's names are therefore used only in the
-releases listed here.
+release can change such a name. Callers therefore check is_tested() first, or
+can_watch_for_begin(), and otherwise take a slower path with documented interfaces.
 """
 
 import re
-from collections.abc import Generator
+from collections.abc import Callable, Generator
 from functools import cache
 from importlib import import_module
 from types import FunctionType, MethodType
@@ -113,6 +113,23 @@ def send_rollback(dbapi_connection: Any, driver: Any) -> None:
         driver.wait(command)
     else:  # SQLAlchemy's adapter for an asynchronous connection
         dbapi_connection.run_async(lambda _: driver.wait(command))
+
+
+def can_watch_for_begin(driver: Any) -> bool:
+    """Return whether psycopg has the cache that it fills whenever it sends BEGIN."""
+    # Emptying a cache changes no behavior, so this is safe in untested releases too.
+    return isinstance(getattr(driver, "_begin_statement", None), bytes)
+
+
+def watch_for_begin(driver: Any) -> Callable[[], bool]:
+    """Return a function that says whether psycopg has sent BEGIN since this call."""
+    driver._begin_statement = b""
+    return lambda: bool(driver._begin_statement)
+
+
+def discard_asyncpg_statements(dialect: Any) -> None:
+    """Make every connection of an engine prepare its statements again."""
+    dialect._invalidate_schema_cache()
 
 
 def is_observed(connection: sa.Connection) -> bool:

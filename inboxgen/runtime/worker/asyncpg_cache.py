@@ -3,13 +3,13 @@
 Without SQLAlchemy's cache of them, every statement takes two round trips.
 """
 
-from collections.abc import Callable
 from typing import Any
 from uuid import uuid4
 
-from sqlalchemy import Engine, ExceptionContext, event
+import sqlalchemy as sa
 
 from ..commands.pooling import announced_pid
+from ..guards import private_api
 
 _CACHE_SIZE = 100  # SQLAlchemy's default
 # A prepared statement keeps its parameters' types after a migration changes a column.
@@ -18,23 +18,20 @@ _CACHE_SIZE = 100  # SQLAlchemy's default
 _STALE_PARAMETER_ERRORS = ("22000", "42804", "42883")
 
 
-def cache_on_direct_connections(engine: Engine) -> None:
+def cache_on_direct_connections(engine: sa.Engine) -> None:
     """Make the engine cache prepared statements wherever that is safe."""
     size = engine.url.query.get("prepared_statement_cache_size", _CACHE_SIZE)
-    # No public method empties the caches. Without one, a stale statement would stay.
-    clear = getattr(engine.dialect, "_invalidate_schema_cache", None)
-    if clear is not None:
-        cache = _Cache(int(str(size)), clear)
-        event.listen(engine, "do_connect", cache.connect)
-        event.listen(engine, "handle_error", cache.clear_if_stale)
+    # Only a private method empties the caches. Without it, stale statements would stay.
+    if private_api.is_tested("sqlalchemy", sa.__version__):
+        sa.event.listen(engine, "do_connect", _Connector(int(str(size))).connect)
+        sa.event.listen(engine, "handle_error", _discard_if_stale)
 
 
-class _Cache:
-    """The listeners of one engine."""
+class _Connector:
+    """Opens the connections of one engine."""
 
-    def __init__(self, size: int, clear: Callable[[], None]) -> None:
+    def __init__(self, size: int) -> None:
         self._size = size
-        self._clear = clear
 
     def connect(self, dialect: Any, _record: object, args: Any, options: Any) -> Any:
         """Return a connection with a cache, or None to get one from `options`."""
@@ -57,11 +54,12 @@ class _Cache:
         connection.close()
         return None
 
-    def clear_if_stale(self, context: ExceptionContext) -> None:
-        """Make all connections prepare their statements again, if that may help."""
-        sqlstate = getattr(context.original_exception, "sqlstate", None)
-        if sqlstate in _STALE_PARAMETER_ERRORS:
-            self._clear()
+
+def _discard_if_stale(context: sa.ExceptionContext) -> None:
+    """Make all connections prepare their statements again, if that may help."""
+    sqlstate = getattr(context.original_exception, "sqlstate", None)
+    if sqlstate in _STALE_PARAMETER_ERRORS:
+        private_api.discard_asyncpg_statements(context.dialect)
 
 
 async def _is_direct(driver: Any) -> bool:

@@ -75,7 +75,8 @@ def test_the_url_can_disable_the_cache(admin, start):
     assert round_trips(start, admin.engine.url.update_query_dict({"prepared_statement_cache_size": "0"})) == 8
 
 
-def test_there_is_no_cache_if_sqlalchemy_cannot_empty_it(admin, start, monkeypatch):
+def test_there_is_no_cache_in_an_untested_sqlalchemy(admin, start, monkeypatch):
+    monkeypatch.setattr("sqlalchemy.__version__", "9.0.0")
     monkeypatch.delattr(PGDialect_asyncpg, "_invalidate_schema_cache")
     assert round_trips(start, admin.engine.url) == 8
 

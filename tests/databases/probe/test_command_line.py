@@ -23,6 +23,7 @@ from sqlalchemy.orm import sessionmaker
 sessions = sessionmaker(create_engine({url!r}, connect_args={{"options": "-c lock_timeout=5s"}}))
 port = 5432
 """
+CLAIM = "claim: sent together with BEGIN\n"
 
 
 def test_the_printed_fix_resolves_the_problem(probed_on: InboxFactory, call: Call) -> None:
@@ -41,8 +42,24 @@ def test_the_printed_fix_resolves_the_problem(probed_on: InboxFactory, call: Cal
 def test_skipped_checks_are_reported(probed_on: InboxFactory, call: Call) -> None:
     probed = probed_on("postgresql")
     result = call(probed.package, probed.account.url, "probe")
-    assert result == (0, "unknown: could not check sequence: insufficient privileges\nthe other checks passed\n", "")
-    assert call(probed.package, probed.account.url, "probe", "--live") == (0, "no problems found\n", "")
+    skipped = "unknown: could not check sequence: insufficient privileges\nthe other checks passed\n"
+    assert result == (0, skipped + CLAIM, "")
+    assert call(probed.package, probed.account.url, "probe", "--live") == (0, "no problems found\n" + CLAIM, "")
+
+
+def test_it_says_how_the_claim_is_sent(probed_on: InboxFactory, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    probed = probed_on("postgresql")
+
+    def claim(driver: str = "psycopg") -> str:
+        url = probed.account.url.set(drivername=f"postgresql+{driver}")
+        return call(probed.package, url, "probe", "--json").data["claim"]
+
+    assert claim() == "sent together with BEGIN"
+    assert claim("psycopg2") == "sent after BEGIN, because the driver is psycopg2, not psycopg"
+    monkeypatch.setattr("sqlalchemy.__version__", "9.0.0")
+    assert claim() == "sent together with BEGIN; no shortcuts are used in the untested SQLAlchemy 9.0.0"
+    monkeypatch.setattr("psycopg.__version__", "8.0.0")
+    assert claim().startswith("sent after BEGIN, because this package was not tested with psycopg 8.0.0;")
 
 
 def test_missing_table_privilege_or_server(probed_on: InboxFactory, call: Call, sqlite_url: URL) -> None:
@@ -67,7 +84,8 @@ def test_the_sessions_option(
     (tmp_path / "my_shop.py").write_text(APPLICATION.format(url=url))
     monkeypatch.syspath_prepend(tmp_path)
     assert call(probed.package, url, "probe").out.startswith("waiting: lock_timeout is 0")
-    assert call(probed.package, None, "probe", "--sessions", "my_shop:sessions") == (0, "no problems found\n", "")
+    result = call(probed.package, None, "probe", "--sessions", "my_shop:sessions")
+    assert result == (0, "no problems found\n" + CLAIM, "")
     for place in ("my_shop", "my_shop:port", "my_shop:nothing", "no_shop:sessions"):
         assert place in one_line(call(probed.package, None, "probe", "--sessions", place), 2)
     del sys.modules["my_shop"]

@@ -71,7 +71,8 @@ def test_async(probed_on: InboxFactory, on: str) -> None:
     probed, package = probed_on(on), generated(ASYNC_SPEC)
     url = probed.account.url.set(drivername=ASYNC_DRIVERS[on])
     completed = run(package.__name__, url, "probe", "--live")
-    assert completed.stdout == "no problems found\n" or (on, completed.stdout.count("\n")) == ("mysql", 1), (
+    claim = "claim: sent after BEGIN, because the driver is asyncpg, not psycopg\n" if on == "postgresql" else ""
+    assert completed.stdout == "no problems found\n" + claim or (on, completed.stdout.count("\n")) == ("mysql", 1), (
         completed.stdout + completed.stderr
     )
     assert markers(probed) == 0

@@ -1,15 +1,18 @@
 """Deliveries race with each other."""
 
 from contextlib import suppress
+from unittest.mock import Mock
 
 import pytest
 from sqlalchemy.exc import OperationalError
 
 from tests.product.interleavings.broker import Message
+from tests.product.interleavings.conftest import level_id
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation
-from tests.product.interleavings.shop import EXTERNAL, Shop
-from tests.support.generated import Change
+from tests.product.interleavings.shop import EXTERNAL, SPEC, Shop
+from tests.runtime.races.conftest import LEVELS
+from tests.support.generated import Change, generated
 
 # The messages that each worker receives together.
 DELIVERIES = {
@@ -44,6 +47,19 @@ def deliveries(name, first_fails):
 @pytest.mark.parametrize("name", DELIVERIES)
 def test_deliveries(explore, name, first_fails):
     explore(deliveries(name, first_fails))
+
+
+@pytest.mark.parametrize(
+    "database", [("postgresql", level) for level in LEVELS["postgresql"]], ids=level_id, indirect=True
+)
+def test_copies_with_the_claim_executed_directly(explore, monkeypatch):
+    """The explorer wraps do_execute() like a tracer, so in the other tests SQLAlchemy executes the claim."""
+    guards = generated(SPEC, changes=())._core.guards
+    monkeypatch.setattr(guards.private_api, "is_observed", lambda _connection: False)
+    execute_directly = Mock(wraps=guards.pipeline._execute_directly)
+    monkeypatch.setattr(guards.pipeline, "_execute_directly", execute_directly)
+    explore(deliveries("three copies", first_fails=True))
+    assert execute_directly.called
 
 
 def takeover(consumer, second_fails, changes=()):

@@ -34,8 +34,9 @@ consumers:
 """
 DRIVERS = ["psycopg", "psycopg2", "pg8000", "asyncpg"]
 # For a batch of new messages: BEGIN, the first claim, the other claims, a savepoint and COMMIT. asyncpg and pg8000 also
-# need a check before the commit, and pg8000 takes three round trips for a statement with parameters.
-MOST_ROUND_TRIPS = {"psycopg": 5, "psycopg2": 5, "pg8000": 13, "asyncpg": 7}
+# need a check before the commit, and pg8000 takes three round trips for a statement with parameters. psycopg sends the
+# first two together.
+MOST_ROUND_TRIPS = {"psycopg": 4, "psycopg2": 5, "pg8000": 13, "asyncpg": 7}
 TEXTS = ["a,b", "{a}", '"a"', '","', "a'b", "\\", "a\\", "\\x41", "a b", "a\tb", "%s", ":a", "$1", "é表😀", "x" * 40]
 TEXTS += ["NULL", "null", "Null"]
 BYTES = [b"\x00\x01", b"\\", b'"', b"NULL", b"{,}", b"\xff" * 8]

@@ -2,6 +2,8 @@
 
 import asyncio
 import logging
+import re
+import tomllib
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import wraps
@@ -13,11 +15,11 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.runtime.guards.private_api import is_tested
+from inboxgen.runtime.guards.private_api import TESTED_RELEASES, is_tested
 from tests.benchmarks.round_trips import counting
 from tests.runtime.guards import async_delivery
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, apply, rolled_back
-from tests.support.generated import ASYNC, SYNC, generated
+from tests.support.generated import ASYNC, ROOT, SYNC, generated
 from tests.support.sequences import cache_sequences
 
 # psycopg prepares a statement at its sixth execution.
@@ -346,10 +348,37 @@ def test_private_names_are_used_only_in_tested_releases(connect, monkeypatch, li
     assert used == functions
 
 
+def test_savepoint_replaces_a_missing_private_name(counter_on, monkeypatch):
+    counter = counter_on("postgresql")
+    monkeypatch.setattr(psycopg, "__version__", "9.0.0")
+    # As if a release had renamed the attribute, and rebuilt BEGIN each time.
+    absent = property(lambda _: None, lambda *_: None)
+    monkeypatch.setattr(psycopg.Connection, "_begin_statement", absent, raising=False)
+    monkeypatch.setattr(psycopg.Connection, "_get_tx_start_command", lambda _: b"BEGIN")
+
+    def restart(session, message):
+        driver = session.connection().connection.driver_connection
+        driver.rollback()
+        driver.execute("SELECT 1")
+        apply(session, message)
+
+    with counting(counter.engine.url) as proxy:
+        client = Client(counter, proxy, None, {})
+        assert counter.deliver(restart, sessions=sessionmaker(client.engine)) == rolled_back()
+        assert (client.deliver(), client.trips) == (PROCESSED, 6)
+        client.close()
+
+
 def test_only_listed_releases_are_tested():
     assert all(is_tested("psycopg", version) for version in ("3.2.0", "3.2.13", "3.3.0", "3.3.10"))
     others = ("3.1.20", "3.2.99", "3.3.99", "3.3.0.dev1", "3.3.0rc1", "3.3", "3.99.0", "4.0.0", "")
     assert not any(is_tested("psycopg", version) for version in others)
+
+
+def test_the_test_extra_ends_at_the_newest_tested_releases():
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    limits = re.findall(r"^(\w+).*<=([\d.]+)$", "\n".join(project["optional-dependencies"]["test"]), re.MULTILINE)
+    assert dict(limits) == {name: ".".join(map(str, series[-1][-1])) for name, series in TESTED_RELEASES.items()}
 
 
 @pytest.mark.parametrize("custom", ["cursor", "connection"])

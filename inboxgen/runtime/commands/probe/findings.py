@@ -65,8 +65,6 @@ class Findings:
         lines += [f"warning: {warning}" for warning in warnings]
         for name, reason in self.skipped.items():
             lines.append(f"unknown: could not check {name}: {reason}")
-        if self.claim:
-            lines.append(f"claim: {self.claim}")
         if errors:
             status = "unhealthy"
         elif self.skipped:
@@ -80,7 +78,9 @@ class Findings:
             "findings": [problem._asdict() for problem in errors],
             "warnings": [warning._asdict() for warning in warnings],
             "unseen": self.skipped,
-            "claim": self.claim,
         }
+        if self.claim:
+            lines.append(f"claim: {self.claim}")
+            data["claim"] = self.claim
         ok = not errors and self.skipped.keys().isdisjoint(ESSENTIAL)
         return CommandResult(data, "\n".join(lines), ok=ok)
