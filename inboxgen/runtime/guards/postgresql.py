@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session
 from ..databases.postgresql import PostgreSQL
 from . import AtomicityError, pipeline, private_api
 from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
-from .replication import confirming_commit
+from .replication import ConfirmingCommit
 from .transaction_ids import can_return_id, check_id, claim_returning_id
 
 # psycopg and psycopg2 report libpq's transaction status, which needs no round trip.
@@ -94,7 +94,9 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         if is_unused and guard.driver.has_left_transaction(guard.connection):
             return  # there was no claim, and the handler executed nothing
         driver = guard.connection.dialect.get_driver_connection(guard.dbapi_connection)
-        if driver.info.transaction_status != _PQTRANS_INTRANS or guard.has_restarted():
+        # psycopg's `info` has the same status, but creates two objects to return it.
+        libpq = driver.pgconn if hasattr(driver, "pgconn") else driver.info
+        if libpq.transaction_status != _PQTRANS_INTRANS or guard.has_restarted():
             raise AtomicityError(TRANSACTION_ENDED)
 
     def ask_server(self, guard: Guard) -> None:
@@ -108,7 +110,7 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         self, session: Session, connection: Connection
     ) -> AbstractContextManager[None]:
         """Raise a transient error if the wait for the standby was canceled."""
-        return confirming_commit(session, connection)
+        return ConfirmingCommit(session, connection)
 
 
 def _has_expired(named_cursor: Any, psycopg2: Any) -> bool:
