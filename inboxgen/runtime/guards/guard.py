@@ -6,7 +6,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, ClassVar
 from weakref import ref
 
-from sqlalchemy import Connection, Dialect, Engine, Insert, Table, Update, exc
+from sqlalchemy import Connection, Engine, Insert, Table, Update, exc
 
 from ..classifier import Verdict
 from ..databases import Database, cached_by_sql
@@ -77,7 +77,7 @@ class Guard:
         self.backend = inbox.backend(dialect)
         assert isinstance(self.backend.database, GuardedDatabase)
         self.database = self.backend.database
-        self.uses_savepoint = self.database.needs_savepoint(dialect)
+        self.uses_savepoint = self.database.needs_savepoint(connection)
         # setdefault() is atomic, so only one of two threads can register first.
         first = self.connection_info.setdefault(GUARD_KEY, self)
         if first is not self and active_guard(connection):
@@ -151,12 +151,16 @@ class GuardedDatabase(Database):
         """Reject a table that cannot roll back. Return a warning if that is unknown."""
         return None
 
-    def needs_savepoint(self, dialect: Dialect) -> bool:
+    def needs_savepoint(self, connection: Connection) -> bool:
         """Return whether only a savepoint shows that the transaction failed or ended.
 
         It is set after the claim, and released before the commit.
         """
         return True
+
+    def describe_claim(self, connection: Connection) -> str | None:
+        """Say how the claim is sent on this connection, if there is a choice."""
+        return None
 
     def before_statement(
         self, guard: Guard, sql: str, parameters: object, context: Any
@@ -179,6 +183,10 @@ class GuardedDatabase(Database):
     def set_savepoint(self, connection: Connection) -> None:
         """Set a savepoint that disappears if the transaction ends."""
         connection.exec_driver_sql(SET_SAVEPOINT)
+
+    def quick_rollback(self, guard: Guard) -> Callable[[Connection], None] | None:
+        """Return any cheaper way to end a transaction in which no handler has run."""
+        return None
 
     def check_server(self, guard: Guard) -> None:
         """Raise AtomicityError if the transaction failed or ended without an event."""

@@ -29,6 +29,7 @@ class Findings:
     def __init__(self) -> None:
         self.problems: list[Problem] = []
         self.skipped: dict[str, str] = {}  # The reason, by the name of the check.
+        self.claim: str | None = None  # How the claim is sent, if there is a choice.
 
     @property
     def is_standby(self) -> bool:
@@ -78,5 +79,8 @@ class Findings:
             "warnings": [warning._asdict() for warning in warnings],
             "unseen": self.skipped,
         }
+        if self.claim:
+            lines.append(f"claim: {self.claim}")
+            data["claim"] = self.claim
         ok = not errors and self.skipped.keys().isdisjoint(ESSENTIAL)
         return CommandResult(data, "\n".join(lines), ok=ok)
