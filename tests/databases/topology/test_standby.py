@@ -10,7 +10,7 @@ from operator import methodcaller
 from threading import Event
 
 import pytest
-from sqlalchemy import NullPool, select
+from sqlalchemy import NullPool, select, text
 from sqlalchemy.exc import OperationalError
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
@@ -65,7 +65,11 @@ def deliver_async(url, name):
     package = generated(ASYNC)
     sessions = async_sessionmaker(create_async_engine(url, poolclass=NullPool))
     key = package.MessageKey(message_id=name)
-    return asyncio.run(package.runtime.consume(sessions, "plain", key, None, None)).outcome.name
+
+    async def handle(session, message):
+        await session.execute(text("INSERT INTO effects (name) VALUES (:name)"), {"name": message})
+
+    return asyncio.run(package.runtime.consume(sessions, "plain", key, name, handle)).outcome.name
 
 
 def deliver_in_own_transaction(sessions, name):
@@ -131,7 +135,8 @@ def test_a_canceled_wait_for_the_standby_is_transient(primary, workload):
             cancel(workload.deliver, sessions, name)
         assert workload.calls == []
         for driver in ("psycopg", "asyncpg"):
-            cancel(deliver_async, primary.url(driver, "consumer"), "plain", package=generated(ASYNC))
+            for name in (f"new on {driver}", "plain"):
+                cancel(deliver_async, primary.url(driver, "consumer"), name, package=generated(ASYNC))
 
         # Dead letters are stored through this function.
         maintenance = import_module(f"{workload.package.__name__}._core.sync.maintenance")

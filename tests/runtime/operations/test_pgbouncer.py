@@ -18,6 +18,8 @@ from sqlalchemy.orm import sessionmaker
 from tests.conftest import missing
 from tests.generator.changes.repositories import count, execute
 from tests.runtime.operations.command_line import command_engine
+from tests.runtime.races import shop
+from tests.runtime.races.claim_paths import PATHS, Rivals
 from tests.support.generated import generated
 
 SPEC = """
@@ -27,6 +29,15 @@ key: {message_id: string(100)}
 consumers: [credit, debit]
 retention: 30d
 """
+# The `connect_args` that docs/databases.md gives for an application's own engine.
+UNPREPARED = {
+    "psycopg": {"prepare_threshold": None},
+    "asyncpg": {
+        "statement_cache_size": 0,
+        "prepared_statement_cache_size": 0,
+        "prepared_statement_name_func": lambda: "",
+    },
+}
 
 
 @pytest.fixture
@@ -127,6 +138,18 @@ def test_a_worker_can_move_to_another_server_connection(pooled_url, driver, api)
         debit(range(10, 20))
     assert (count(pooled_url, "credit"), count(pooled_url, "debit")) == (10, 20)
     assert count(pooled_url, "pg_prepared_statements") == 0
+
+
+def test_racing_deliveries_are_applied_once_on_every_path(postgresql_url, pooled_url, monkeypatch):
+    direct = create_engine(postgresql_url.set(drivername="postgresql+psycopg"), poolclass=NullPool)
+    with direct.begin() as connection:
+        shop.create_tables(connection, generated(f"{SPEC}api: sync\n"))
+    for path in PATHS:
+        connect_args = UNPREPARED[path.driver.removesuffix("_async")]
+        with monkeypatch.context() as patch:
+            rivals = Rivals(path, patch, direct, pooled_url, connect_args=connect_args)
+            rivals.assert_applied_once(first_commits=True)
+            rivals.assert_applied_once(first_commits=False)
 
 
 def test_a_name_collision_on_the_engine_of_the_application_is_logged_once(pooled_url, call, monkeypatch, caplog):
