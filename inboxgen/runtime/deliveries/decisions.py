@@ -38,3 +38,5 @@ class Decision(NamedTuple):
 
 # For a message behind an outage, or behind a message of its group that is retried.
 NOT_ATTEMPTED = Decision(Action.BACK_OFF, 0, {})
+# For a webhook's stored event whose unfinished attempts have used up the count.
+LEFT_TO_OTHER_COPIES = Decision(Action.DEAD_LETTER, 0, {})

@@ -34,6 +34,13 @@ class Exhausted(Failure):
     """A subclass rather than a field, because callers may unpack a Failure."""
 
 
+class Unfinished(Failure):
+    """A webhook's dead letter whose last attempt has crashed or is still running.
+
+    Simultaneous copies share one count, and the table cannot tell them from crashes.
+    """
+
+
 class MismatchLetter(Failure):
     """A dead letter whose key was processed with different content.
 

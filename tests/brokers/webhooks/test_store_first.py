@@ -232,14 +232,57 @@ def test_simultaneous_copies_are_accepted_and_leave_no_row(server, caplog):
             # InnoDB can roll back a copy to end a deadlock. Nothing else may make the provider resend one.
             errors = [record.getMessage() for record in caplog.records if record.levelno >= logging.ERROR]
             assert statuses.count(503) <= sum("Deadlock found" in error for error in errors), errors
+            assert not [error for error in errors if error.endswith("dead letter")]
             statuses = [server.post_batch(*ids) if status == 503 else status for status in statuses]
             assert statuses == [204] * copies
     assert (server.effects, server.rows) == (Counter("abcd"), [])
 
 
+def alarms(caplog):
+    return [record.levelname for record in caplog.records if record.levelno >= logging.WARNING]
+
+
+@pytest.mark.parametrize("kind", ["each"])
+def test_copies_beyond_the_limit_are_no_failure_while_others_are_running(server, monkeypatch, caplog):
+    outcomes = []
+    unobserved = server.package.core("sync.deliveries.pipeline")._UNOBSERVED
+    monkeypatch.setattr(unobserved, "record", lambda _key, _started, outcome: outcomes.append(outcome))
+    attempt_class = server.package.core("sync.deliveries.table_attempts").TableAttempt
+    consume = attempt_class.consume
+    statuses = []
+
+    def consume_after_another_copy(*arguments):
+        statuses.append(server.post_batch("a"))
+        return consume(*arguments)
+
+    # Each counted copy lets the next one arrive, until the fourth is refused.
+    with monkeypatch.context() as patch:
+        patch.setattr(attempt_class, "consume", consume_after_another_copy)
+        assert (server.post_batch("a"), statuses) == (204, [204] * 3)
+    assert outcomes == ["in_progress", "processed", "duplicate", "duplicate"]
+    assert alarms(caplog) == ["WARNING"]
+    assert (server.effects, server.rows) == (Counter("a"), [])
+
+    server.errors["b"] = LookupError()
+    assert [server.post_batch("b") for _ in range(3)] == [503, 503, 204]
+    caplog.clear()
+    assert server.post_batch("b") == 204
+    assert (outcomes[-1], alarms(caplog)) == ("failed", ["ERROR"])
+
+
+@pytest.mark.parametrize("kind", ["each"])
+def test_crashes_that_look_like_running_copies_fail_the_check(server):
+    for _ in range(3):
+        crash_in_handler(server, "a", "a")
+    assert server.post_batch("a") == 204
+    assert server.command("dead-letters check").code == 1
+
+
 @pytest.mark.parametrize("kind", ["own"])
 @pytest.mark.parametrize("is_read", [False, True])
-def test_copies_that_exhaust_the_count_while_decoding_leave_no_row_unless_they_may_differ(server, monkeypatch, is_read):
+def test_copies_that_exhaust_the_count_while_decoding_leave_no_row_unless_they_may_differ(
+    server, monkeypatch, caplog, is_read
+):
     def decode(body, headers):
         if is_read:
             headers.get("x-request-id")
@@ -264,6 +307,7 @@ def test_copies_that_exhaust_the_count_while_decoding_leave_no_row_unless_they_m
         resume.set()
     assert (status, listed) == (204, [("", "died", 3)])
     assert [future.result() for future in running] == [204] * 3
+    assert alarms(caplog) == ["WARNING"]
     assert (server.effects, [row.reason for row in server.rows]) == (Counter("ab"), ["died"] if is_read else [])
 
 

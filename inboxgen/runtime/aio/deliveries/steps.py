@@ -11,7 +11,7 @@ from ...decoding.errors import Undecodable
 from ...decoding.items import Item
 from ...definition import Key
 from ...deliveries.counters import REASON_HEADER
-from ...deliveries.decisions import Action, Decision
+from ...deliveries.decisions import LEFT_TO_OTHER_COPIES, Action, Decision
 from ...deliveries.rules import Ending, Handled
 from ...text import printable
 from ..sessions import Factory
@@ -71,6 +71,22 @@ class Call(NamedTuple, Generic[_K]):
         """Log a message that is finished, and so needs no counters or delay."""
         self.report(INFO, key, reason, Action.ACKNOWLEDGE)
         return Decision(Action.ACKNOWLEDGE, 0, {REASON_HEADER: reason})
+
+    def report_refusal(self, key: _K | None, started: float, refusal: Decision) -> None:
+        """Log and record a delivery that gets no attempt. A decoder's has no `key`."""
+        subject = f"{self.consumer}, {printable(key)}"
+        if key is None:
+            subject = f"{self.consumer}: decoding never finished"
+        if refusal is LEFT_TO_OTHER_COPIES:
+            self.observer.record(key, started, "in_progress")
+            self.log.warning(
+                "%s: stored, and left to the copies that are running. If they have "
+                "crashed, `dead-letters check` reports it.",
+                subject,
+            )
+        else:
+            self.observer.record(key, started, "failed")
+            self.log.error("%s: dead letter", subject)
 
     def report(
         self,

@@ -18,9 +18,9 @@ from ...deliveries.counters import (
     attempts_of,
     read_counter,
 )
-from ...deliveries.decisions import Action, Decision
+from ...deliveries.decisions import LEFT_TO_OTHER_COPIES, Action, Decision
 from ...deliveries.rules import Ending, Handled
-from ...letters.failure import Failure, Noted
+from ...letters.failure import Failure, Noted, Unfinished
 from ...text import describe, printable
 from ..sessions import Factory
 from . import unfinished
@@ -63,6 +63,8 @@ class TableAttempts(Generic[_K]):
 
     def refusal(self, noted: Failure) -> Decision | None:
         """Return the decision for a message that gets no further attempt."""
+        if isinstance(noted, Unfinished):
+            return LEFT_TO_OTHER_COPIES
         if noted.exhausted and not self.in_framework:
             return _leave_to_broker("too many failed deliveries")
         return Decision(self.action_when_stored, 0, {}) if noted.dead else None

@@ -15,9 +15,16 @@ from ...definition import Key
 from ...deliveries import transitions
 from ...deliveries.causes import Causes
 from ...deliveries.stored_errors import stored_error
-from ...letters.failure import Failure
+from ...letters.failure import Failure, Unfinished
 from ...letters.letter import Letter, Values
-from ...letters.status import HANDLER_FAILED, PERMANENT, LetterStatus, Transition
+from ...letters.status import (
+    HANDLER_FAILED,
+    IN_FLIGHT,
+    PERMANENT,
+    WORKER_CRASHED,
+    LetterStatus,
+    Transition,
+)
 from ...letters.store import DeadLetters
 from ...text import describe, printable
 from ..letters.writes import change_letter
@@ -69,6 +76,9 @@ class Failures(Generic[_K]):
         if transitions.may_run(revert(before), self.max_failures):
             # Even if the row is dead: its cause, such as a wrong spec, may be fixed.
             return Failure(failure.attempts, False, failure.letter)
+        has_no_result = before.reason in (IN_FLIGHT, WORKER_CRASHED)
+        if self.keeps_unfinished and failure.dead and has_no_result:
+            return Unfinished(*failure)
         return failure
 
     def record_failure(

@@ -136,8 +136,7 @@ class Pipeline(Generic[_K]):
             for lookup in self.lookups:
                 key = lookup.run(call, item, key)
             if refusal := attempt.admit(key):
-                observer.record(key, started, "failed")
-                self.log.error("%s, %s: dead letter", call.consumer, printable(key))
+                call.report_refusal(key, started, refusal)
                 return refusal
             announce_attempt(partial(self._conclude_error, attempt, key))
             with observer.muted(), failing_if_cancelled_within():

@@ -41,10 +41,7 @@ class TableSplitter(Generic[_K]):
                 call.sessions, call.consumer, None, delivery.body, delivery.headers
             )
             if refusal := self.attempts.refusal(noted):
-                call.observer.record(None, perf_counter(), "failed")
-                call.log.error(
-                    "%s: decoding never finished: dead letter", call.consumer
-                )
+                call.report_refusal(None, perf_counter(), refusal)
                 return refusal
             counted_in = noted.letter
         items = call.decoder.items_of(delivery)
