@@ -288,6 +288,7 @@ def test_copies_that_exhaust_the_count_while_decoding_leave_no_row_unless_they_m
             headers.get("x-request-id")
         return json.loads(body)
 
+    server.post_batch()  # imports the modules, which would otherwise keep the patched methods
     monkeypatch.setattr(server.package.decoding.FORMAT.parser, "decode", decode)
     all_counted = Barrier(4)
     resume = Event()
