@@ -302,6 +302,8 @@ def test_schema_map_applies_to_the_claim(connect):
 
 def test_listener_can_begin_the_transaction(connect):
     client = connect()
+    warnings = []  # a second BEGIN would cause one
+    client.on_connection(lambda connection: connection.connection.driver_connection.add_notice_handler(warnings.append))
 
     @sa.event.listens_for(client.engine, "begin")
     def set_tenant(connection):
@@ -311,6 +313,7 @@ def test_listener_can_begin_the_transaction(connect):
 
     assert (client.deliver(), client.trips) == (PROCESSED, 5)
     assert client.deliver(new=False) == DUPLICATE
+    assert not warnings
 
 
 @contextmanager
