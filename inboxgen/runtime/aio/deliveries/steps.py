@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Sequence
 from contextlib import AbstractContextManager
-from logging import Logger
+from logging import INFO, Logger
 from typing import Any, Generic, NamedTuple, Protocol, TypeAlias, TypeVar
 
 from ...decoding.decoder import Decoder
@@ -10,6 +10,7 @@ from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
 from ...definition import Key
+from ...deliveries.counters import REASON_HEADER
 from ...deliveries.decisions import Action, Decision
 from ...deliveries.rules import Ending, Handled
 from ...text import printable
@@ -66,6 +67,11 @@ class Call(NamedTuple, Generic[_K]):
         except Undecodable:
             return False
 
+    def acknowledge(self, key: _K | None, reason: str) -> Decision:
+        """Log a message that is finished, and so needs no counters or delay."""
+        self.report(INFO, key, reason, Action.ACKNOWLEDGE)
+        return Decision(Action.ACKNOWLEDGE, 0, {REASON_HEADER: reason})
+
     def report(
         self,
         level: int,
@@ -97,7 +103,7 @@ class Attempt(Protocol[_K]):
         ...
 
     async def conclude(self, key: _K | None, ending: Ending) -> Decision:
-        """Count and log the ending. `key` is None if it could not be read."""
+        """Count and log a failure. `key` is None if it could not be read."""
         ...
 
 
