@@ -108,7 +108,7 @@ def test_keys_are_stored_unchanged_in_key_order_and_found_again(shop, driver, co
     assert stored_keys(package, shop.engine, consumer, keys[0].token) == expected
     # Retries in smaller batches would hide a key that an array fails to carry.
     assert sum(sql.startswith("INSERT") for sql in sent) == 3
-    assert sum("ANY" in sql for sql in sent) == 1
+    assert sum(sql.startswith("SELECT") and "unnest" in sql for sql in sent) == 1
 
 
 def test_a_large_batch_with_composite_keys_finds_all_its_duplicates(shop):
@@ -117,7 +117,7 @@ def test_a_large_batch_with_composite_keys_finds_all_its_duplicates(shop):
         deliver("credit", keys[1::2])
         sent = record_statements(engine)
         assert deliver("credit", keys) == ["PROCESSED", "DUPLICATE"] * 150
-    assert sum("unnest" in sql for sql in sent) == 2  # one lookup was enough for the second claim to succeed
+    assert [sql.split()[0] for sql in sent if "unnest" in sql] == ["INSERT", "SELECT", "INSERT"]
 
 
 def round_trips(driver, url, size, duplicates):
@@ -179,3 +179,8 @@ consumers: {credit: {batch: each}}
     (tmp_path / "orders.yaml").write_text(spec)
     shown = runtime_statements(load(tmp_path / "orders.yaml"), Dialect.POSTGRESQL).values()
     assert not [sql for sql in (*sent, *shown) if "[]" in sql]
+
+
+def test_no_keys_need_no_lookup(shop):
+    statements = shop.package.batches.STATEMENTS
+    assert not list(statements.find_all(statements.inbox.backends["postgresql"].database, "credit", []))

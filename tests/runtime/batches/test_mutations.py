@@ -83,7 +83,7 @@ NO_READ_BACK = (
 NO_SMALLER_RETRY = Change(BATCH, "if not found and retry_size == 0:", "if not found:")
 NO_SUSPICION = Change(BATCH, "if is_suspect and", "if False and")
 NO_SAVEPOINT = Change(CHUNK, "fault not in (Fault.RETRY, Fault.UNAVAILABLE)", "False")
-NO_LOCK = Change(STATEMENTS, "return markers.where(", "markers._for_update_arg = None\n        return markers.where(")
+NO_LOCK = Change(STATEMENTS, "return markers\n", "markers._for_update_arg = None\n            return markers\n")
 
 RULES: dict[str, tuple[str, tuple[Change, ...], Callable[[Shop], object], object, object]] = {
     "keys are claimed in their order": ("postgresql", UNSORTED, deliver_in_opposite_orders, 0, 1),

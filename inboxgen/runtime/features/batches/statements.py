@@ -84,15 +84,10 @@ class BatchStatements:
     ) -> Iterator[tuple[sa.Select[Any], dict[str, object]]]:
         """Yield the lookups for the markers of these messages, with their parameters.
 
-        Each key column is matched separately, so a composite key can match extra
-        markers. The key's columns come first in a row.
+        Without arrays, each key column is matched separately, so a composite key can
+        match extra markers. The key's columns come first in a row.
         """
-        if self.uses_arrays(database):
-            # The server tries every combination of a composite key's values.
-            size = _MAX_ROWS if len(self.key_columns) > 1 else max(len(keys), 1)
-            blocks = [keys[start : start + size] for start in range(0, len(keys), size)]
-        else:
-            blocks = list(self._blocks(keys))
+        blocks = [keys] if keys and self.uses_arrays(database) else self._blocks(keys)
         for block in blocks:
             yield self.lookups[database], self._by_column(consumer, block)
 
@@ -181,16 +176,20 @@ class BatchStatements:
         return {"consumer": consumer, **values}
 
     def _lookup(self, database: Database) -> sa.Select[Any]:
-        matches_keys = (
-            (
-                column == sa.any_(array_parameter(name, column))
-                if self.uses_arrays(database)
-                else column.in_(sa.bindparam(name, expanding=True))
-            )
-            for column, name in zip(self.key_columns, self.row_parameters, strict=False)
-        )
-        markers = self.inbox.select_markers(database, *self.key_columns)
-        return markers.where(self._consumer == sa.bindparam("consumer"), *matches_keys)
+        columns = self.key_columns
+        names = self.row_parameters[: len(columns)]
+        markers = self.inbox.select_markers(database, *columns)
+        markers = markers.where(self._consumer == sa.bindparam("consumer"))
+        if not self.uses_arrays(database):
+            for name, column in zip(names, columns, strict=True):
+                markers = markers.where(column.in_(sa.bindparam(name, expanding=True)))
+            return markers
+        arrays = list(map(array_parameter, names, columns))
+        if len(columns) == 1:
+            return markers.where(columns[0] == sa.any_(arrays[0]))
+        # With ANY for each column, the server would try every combination of values.
+        keys = sa.func.unnest(*arrays).table_valued(*names).render_derived(name="batch")
+        return markers.where(sa.tuple_(*columns).in_(sa.select(keys)))
 
     def _blocks(self, rows: Sequence[Row]) -> Iterator[Sequence[Row]]:
         """Split `rows` into power-of-two lengths, so that few statements exist."""
