@@ -50,6 +50,7 @@ _OLD_RECORDS = OldRecords(
 DISPATCHER = Pipeline(
     settings=SETTINGS,
     log=INBOX.log,
+    processed_log=INBOX.log.getChild("processed"),
     decoder=DECODER,
     rules=Rules(FAILURES.causes),
     attempts=_ATTEMPTS,

@@ -40,6 +40,7 @@ _ATTEMPTS = TableAttempts(CONSUMERS, FAILURES)
 DISPATCHER = Pipeline(
     settings=SETTINGS,
     log=INBOX.log,
+    processed_log=INBOX.log.getChild("processed"),
     decoder=DECODER,
     rules=Rules(FAILURES.causes, while_in_progress=Action.BACK_OFF),
     attempts=_ATTEMPTS,

@@ -33,6 +33,7 @@ _ATTEMPTS = TableAttempts(CONSUMERS, FAILURES, in_framework=True)
 DISPATCHER = Pipeline(
     settings=SETTINGS,
     log=INBOX.log,
+    processed_log=INBOX.log.getChild("processed"),
     decoder=DECODER,
     rules=Rules(FAILURES.causes),
     attempts=_ATTEMPTS,

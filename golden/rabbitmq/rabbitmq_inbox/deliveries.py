@@ -39,6 +39,7 @@ _ATTEMPTS = TableAttempts(CONSUMERS, FAILURES)
 DISPATCHER = Pipeline(
     settings=SETTINGS,
     log=INBOX.log,
+    processed_log=INBOX.log.getChild("processed"),
     decoder=DECODER,
     rules=Rules(FAILURES.causes),
     attempts=_ATTEMPTS,

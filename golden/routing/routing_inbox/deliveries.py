@@ -34,6 +34,7 @@ _ATTEMPTS = HeaderAttempts[MessageKey](
 DISPATCHER = Pipeline(
     settings=SETTINGS,
     log=INBOX.log,
+    processed_log=INBOX.log.getChild("processed"),
     decoder=DECODER,
     rules=Rules(Causes(CLASSIFIER, PermanentFailure)),
     attempts=_ATTEMPTS,

@@ -9,7 +9,8 @@ SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT 
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 
--- Set a savepoint after the claim (asyncpg only). It is lost if the transaction ends early.
+-- Set a savepoint after the claim (asyncpg only). It is lost if the transaction ends early. Where it can, asyncpg adds
+-- RETURNING txid_current() to the claim instead, and compares that with txid_current_if_assigned() before COMMIT.
 SAVEPOINT inbox_marker;
 
 -- Release the savepoint before COMMIT (asyncpg only). Fails if the transaction ended early.

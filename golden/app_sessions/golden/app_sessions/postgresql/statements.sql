@@ -23,13 +23,14 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND 
 -- Only for a duplicate with a synchronous standby: make COMMIT wait until the standby has the marker.
 SELECT pg_logical_emit_message(true, 'inboxgen', '');
 
--- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id_0, :consumer, statement_timestamp(), statement_timestamp()), (:message_id_1, :consumer, statement_timestamp(), statement_timestamp()) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+-- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") SELECT batch.value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp()
+FROM unnest(CAST(:message_id AS UUID[])) WITH ORDINALITY AS batch(value0, place) ORDER BY batch.place ON CONFLICT ("message_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT "inbox"."message_id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
 FROM "inbox"
-WHERE "inbox"."consumer" = :consumer AND "inbox"."message_id" IN (:message_id_0, :message_id_1);
+WHERE "inbox"."consumer" = :consumer AND "inbox"."message_id" = ANY (CAST(:message_id AS UUID[]));
 
 -- Lock the dead-letter row of a failed or redelivered message, in a separate transaction.
 UPDATE "app_sessions_dead_letters" SET "last_at"=statement_timestamp() WHERE "app_sessions_dead_letters"."identity" = :identity;

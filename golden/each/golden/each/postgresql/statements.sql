@@ -9,7 +9,8 @@ SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."received_at", "inbox"."stat
 FROM "inbox"
 WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
 
--- Set a savepoint after the claim (asyncpg only). It is lost if the transaction ends early.
+-- Set a savepoint after the claim (asyncpg only). It is lost if the transaction ends early. Where it can, asyncpg adds
+-- RETURNING txid_current() to the claim instead, and compares that with txid_current_if_assigned() before COMMIT.
 SAVEPOINT inbox_marker;
 
 -- Release the savepoint before COMMIT (asyncpg only). Fails if the transaction ended early.
@@ -70,13 +71,14 @@ FROM (SELECT "inbox"."id" AS "id"
 FROM "inbox"
 WHERE "inbox"."id" = :claim AND "inbox"."claim_idempotency_key" IS NULL FOR UPDATE SKIP LOCKED) AS free);
 
--- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint") VALUES (:event_id_0, :consumer, statement_timestamp(), statement_timestamp(), :fingerprint_0), (:event_id_1, :consumer, statement_timestamp(), statement_timestamp(), :fingerprint_1) ON CONFLICT ("event_id", "consumer") DO NOTHING;
+-- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint") SELECT batch.value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp(), batch.value1
+FROM unnest(CAST(:event_id AS TEXT[]), CAST(:fingerprint AS TEXT[])) WITH ORDINALITY AS batch(value0, value1, place) ORDER BY batch.place ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT "inbox"."event_id", "inbox"."fingerprint", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", statement_timestamp() AS now, current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
 FROM "inbox"
-WHERE "inbox"."consumer" = :consumer AND "inbox"."event_id" IN (:event_id_0, :event_id_1);
+WHERE "inbox"."consumer" = :consumer AND "inbox"."event_id" = ANY (CAST(:event_id AS TEXT[]));
 
 -- Lock the dead-letter row of a failed or redelivered message, in a separate transaction.
 UPDATE "each_dead_letters" SET "last_at"=statement_timestamp() WHERE "each_dead_letters"."identity" = :identity;

@@ -23,13 +23,14 @@ WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND txid
 -- Only for a duplicate with a synchronous standby: make COMMIT wait until the standby has the marker.
 SELECT pg_logical_emit_message(true, 'inboxgen', '');
 
--- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at") VALUES (:event_id_0, :consumer, statement_timestamp(), statement_timestamp()), (:event_id_1, :consumer, statement_timestamp(), statement_timestamp()) ON CONFLICT ("event_id", "consumer") DO NOTHING;
+-- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at") SELECT batch.value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp()
+FROM unnest(CAST(:event_id AS TEXT[])) WITH ORDINALITY AS batch(value0, place) ORDER BY batch.place ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT "inbox"."event_id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
 FROM "inbox"
-WHERE "inbox"."consumer" = :consumer AND "inbox"."event_id" IN (:event_id_0, :event_id_1);
+WHERE "inbox"."consumer" = :consumer AND "inbox"."event_id" = ANY (CAST(:event_id AS TEXT[]));
 
 -- Lock the dead-letter row of a failed or redelivered message, in a separate transaction.
 UPDATE "sqs_lambda_dead_letters" SET "last_at"=statement_timestamp() WHERE "sqs_lambda_dead_letters"."identity" = :identity;
