@@ -11,7 +11,7 @@ from sqlalchemy import Connection, Insert, Update
 from sqlalchemy.orm import Session
 
 from ..databases.postgresql import PostgreSQL
-from . import AtomicityError, pipeline, private_api
+from . import AtomicityError, private_api, psycopg_shortcuts
 from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
 from .replication import ConfirmingCommit
 from .transaction_ids import can_return_id, check_id, claim_returning_id
@@ -35,14 +35,14 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
 
     def describe_claim(self, connection: Connection) -> str:
         """Say whether the claim has a round trip of its own, and why."""
-        text = "sent together with BEGIN"
-        if reason := pipeline.obstacle(connection):
-            text = f"sent after BEGIN, because {reason}"
-        has_shortcuts = connection.dialect.driver in ("psycopg", "asyncpg")
-        version = sqlalchemy.__version__
-        if has_shortcuts and not private_api.is_tested("sqlalchemy", version):
-            text += f"; no shortcuts are used in the untested SQLAlchemy {version}"
-        return text
+        if reason := psycopg_shortcuts.why_unavailable(connection):
+            return f"sent after BEGIN, because {reason}"
+        if private_api.is_tested("sqlalchemy", sqlalchemy.__version__):
+            return "sent together with BEGIN"
+        return (
+            "sent together with BEGIN, but with more CPU time, because this package "
+            f"was not tested with SQLAlchemy {sqlalchemy.__version__}"
+        )
 
     def before_statement(
         self, guard: Guard, sql: str, parameters: object, context: Any
@@ -71,8 +71,8 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         self, connection: Connection, guard: Guard, statement: Insert | Update
     ) -> bool:
         """Save a round trip, in the way that the driver allows."""
-        if pipeline.obstacle(connection) is None:
-            return pipeline.claim(guard, statement) == 1
+        if psycopg_shortcuts.why_unavailable(connection) is None:
+            return psycopg_shortcuts.claim(guard, statement) == 1
         if can_return_id(connection, guard, statement):
             return claim_returning_id(connection, guard)
         return super().claim(connection, guard, statement)
@@ -81,9 +81,9 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         """Keep psycopg's prepared statements, unless a statement has failed."""
         connection = guard.connection
         is_intact = guard.has_begun and not (guard.unfinished or connection.invalidated)
-        if not is_intact or pipeline.obstacle(connection):
+        if not is_intact or psycopg_shortcuts.why_unavailable(connection):
             return None
-        return pipeline.roll_back
+        return partial(psycopg_shortcuts.roll_back, guard)
 
     def check_server(self, guard: Guard) -> None:
         """Read libpq's status, or else ask the server."""

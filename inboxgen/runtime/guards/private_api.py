@@ -1,8 +1,12 @@
-"""The private names of psycopg and SQLAlchemy that save time on PostgreSQL.
+"""The private names of psycopg and SQLAlchemy that save time on psycopg.
 
 An application upgrades these libraries without regenerating this package, and any
-release can change such a name. Callers therefore check is_tested() first, or
-can_watch_for_begin(), and otherwise take a slower path with documented interfaces.
+release can change such a name. Callers therefore check first, and otherwise take a
+slower path with documented interfaces:
+
+- pipelining_cursor() and send_rollback() need a tested psycopg;
+- is_observed() and raise_like_execute() need a tested SQLAlchemy;
+- watch_for_begin() needs can_watch_for_begin().
 """
 
 import re
@@ -20,8 +24,8 @@ TESTED_RELEASES = {
     "sqlalchemy": [((2, 0, 40), (2, 0, 59)), ((2, 1, 0), (2, 1, 10))],
 }
 
-# The module in which each generated package defines its guards' listeners.
-_GUARD_LISTENERS = ".guards.listeners"
+# The modules of this or another inbox whose listeners need not see a claim's execution.
+_OWN_LISTENERS = (".guards.listeners", ".commands.pooling")
 
 
 @cache
@@ -127,25 +131,25 @@ def watch_for_begin(driver: Any) -> Callable[[], bool]:
     return lambda: bool(driver._begin_statement)
 
 
-def discard_asyncpg_statements(dialect: Any) -> None:
-    """Make every connection of an engine prepare its statements again."""
-    dialect._invalidate_schema_cache()
-
-
 def is_observed(connection: sa.Connection) -> bool:
-    """Return whether anything but the guards would see or change a statement."""
+    """Return whether anything but an inbox would see or change a statement."""
     private: Any = connection
     events = private.dispatch
-    listeners = (*events.before_cursor_execute, *events.after_cursor_execute)
+    dialect_events = private.dialect.dispatch
+    listeners = (
+        *events.before_cursor_execute,
+        *events.after_cursor_execute,
+        *dialect_events.handle_error,  # which may expect an execution context
+    )
     return bool(
         private._echo
         or connection.get_execution_options()
         or events.before_execute
         or events.after_execute
-        or private.dialect.dispatch.do_execute
+        or dialect_events.do_execute
         or _is_replaced(connection.execute)
         or _is_replaced(private.dialect.do_execute)
-        or not all(map(_is_guard, listeners))
+        or not all(map(_is_own, listeners))
     )
 
 
@@ -157,8 +161,8 @@ def _is_replaced(method: object) -> bool:
     return not method.__func__.__globals__["__name__"].startswith("sqlalchemy.")
 
 
-def _is_guard(listener: object) -> bool:
-    return str(getattr(listener, "__module__", "")).endswith(_GUARD_LISTENERS)
+def _is_own(listener: object) -> bool:
+    return str(getattr(listener, "__module__", "")).endswith(_OWN_LISTENERS)
 
 
 def raise_like_execute(

@@ -49,6 +49,6 @@ def claim_returning_id(connection: Connection, guard: Guard) -> bool:
 
 
 def check_id(guard: Guard) -> None:
-    """Raise unless the claim's transaction is still open. A failed one cannot reply."""
+    """Raise unless the claim's transaction is still open and has not failed."""
     if guard.connection.exec_driver_sql(_CURRENT_ID).scalar() != guard.transaction_id:
         raise AtomicityError(TRANSACTION_ENDED)

@@ -3,28 +3,31 @@
 Without SQLAlchemy's cache of them, every statement takes two round trips.
 """
 
+import re
+from time import monotonic
 from typing import Any
 from uuid import uuid4
 
 import sqlalchemy as sa
 
 from ..commands.pooling import announced_pid
-from ..guards import private_api
 
 _CACHE_SIZE = 100  # SQLAlchemy's default
-# A prepared statement keeps its parameters' types after a migration changes a column.
-# It then fails with data_exception (asyncpg cannot encode a value), datatype_mismatch
-# or undefined_function. SQLAlchemy only notices a changed result type.
+# SQLAlchemy casts the parameters of its expressions, but not those of text().
+_UNCAST_PARAMETER = re.compile(r"\$\d+(?!\d|::)")
+_MAX_AGE_SECONDS = 1
+# data_exception (asyncpg cannot encode a value), datatype_mismatch and
+# undefined_function. SQLAlchemy itself handles a changed result type.
 _STALE_PARAMETER_ERRORS = ("22000", "42804", "42883")
 
 
 def cache_on_direct_connections(engine: sa.Engine) -> None:
     """Make the engine cache prepared statements wherever that is safe."""
     size = engine.url.query.get("prepared_statement_cache_size", _CACHE_SIZE)
-    # Only a private method empties the caches. Without it, stale statements would stay.
-    if private_api.is_tested("sqlalchemy", sa.__version__):
-        sa.event.listen(engine, "do_connect", _Connector(int(str(size))).connect)
-        sa.event.listen(engine, "handle_error", _discard_if_stale)
+    sa.event.listen(engine, "do_connect", _Connector(int(str(size))).connect)
+    types = _ParameterTypes()
+    sa.event.listen(engine, "do_execute", types.execute)
+    sa.event.listen(engine, "handle_error", types.expire_after_error)
 
 
 class _Connector:
@@ -55,11 +58,33 @@ class _Connector:
         return None
 
 
-def _discard_if_stale(context: sa.ExceptionContext) -> None:
-    """Make all connections prepare their statements again, if that may help."""
-    sqlstate = getattr(context.original_exception, "sqlstate", None)
-    if sqlstate in _STALE_PARAMETER_ERRORS:
-        private_api.discard_asyncpg_statements(context.dialect)
+class _ParameterTypes:
+    """Prepares a statement again if its parameters' types may have become stale.
+
+    PostgreSQL infers the type of a parameter that has no cast when it prepares the
+    statement. After a migration widens the column, asyncpg would go on converting to
+    the old type, which silently turns 19.99 into 19.
+    """
+
+    def __init__(self) -> None:
+        self._generation = 0
+        self._expires_at = 0.0
+
+    def execute(self, cursor: Any, sql: str, values: object, _context: object) -> bool:
+        """Execute such a statement with a comment that changes its key in the cache."""
+        if not _UNCAST_PARAMETER.search(sql):
+            return False
+        if monotonic() >= self._expires_at:
+            self._generation += 1
+            self._expires_at = monotonic() + _MAX_AGE_SECONDS
+        cursor.execute(f"{sql}\n-- {self._generation}", values)
+        return True
+
+    def expire_after_error(self, context: sa.ExceptionContext) -> None:
+        """Spare the next messages an error that a stale type may have caused."""
+        sqlstate = getattr(context.original_exception, "sqlstate", None)
+        if sqlstate in _STALE_PARAMETER_ERRORS:
+            self._expires_at = 0.0
 
 
 async def _is_direct(driver: Any) -> bool:

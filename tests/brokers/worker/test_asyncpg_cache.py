@@ -2,12 +2,13 @@
 
 import asyncio
 from contextlib import ExitStack
+from decimal import Decimal
 from importlib import import_module
+from unittest.mock import Mock
 from uuid import uuid4
 
 import pytest
 from sqlalchemy import text
-from sqlalchemy.dialects.postgresql.asyncpg import PGDialect_asyncpg
 from sqlalchemy.ext.asyncio import async_sessionmaker
 
 from tests.benchmarks.round_trips import counting
@@ -21,11 +22,23 @@ INSERT = "INSERT INTO accounts (id) VALUES (:id)"
 
 
 @pytest.fixture
-def start(admin, monkeypatch):
+def package():
+    return generated(f"{SPEC}api: async\n")
+
+
+@pytest.fixture
+def clock(package, monkeypatch):
+    """Stop the clock by which statements expire."""
+    clock = Mock(return_value=0.0)
+    monkeypatch.setattr(import_module(f"{package.__name__}._core.worker.asyncpg_cache"), "monotonic", clock)
+    return clock
+
+
+@pytest.fixture
+def start(admin, package, clock, monkeypatch):
     """Provide a function that starts a worker. That executes a statement for a new message, and returns a decision."""
     pytest.importorskip("asyncpg")
     admin.execute(text("CREATE TABLE accounts (id integer)"))
-    package = generated(f"{SPEC}api: async\n")
     deliveries, decoding, handler = (
         import_module(f"{package.__name__}.{name}") for name in ("deliveries", "decoding", "handlers.credit")
     )
@@ -75,10 +88,14 @@ def test_the_url_can_disable_the_cache(admin, start):
     assert round_trips(start, admin.engine.url.update_query_dict({"prepared_statement_cache_size": "0"})) == 8
 
 
-def test_there_is_no_cache_in_an_untested_sqlalchemy(admin, start, monkeypatch):
-    monkeypatch.setattr("sqlalchemy.__version__", "9.0.0")
-    monkeypatch.delattr(PGDialect_asyncpg, "_invalidate_schema_cache")
-    assert round_trips(start, admin.engine.url) == 8
+@pytest.mark.parametrize("sql", [INSERT, f"{INSERT};", f"{INSERT} -- a comment"])
+def test_a_widened_column_gets_whole_values_after_a_second(admin, start, clock, sql):
+    deliver = start()
+    warm_up(deliver, sql, id=1)
+    admin.execute(text("ALTER TABLE accounts ALTER id TYPE numeric"))
+    clock.return_value += 1
+    warm_up(deliver, sql, id=Decimal("19.99"))
+    assert set(admin.scalars(text("SELECT id FROM accounts"))) == {1, Decimal("19.99")}
 
 
 @pytest.mark.parametrize(

@@ -97,6 +97,8 @@ def test_only_the_lines_for_processed_messages_can_be_turned_off(
     assert run(consumer, *flags, *BROKER).code == 0
     assert caplog.text.count("processed: acknowledged") == processed_lines
     assert caplog.text.count("duplicate: acknowledged") == 1
+    # An application's filter on this logger would not see the records of a child.
+    assert {record.name for record in caplog.records if "acknowledged" in record.message} == {package.__name__}
     assert "ValueError: no such account: will be retried" in caplog.text
 
 

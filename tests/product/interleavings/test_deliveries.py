@@ -56,8 +56,8 @@ def test_copies_with_the_claim_executed_directly(explore, monkeypatch):
     """The explorer wraps do_execute() like a tracer, so in the other tests SQLAlchemy executes the claim."""
     guards = generated(SPEC, changes=())._core.guards
     monkeypatch.setattr(guards.private_api, "is_observed", lambda _connection: False)
-    execute_directly = Mock(wraps=guards.pipeline._execute_directly)
-    monkeypatch.setattr(guards.pipeline, "_execute_directly", execute_directly)
+    execute_directly = Mock(wraps=guards.psycopg_shortcuts._execute_directly)
+    monkeypatch.setattr(guards.psycopg_shortcuts, "_execute_directly", execute_directly)
     explore(deliveries("three copies", first_fails=True))
     assert execute_directly.called
 

@@ -23,7 +23,7 @@ class Dispatcher(Protocol):
 
     @property
     def processed_log(self) -> Logger:
-        """The logger of processed messages, which can be turned off on its own."""
+        """The logger whose level can turn off the line for a processed message."""
         ...
 
     async def handle(

@@ -97,11 +97,13 @@ class Call(NamedTuple, Generic[_K]):
         trace: Exception | None = None,
     ) -> None:
         """Log what becomes of a message, with the traceback of `trace`."""
-        log = self.processed_log if reason == "processed" else self.log
-        if not log.isEnabledFor(level):
+        if not self.log.isEnabledFor(level):
+            return
+        # The record still goes to `log`, so that the application's filters apply.
+        if reason == "processed" and not self.processed_log.isEnabledFor(level):
             return
         details = (self.consumer, printable(key), reason, action.value)
-        log.log(level, "%s, %s: %s: %s", *details, exc_info=trace, stacklevel=2)
+        self.log.log(level, "%s, %s: %s: %s", *details, exc_info=trace, stacklevel=2)
 
 
 class Attempt(Protocol[_K]):

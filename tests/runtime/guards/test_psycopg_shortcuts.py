@@ -7,6 +7,7 @@ import tomllib
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import wraps
+from unittest.mock import Mock
 from uuid import uuid4
 
 import psycopg
@@ -24,6 +25,7 @@ from tests.support.sequences import cache_sequences
 
 # psycopg prepares a statement at its sixth execution.
 PAST_PREPARING = 8
+READ_ONLY = {"options": "-c default_transaction_read_only=on"}
 
 
 class Client:
@@ -167,18 +169,23 @@ def test_claim_is_skipped_if_begin_fails(connect_either_way):
     assert "NONSENSE" in str(result.error.orig)
 
 
-def test_error_is_wrapped_and_reaches_listeners(connect_either_way):
-    client = connect_either_way(connect_args={"options": "-c default_transaction_read_only=on"}, hide_parameters=True)
-    seen = []
-    sa.event.listen(client.engine, "handle_error", lambda context: seen.append(context.statement))
+def test_error_is_wrapped(connect_either_way):
+    client = connect_either_way(connect_args=READ_ONLY, hide_parameters=True)
     backend = client.query("SELECT pg_backend_pid()")
     result = client.deliver()
     assert result == rolled_back("InternalError")
     assert isinstance(result.error.orig, psycopg.errors.ReadOnlySqlTransaction)
     assert is_claim(result.error.statement)
-    assert seen == [result.error.statement]
     assert client.counter.message not in str(result.error)
     assert client.query("SELECT pg_backend_pid()") == backend
+
+
+def test_error_listener_gets_the_execution_context(connect):
+    client = connect(connect_args=READ_ONLY)
+    seen = []
+    sa.event.listen(client.engine, "handle_error", lambda context: seen.append(context.execution_context.isinsert))
+    assert client.deliver() == rolled_back("InternalError")
+    assert seen == [True]
 
 
 def terminate(client, backend):
@@ -208,6 +215,22 @@ def test_duplicate_survives_a_failed_rollback(connect):
 
     assert client.deliver(new=False) == DUPLICATE
     assert client.deliver() == PROCESSED
+
+
+def test_interrupted_rollback_discards_only_its_connection(connect, monkeypatch):
+    client = connect()
+    assert client.deliver() == PROCESSED
+    spare = client.on_connection(lambda _: _open_another_connection(client.engine))
+    with monkeypatch.context() as patch:
+        patch.setattr(client.counter.package._core.guards.private_api, "send_rollback", Mock(side_effect=TimeoutError))
+        assert client.query("SELECT pg_backend_pid()") == spare  # so the delivery gets the other one
+        assert client.deliver(new=False).status == "TimeoutError"
+    assert spare in {client.query("SELECT pg_backend_pid()") for _ in range(2)}
+
+
+def _open_another_connection(engine):
+    with engine.connect() as connection:
+        return connection.scalar(sa.func.pg_backend_pid())
 
 
 def test_canceled_claim_leaves_the_engine_usable(counter_on):

@@ -9,12 +9,13 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from ..text import describe
 from . import private_api
 from .guard import Guard
 
 
-def obstacle(connection: sa.Connection) -> str | None:
-    """Return why a claim cannot be sent together with BEGIN, or None if it can."""
+def why_unavailable(connection: sa.Connection) -> str | None:
+    """Return why claim() and roll_back() must not be used, or None if they can be."""
     if connection.dialect.driver != "psycopg":
         return f"the driver is {connection.dialect.driver}, not psycopg"
     psycopg = private_api.load_psycopg()
@@ -62,12 +63,12 @@ def _sql_to_execute_directly(
         and private_api.is_tested("sqlalchemy", sa.__version__)
         and not private_api.is_observed(connection)
     ):
-        return _compile(guard.backend.claim, connection.dialect, *guard.marker)
+        return _plain_sql(guard.backend.claim, connection.dialect, *guard.marker)
     return None
 
 
 @lru_cache(maxsize=32)
-def _compile(claim: sa.Insert, dialect: sa.Dialect, *columns: str) -> str | None:
+def _plain_sql(claim: sa.Insert, dialect: sa.Dialect, *columns: str) -> str | None:
     """Return the claim's SQL, unless SQLAlchemy must convert or add a parameter."""
     compiled: Any = claim.compile(dialect=dialect, column_keys=list(columns))
     if compiled.positional or compiled.params.keys() != set(columns):
@@ -99,16 +100,17 @@ def _execute_directly(guard: Guard, sql: str) -> int:
     return row_count
 
 
-def roll_back(connection: sa.Connection) -> None:
-    """End a transaction without an error, and keep the prepared statements.
+def roll_back(guard: Guard, connection: sa.Connection) -> None:
+    """Roll back a transaction in which nothing failed, and keep prepared statements.
 
     psycopg's rollback() deallocates them all, in case the transaction changed a table.
-    After this function, it has nothing to do.
+    The session still calls that afterwards, but it then sends nothing.
     """
     driver: Any = connection.connection.driver_connection
     try:
-        private_api.send_rollback(connection.connection.dbapi_connection, driver)
+        private_api.send_rollback(guard.dbapi_connection, driver)
     except BaseException as error:
-        driver.pgconn.finish()  # the session's rollback then discards the connection
+        connection.invalidate(error)  # the reply may be unread
         if not isinstance(error, private_api.load_psycopg().Error):
             raise
+        guard.inbox.log.warning("rollback failed: %s", describe(error))
