@@ -74,10 +74,9 @@ def _plain_sql(claim: sa.Insert, dialect: sa.Dialect, *columns: str) -> str | No
     if compiled.positional or compiled.params.keys() != set(columns):
         return None
     for name in columns:
-        type_ = claim.table.c[name].type
-        if not name.isidentifier() or type_.dialect_impl(dialect).bind_processor(
-            dialect
-        ):
+        is_renamed = not name.isidentifier()  # SQLAlchemy may escape such a name
+        column_type = claim.table.c[name].type.dialect_impl(dialect)
+        if is_renamed or column_type.bind_processor(dialect):
             return None
     return str(compiled)
 
