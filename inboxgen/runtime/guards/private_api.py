@@ -4,19 +4,20 @@ An application upgrades these libraries without regenerating this package, and a
 release can change such a name. Callers therefore check first, and otherwise take a
 slower path with documented interfaces:
 
-- pipelining_cursor() and send_rollback() need a tested psycopg;
+- pipelining_cursor(), begin_without_cursor() and send_rollback() need a tested psycopg;
 - is_observed() and raise_like_execute() need a tested SQLAlchemy;
 - watch_for_begin() needs can_watch_for_begin().
 """
 
 import re
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Mapping
 from functools import cache
 from importlib import import_module
-from types import FunctionType, MethodType
+from itertools import chain
+from types import FunctionType
 from typing import Any, NoReturn
 
-import sqlalchemy as sa
+from sqlalchemy.pool import PoolProxiedConnection
 
 # The first and the last tested release of each series.
 TESTED_RELEASES = {
@@ -26,6 +27,7 @@ TESTED_RELEASES = {
 
 # The modules of this or another inbox whose listeners need not see a claim's execution.
 _OWN_LISTENERS = (".guards.listeners", ".commands.pooling")
+_FATAL_ERROR = 7  # libpq's PGRES_FATAL_ERROR
 
 
 @cache
@@ -47,26 +49,16 @@ def load_psycopg() -> Any:
 def pipelining_cursor(cursor_class: type[Any]) -> type[Any]:
     """Return a subclass of psycopg's cursor that sends BEGIN with the statement."""
     psycopg = load_psycopg()
-    should_prepare = psycopg._preparing.Prepare.SHOULD
 
     # Both the synchronous and the asynchronous execute() run this generator.
     def execute(cursor: Any, sql: str, values: Any, **options: Any) -> Any:
-        connection = cursor.connection
-        is_idle = (
-            connection.pgconn.transaction_status == psycopg.pq.TransactionStatus.IDLE
-        )
+        driver = cursor.connection
         # SQL without parameters may have several statements, which a pipeline rejects.
-        if is_idle and values and not (connection.autocommit or connection._pipeline):
+        if values and _is_idle(driver):
             cursor._tx = psycopg.adapt.Transformer(cursor)
-            query = cursor._convert_query(sql, values)
-            prepare, name = cursor._get_prepared(query, options["prepare"])
-            # Leave the one execution that prepares the statement to psycopg.
-            if prepare is not should_prepare:
-                key = connection._prepared.maybe_add_to_cache(query, prepare, name)
-                results = yield from _exchange(psycopg, cursor, query, name)
-                connection._prepared.validate(key, prepare, name, results)
-                cursor._check_results(results)
-                cursor._results = results
+            query = cursor._query = cursor._convert_query(sql, values)
+            if result := (yield from _begin_with(driver, query)):
+                cursor._results = [result]
                 cursor._select_current_result(0)
                 return
         yield from cursor_class._execute_gen(cursor, sql, values, **options)
@@ -75,23 +67,84 @@ def pipelining_cursor(cursor_class: type[Any]) -> type[Any]:
     return type(cursor_class.__name__, (cursor_class,), members)
 
 
-def _exchange(
-    psycopg: Any, cursor: Any, query: Any, prepared_name: bytes
-) -> Generator[Any, Any, list[Any]]:
-    """Send BEGIN and `query`. Return the first error, or else the query's result.
+def begin_without_cursor(
+    pooled: PoolProxiedConnection, sql: str, values: Mapping[str, object]
+) -> int | None:
+    """Send BEGIN and `sql`. Return its row count, or None if nothing was sent."""
+    driver: Any = pooled.driver_connection
+    if not _is_idle(driver):
+        return None
+    # Converting the statement costs as much as sending it, so each connection keeps it.
+    key = (__name__, sql, driver.pgconn.parameter_status(b"client_encoding"))
+    if query := pooled.info.get(key):
+        query.dump(values)
+    else:
+        psycopg = load_psycopg()
+        query = psycopg._queries.PostgresQuery(psycopg.adapt.Transformer(driver))
+        query.convert(sql, values)
+        pooled.info[key] = query
+    result = _wait(pooled, _begin_with(driver, query))
+    return int(result.command_tuples) if result else None
+
+
+def send_rollback(pooled: PoolProxiedConnection) -> None:
+    """Send ROLLBACK, and leave psycopg's list of prepared statements as it is."""
+    driver: Any = pooled.driver_connection
+    _wait(pooled, driver._exec_command(b"ROLLBACK"))
+
+
+def _is_idle(driver: Any) -> bool:
+    """Return whether psycopg would send BEGIN before the next statement."""
+    is_in_transaction = driver.pgconn.transaction_status  # PQTRANS_IDLE is 0
+    return not (is_in_transaction or driver.autocommit or driver._pipeline)
+
+
+def _wait(pooled: Any, steps: Generator[Any, Any, Any]) -> Any:
+    """Let psycopg run a generator that talks to the server, and return its result."""
+    if pooled.dbapi_connection is pooled.driver_connection:
+        return pooled.driver_connection.wait(steps)
+    # This is SQLAlchemy's adapter for an asynchronous connection.
+    return pooled.dbapi_connection.run_async(lambda driver: driver.wait(steps))
+
+
+def _begin_with(driver: Any, query: Any) -> Generator[Any, Any, Any]:
+    """Send BEGIN and `query`, and return the query's result or raise the first error.
+
+    Sends nothing and returns None if it is time for psycopg to prepare the query.
+    """
+    psycopg = load_psycopg()
+    prepare, name = driver._prepared.get(query)
+    if prepare is psycopg._preparing.Prepare.SHOULD:
+        return None
+    added = driver._prepared.maybe_add_to_cache(query, prepare, name)
+    results = yield from _exchange(driver, query, name)
+    for result in results:
+        if result.status == _FATAL_ERROR:
+            raise psycopg.errors.error_from_result(result, driver.info.encoding)
+    _begin_result, query_result, _end_result = results
+    if added:
+        driver._prepared.validate(added, prepare, name, [query_result])
+    return query_result
+
+
+def _exchange(driver: Any, query: Any, name: bytes) -> Generator[Any, Any, list[Any]]:
+    """Send BEGIN and `query`, which is prepared if it has a name. Return the replies.
 
     psycopg's own pipeline mode waits for the reply to BEGIN, so this uses libpq's. If
     BEGIN fails, the server skips the query.
     """
-    pgconn = cursor.connection.pgconn
+    psycopg = load_psycopg()
+    pgconn = driver.pgconn
     results: list[Any] = []
     try:
         pgconn.enter_pipeline_mode()
-        pgconn.send_query_params(cursor.connection._get_tx_start_command(), None)
-        if prepared_name:
-            cursor._send_query_prepared(prepared_name, query)
+        pgconn.send_query_params(driver._get_tx_start_command(), None)
+        if name:
+            pgconn.send_query_prepared(name, query.params, query.formats)
         else:
-            cursor._execute_send(query)
+            pgconn.send_query_params(
+                query.query, query.params, query.types, query.formats
+            )
         pgconn.pipeline_sync()
         yield from psycopg.generators.send(pgconn)
         for _reply in ("BEGIN", "the query", "the end of the pipeline"):
@@ -100,23 +153,10 @@ def _exchange(
     except BaseException as error:
         pgconn.finish()  # replies may be unread, so the connection cannot be reused
         # A server that closes the connection has usually said why.
-        if not (isinstance(error, psycopg.Error) and _first_error(psycopg, results)):
+        has_reason = any(result.status == _FATAL_ERROR for result in results)
+        if not (has_reason and isinstance(error, psycopg.Error)):
             raise
-    return _first_error(psycopg, results) or [results[1]]
-
-
-def _first_error(psycopg: Any, results: list[Any]) -> list[Any]:
-    failed = psycopg.pq.ExecStatus.FATAL_ERROR
-    return [result for result in results if result.status == failed][:1]
-
-
-def send_rollback(dbapi_connection: Any, driver: Any) -> None:
-    """Send ROLLBACK, and leave psycopg's list of prepared statements as it is."""
-    command = driver._exec_command(b"ROLLBACK")
-    if dbapi_connection is driver:
-        driver.wait(command)
-    else:  # SQLAlchemy's adapter for an asynchronous connection
-        dbapi_connection.run_async(lambda _: driver.wait(command))
+    return results
 
 
 def can_watch_for_begin(driver: Any) -> bool:
@@ -131,46 +171,46 @@ def watch_for_begin(driver: Any) -> Callable[[], bool]:
     return lambda: bool(driver._begin_statement)
 
 
-def is_observed(connection: sa.Connection) -> bool:
+def is_observed(connection: Any, cursor_class: type[Any]) -> bool:
     """Return whether anything but an inbox would see or change a statement."""
-    private: Any = connection
-    events = private.dispatch
-    dialect_events = private.dialect.dispatch
-    listeners = (
-        *events.before_cursor_execute,
-        *events.after_cursor_execute,
-        *dialect_events.handle_error,  # which may expect an execution context
-    )
-    return bool(
-        private._echo
-        or connection.get_execution_options()
-        or events.before_execute
-        or events.after_execute
-        or dialect_events.do_execute
-        or _is_replaced(connection.execute)
-        or _is_replaced(private.dialect.do_execute)
-        or not all(map(_is_own, listeners))
-    )
-
-
-def _is_replaced(method: object) -> bool:
-    """Return whether a subclass or a tracer has replaced a method of SQLAlchemy."""
-    # A wrapper can imitate __class__ and __module__, but not type() or __globals__.
-    if type(method) is not MethodType or type(method.__func__) is not FunctionType:
+    events = connection.dispatch
+    dialect = connection.dialect
+    if connection._echo or connection.get_execution_options():
         return True
-    return not method.__func__.__globals__["__name__"].startswith("sqlalchemy.")
+    if events.before_execute or events.after_execute or dialect.dispatch.do_execute:
+        return True
+    for listener in chain(
+        events.before_cursor_execute,
+        events.after_cursor_execute,
+        dialect.dispatch.handle_error,  # which may expect an execution context
+    ):
+        if not str(getattr(listener, "__module__", "")).endswith(_OWN_LISTENERS):
+            return True
+    return (
+        _is_replaced(connection, "execute")
+        or _is_replaced(dialect, "do_execute")
+        or _is_foreign(cursor_class.execute)
+    )
 
 
-def _is_own(listener: object) -> bool:
-    return str(getattr(listener, "__module__", "")).endswith(_OWN_LISTENERS)
+def _is_replaced(owner: object, method: str) -> bool:
+    return method in vars(owner) or _is_foreign(getattr(type(owner), method))
+
+
+def _is_foreign(function: object) -> bool:
+    """Return whether a subclass or a tracer has provided this function."""
+    # A wrapper can imitate __class__ and __module__, but not type() or __globals__.
+    if type(function) is not FunctionType:
+        return True
+    return not function.__globals__["__name__"].startswith(("sqlalchemy.", "psycopg."))
 
 
 def raise_like_execute(
-    connection: Any, error: BaseException, sql: str, values: object, cursor: object
+    connection: Any, error: BaseException, sql: str, values: object
 ) -> NoReturn:
     """Wrap a driver's error, call handle_error listeners, and detect a disconnect."""
     # With a statement, SQLAlchemy would also wrap what a signal handler has raised.
     is_from_driver = isinstance(error, connection.dialect.loaded_dbapi.Error)
     statement = sql if is_from_driver else None
-    connection._handle_dbapi_exception(error, statement, values, cursor, None)
+    connection._handle_dbapi_exception(error, statement, values, None, None)
     raise AssertionError("SQLAlchemy always raises")

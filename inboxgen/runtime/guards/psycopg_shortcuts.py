@@ -42,29 +42,40 @@ def claim(guard: Guard, statement: sa.Insert | sa.Update) -> int:
     connection = guard.connection
     driver: Any = connection.connection.driver_connection
     ordinary_cursor = driver.cursor_factory
-    driver.cursor_factory = private_api.pipelining_cursor(ordinary_cursor)
-    try:
-        if sql := _sql_to_execute_directly(guard, statement):
-            return _execute_directly(guard, sql)
-        return connection.execute(statement, guard.marker).rowcount
-    finally:
-        driver.cursor_factory = ordinary_cursor
-
-
-def _sql_to_execute_directly(
-    guard: Guard, statement: sa.Insert | sa.Update
-) -> str | None:
-    """Return the claim's SQL if SQLAlchemy's execution would add only CPU time."""
-    connection = guard.connection
+    # If nothing observes the claim, SQLAlchemy and a cursor would only add CPU time.
     if (
         statement is guard.backend.claim
         # Otherwise, the guards' listeners must check what happened before the claim.
         and not guard.has_begun
         and private_api.is_tested("sqlalchemy", sa.__version__)
-        and not private_api.is_observed(connection)
+        and not private_api.is_observed(connection, ordinary_cursor)
+        and (row_count := _execute_directly(guard)) is not None
     ):
-        return _plain_sql(guard.backend.claim, connection.dialect, *guard.marker)
-    return None
+        return row_count
+    driver.cursor_factory = private_api.pipelining_cursor(ordinary_cursor)
+    try:
+        return connection.execute(statement, guard.marker).rowcount
+    finally:
+        driver.cursor_factory = ordinary_cursor
+
+
+def _execute_directly(guard: Guard) -> int | None:
+    """Execute the claim if possible, and update the guard as its listeners would."""
+    connection = guard.connection
+    marker = guard.marker
+    sql = _plain_sql(guard.backend.claim, connection.dialect, *marker)
+    if sql is None:
+        return None
+    guard.unfinished += 1
+    try:
+        row_count = private_api.begin_without_cursor(connection.connection, sql, marker)
+    except BaseException as error:
+        private_api.raise_like_execute(connection, error, sql, marker)
+    guard.unfinished -= 1
+    if row_count is not None:
+        guard.has_begun = True
+        guard.database.after_begin(guard, cursor=None)
+    return row_count
 
 
 @lru_cache(maxsize=32)
@@ -81,33 +92,14 @@ def _plain_sql(claim: sa.Insert, dialect: sa.Dialect, *columns: str) -> str | No
     return str(compiled)
 
 
-def _execute_directly(guard: Guard, sql: str) -> int:
-    """Execute the claim, and update the guard as its listeners would."""
-    connection = guard.connection
-    cursor = None
-    guard.unfinished += 1
-    try:
-        cursor = guard.dbapi_connection.cursor()
-        connection.dialect.do_execute(cursor, sql, guard.marker)
-        row_count: int = cursor.rowcount
-        cursor.close()
-    except BaseException as error:
-        private_api.raise_like_execute(connection, error, sql, guard.marker, cursor)
-    guard.unfinished -= 1
-    guard.has_begun = True
-    guard.database.after_begin(guard, cursor)
-    return row_count
-
-
 def roll_back(guard: Guard, connection: sa.Connection) -> None:
     """Roll back a transaction in which nothing failed, and keep prepared statements.
 
     psycopg's rollback() deallocates them all, in case the transaction changed a table.
     The session still calls that afterwards, but it then sends nothing.
     """
-    driver: Any = connection.connection.driver_connection
     try:
-        private_api.send_rollback(guard.dbapi_connection, driver)
+        private_api.send_rollback(connection.connection)
     except BaseException as error:
         connection.invalidate(error)  # the reply may be unread
         if not isinstance(error, private_api.load_psycopg().Error):

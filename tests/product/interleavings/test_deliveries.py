@@ -1,9 +1,9 @@
 """Deliveries race with each other."""
 
 from contextlib import suppress
-from unittest.mock import Mock
 
 import pytest
+from sqlalchemy import event
 from sqlalchemy.exc import OperationalError
 
 from tests.product.interleavings.broker import Message
@@ -52,14 +52,26 @@ def test_deliveries(explore, name, first_fails):
 @pytest.mark.parametrize(
     "database", [("postgresql", level) for level in LEVELS["postgresql"]], ids=level_id, indirect=True
 )
-def test_copies_with_the_claim_executed_directly(explore, monkeypatch):
+def test_copies_with_the_claim_executed_directly(database, explore, monkeypatch):
     """The explorer wraps do_execute() like a tracer, so in the other tests SQLAlchemy executes the claim."""
-    guards = generated(SPEC, changes=())._core.guards
-    monkeypatch.setattr(guards.private_api, "is_observed", lambda _connection: False)
-    execute_directly = Mock(wraps=guards.psycopg_shortcuts._execute_directly)
-    monkeypatch.setattr(guards.psycopg_shortcuts, "_execute_directly", execute_directly)
+    private_api = generated(SPEC, changes=())._core.guards.private_api
+    begin_without_cursor = private_api.begin_without_cursor
+    row_counts = []
+
+    def pause_and_begin(pooled, sql, values):
+        (seat,) = (seat for seat in database.seats if pooled.info["id"] in seat.connection_ids)
+        results = []
+        seat.execute(lambda *_: results.append(begin_without_cursor(pooled, sql, values)), None, sql)
+        row_counts.extend(results)
+        return results[0]
+
+    for seat in database.seats:
+        # The execution that prepares the claim would add a step, and schedules must be repeatable.
+        event.listen(seat.engine, "checkout", lambda driver, *_: setattr(driver, "prepare_threshold", None))
+    monkeypatch.setattr(private_api, "is_observed", lambda *_: False)
+    monkeypatch.setattr(private_api, "begin_without_cursor", pause_and_begin)
     explore(deliveries("three copies", first_fails=True))
-    assert execute_directly.called
+    assert set(row_counts) == {0, 1}
 
 
 def takeover(consumer, second_fails, changes=()):

@@ -142,6 +142,14 @@ def test_key_is_a_bound_parameter(connect_either_way):
     assert client.deliver(new=False) == DUPLICATE
 
 
+def test_key_survives_a_change_of_the_client_encoding(connect_either_way):
+    client = connect_either_way()
+    client.counter = replace(client.counter, message=f"é{uuid4().hex}")
+    assert client.deliver(new=False) == PROCESSED
+    client.on_connection(lambda connection: connection.exec_driver_sql("SET client_encoding = LATIN1"))
+    assert client.deliver(new=False) == DUPLICATE
+
+
 def test_begin_has_the_isolation_level(counter_on):
     counter = counter_on("postgresql")
     levels = []
@@ -308,6 +316,20 @@ def test_wrapped_method_sees_the_claim(connect, monkeypatch, owner, name):
     assert name == "execute" or calls[0][3].isinsert
 
 
+def test_wrapped_cursor_sees_the_claim(connect, monkeypatch):
+    client = connect()
+    cursor_class = psycopg.AsyncCursor if client.engine.dialect.is_async else psycopg.Cursor
+    original = cursor_class.execute
+    statements = []
+    monkeypatch.setattr(
+        cursor_class,
+        "execute",
+        lambda self, sql, *rest, **more: statements.append(sql) or original(self, sql, *rest, **more),
+    )
+    assert (client.deliver(), client.trips) == (PROCESSED, 3)
+    assert is_claim(statements[0])
+
+
 def test_log_has_the_claim(connect, caplog):
     client = connect()
     with caplog.at_level(logging.INFO, "sqlalchemy.engine"):
@@ -350,7 +372,7 @@ def private_functions_used(package):
         return lambda *arguments: used.add(name) or function(*arguments)
 
     with pytest.MonkeyPatch.context() as patch:
-        for name in ("pipelining_cursor", "send_rollback", "is_observed"):
+        for name in ("pipelining_cursor", "begin_without_cursor", "send_rollback", "is_observed"):
             patch.setattr(module, name, recording(name))
         yield used
 
@@ -358,7 +380,7 @@ def private_functions_used(package):
 @pytest.mark.parametrize(
     ("library", "trips", "functions"),
     [
-        (None, 3, {"pipelining_cursor", "send_rollback", "is_observed"}),
+        (None, 3, {"begin_without_cursor", "send_rollback", "is_observed"}),
         (sa, 3, {"pipelining_cursor", "send_rollback"}),
         (psycopg, 4, set()),
     ],

@@ -78,7 +78,7 @@ class Seat:
         self.engine.connect().close()  # the dialect's first queries are not part of any schedule
         dialect = self.engine.dialect
         for name in ("do_execute", "do_executemany", "do_execute_no_params"):
-            setattr(dialect, name, partial(self._execute, getattr(dialect, name)))
+            setattr(dialect, name, partial(self.execute, getattr(dialect, name)))
         dialect.do_commit = partial(self._commit, dialect.do_commit)
         dialect.do_rollback = partial(self._roll_back, dialect.do_rollback)
 
@@ -97,7 +97,8 @@ class Seat:
     def _on_close(self, connection, record):
         self.connection_ids.discard(record.info.get("id"))
 
-    def _execute(self, execute, cursor, statement, *arguments, **options):
+    def execute(self, execute, cursor, statement, *arguments, **options):
+        """Pause the actor until it may send the statement, and then call `execute`."""
         label = " ".join(statement.split())
         request = partial(execute, cursor, statement, *arguments, **options)
         if label.startswith(_ONCE_PER_ENGINE):
