@@ -74,10 +74,14 @@ class Guard:
 
         dialect = connection.dialect
         self.driver = inbox.check_engine(dialect, self.dbapi_connection)
+        # With asyncio, `dbapi_connection` is SQLAlchemy's adapter around this.
+        self.driver_connection: Any = dialect.get_driver_connection(
+            self.dbapi_connection
+        )
         self.backend = inbox.backend(dialect)
         assert isinstance(self.backend.database, GuardedDatabase)
         self.database = self.backend.database
-        self.uses_savepoint = self.database.needs_savepoint(connection)
+        self.uses_savepoint = self.database.needs_savepoint(self)
         # setdefault() is atomic, so only one of two threads can register first.
         first = self.connection_info.setdefault(GUARD_KEY, self)
         if first is not self and active_guard(connection):
@@ -151,7 +155,7 @@ class GuardedDatabase(Database):
         """Reject a table that cannot roll back. Return a warning if that is unknown."""
         return None
 
-    def needs_savepoint(self, connection: Connection) -> bool:
+    def needs_savepoint(self, guard: Guard) -> bool:
         """Return whether only a savepoint shows that the transaction failed or ended.
 
         It is set after the claim, and released before the commit.

@@ -18,7 +18,7 @@ class GuardedSQLServer(SQLServer, GuardedDatabase):
     # The connection's @@TRANCOUNT or its SET options may be wrong after these.
     invalidating_errors = (AtomicityError, exc.DBAPIError)
 
-    def needs_savepoint(self, connection: Connection) -> bool:
+    def needs_savepoint(self, guard: Guard) -> bool:
         """Use none, because SQL Server cannot release one."""
         return False
 

@@ -26,16 +26,17 @@ _SESSION_SET_CONFIG = r"(?is)set_config(?=.*(search_path|\brole\b))(?!.*\btrue\b
 class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
     """PostgreSQL, with the checks of a managed transaction."""
 
-    def needs_savepoint(self, connection: Connection) -> bool:
+    def needs_savepoint(self, guard: Guard) -> bool:
         """Use a savepoint unless the driver shows libpq's status and each BEGIN."""
-        if connection.dialect.driver == "psycopg":
-            driver = connection.connection.driver_connection
-            return not private_api.can_watch_for_begin(driver)
-        return connection.dialect.driver != "psycopg2"
+        driver = guard.connection.dialect.driver
+        if driver == "psycopg":
+            return not private_api.can_watch_for_begin(guard.driver_connection)
+        return driver != "psycopg2"
 
     def describe_claim(self, connection: Connection) -> str:
         """Say whether the claim has a round trip of its own, and why."""
-        if reason := psycopg_shortcuts.why_unavailable(connection):
+        driver = connection.connection.driver_connection
+        if reason := psycopg_shortcuts.why_unavailable(connection.dialect, driver):
             return f"sent after BEGIN, because {reason}"
         if private_api.is_tested("sqlalchemy", sqlalchemy.__version__):
             return "sent together with BEGIN"
@@ -61,8 +62,7 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         """Set `has_restarted`, as libpq's status is the same in a new transaction."""
         dialect: Any = guard.connection.dialect
         if dialect.driver == "psycopg" and not guard.uses_savepoint:
-            driver = dialect.get_driver_connection(guard.dbapi_connection)
-            guard.has_restarted = private_api.watch_for_begin(driver)
+            guard.has_restarted = private_api.watch_for_begin(guard.driver_connection)
         elif dialect.driver == "psycopg2":
             named_cursor = dialect.dbapi.extensions.cursor(cursor.connection, "inbox")
             guard.has_restarted = partial(_has_expired, named_cursor, dialect.dbapi)
@@ -71,7 +71,7 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         self, connection: Connection, guard: Guard, statement: Insert | Update
     ) -> bool:
         """Save a round trip, in the way that the driver allows."""
-        if psycopg_shortcuts.why_unavailable(connection) is None:
+        if _has_shortcuts(guard):
             return psycopg_shortcuts.claim(guard, statement) == 1
         if can_return_id(connection, guard, statement):
             return claim_returning_id(connection, guard)
@@ -81,7 +81,7 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         """Keep psycopg's prepared statements, unless a statement has failed."""
         connection = guard.connection
         is_intact = guard.has_begun and not (guard.unfinished or connection.invalidated)
-        if not is_intact or psycopg_shortcuts.why_unavailable(connection):
+        if not (is_intact and _has_shortcuts(guard)):
             return None
         return partial(psycopg_shortcuts.roll_back, guard)
 
@@ -93,7 +93,7 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         is_unused = not (guard.marker or guard.has_begun)
         if is_unused and guard.driver.has_left_transaction(guard.connection):
             return  # there was no claim, and the handler executed nothing
-        driver = guard.connection.dialect.get_driver_connection(guard.dbapi_connection)
+        driver = guard.driver_connection
         # psycopg's `info` has the same status, but creates two objects to return it.
         libpq = driver.pgconn if hasattr(driver, "pgconn") else driver.info
         if libpq.transaction_status != _PQTRANS_INTRANS or guard.has_restarted():
@@ -111,6 +111,11 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
     ) -> AbstractContextManager[None]:
         """Raise a transient error if the wait for the standby was canceled."""
         return ConfirmingCommit(session, connection)
+
+
+def _has_shortcuts(guard: Guard) -> bool:
+    dialect = guard.connection.dialect
+    return psycopg_shortcuts.why_unavailable(dialect, guard.driver_connection) is None
 
 
 def _has_expired(named_cursor: Any, psycopg2: Any) -> bool:

@@ -17,7 +17,7 @@ from itertools import chain
 from types import FunctionType
 from typing import Any, NoReturn
 
-from sqlalchemy.pool import PoolProxiedConnection
+from .guard import Guard
 
 # The first and the last tested release of each series.
 TESTED_RELEASES = {
@@ -68,29 +68,28 @@ def pipelining_cursor(cursor_class: type[Any]) -> type[Any]:
 
 
 def begin_without_cursor(
-    pooled: PoolProxiedConnection, sql: str, values: Mapping[str, object]
+    guard: Guard, sql: str, values: Mapping[str, object]
 ) -> int | None:
     """Send BEGIN and `sql`. Return its row count, or None if nothing was sent."""
-    driver: Any = pooled.driver_connection
+    driver = guard.driver_connection
     if not _is_idle(driver):
         return None
     # Converting the statement costs as much as sending it, so each connection keeps it.
     key = (__name__, sql, driver.pgconn.parameter_status(b"client_encoding"))
-    if query := pooled.info.get(key):
+    if query := guard.connection_info.get(key):
         query.dump(values)
     else:
         psycopg = load_psycopg()
         query = psycopg._queries.PostgresQuery(psycopg.adapt.Transformer(driver))
         query.convert(sql, values)
-        pooled.info[key] = query
-    result = _wait(pooled, _begin_with(driver, query))
+        guard.connection_info[key] = query
+    result = _wait(guard, _begin_with(driver, query))
     return int(result.command_tuples) if result else None
 
 
-def send_rollback(pooled: PoolProxiedConnection) -> None:
+def send_rollback(guard: Guard) -> None:
     """Send ROLLBACK, and leave psycopg's list of prepared statements as it is."""
-    driver: Any = pooled.driver_connection
-    _wait(pooled, driver._exec_command(b"ROLLBACK"))
+    _wait(guard, guard.driver_connection._exec_command(b"ROLLBACK"))
 
 
 def _is_idle(driver: Any) -> bool:
@@ -99,12 +98,11 @@ def _is_idle(driver: Any) -> bool:
     return not (is_in_transaction or driver.autocommit or driver._pipeline)
 
 
-def _wait(pooled: Any, steps: Generator[Any, Any, Any]) -> Any:
+def _wait(guard: Guard, steps: Generator[Any, Any, Any]) -> Any:
     """Let psycopg run a generator that talks to the server, and return its result."""
-    if pooled.dbapi_connection is pooled.driver_connection:
-        return pooled.driver_connection.wait(steps)
-    # This is SQLAlchemy's adapter for an asynchronous connection.
-    return pooled.dbapi_connection.run_async(lambda driver: driver.wait(steps))
+    if guard.dbapi_connection is guard.driver_connection:
+        return guard.driver_connection.wait(steps)
+    return guard.dbapi_connection.run_async(lambda driver: driver.wait(steps))
 
 
 def _begin_with(driver: Any, query: Any) -> Generator[Any, Any, Any]:

@@ -14,16 +14,15 @@ from . import private_api
 from .guard import Guard
 
 
-def why_unavailable(connection: sa.Connection) -> str | None:
+def why_unavailable(dialect: sa.Dialect, driver: Any) -> str | None:
     """Return why claim() and roll_back() must not be used, or None if they can be."""
-    if connection.dialect.driver != "psycopg":
-        return f"the driver is {connection.dialect.driver}, not psycopg"
+    if dialect.driver != "psycopg":
+        return f"the driver is {dialect.driver}, not psycopg"
     psycopg = private_api.load_psycopg()
     if not private_api.is_tested("psycopg", psycopg.__version__):
         return f"this package was not tested with psycopg {psycopg.__version__}"
     if not _has_pipeline_mode():
         return "libpq is older than version 14"
-    driver: Any = connection.connection.driver_connection
     # A tracer or a failover wrapper may rely on how psycopg begins a transaction.
     if type(driver) not in (psycopg.Connection, psycopg.AsyncConnection):
         return "the connection has a custom class"
@@ -40,7 +39,7 @@ def _has_pipeline_mode() -> bool:
 def claim(guard: Guard, statement: sa.Insert | sa.Update) -> int:
     """Begin the transaction and execute the claim. Return its row count."""
     connection = guard.connection
-    driver: Any = connection.connection.driver_connection
+    driver = guard.driver_connection
     ordinary_cursor = driver.cursor_factory
     # If nothing observes the claim, SQLAlchemy and a cursor would only add CPU time.
     if (
@@ -68,7 +67,7 @@ def _execute_directly(guard: Guard) -> int | None:
         return None
     guard.unfinished += 1
     try:
-        row_count = private_api.begin_without_cursor(connection.connection, sql, marker)
+        row_count = private_api.begin_without_cursor(guard, sql, marker)
     except BaseException as error:
         private_api.raise_like_execute(connection, error, sql, marker)
     guard.unfinished -= 1
@@ -99,7 +98,7 @@ def roll_back(guard: Guard, connection: sa.Connection) -> None:
     The session still calls that afterwards, but it then sends nothing.
     """
     try:
-        private_api.send_rollback(connection.connection)
+        private_api.send_rollback(guard)
     except BaseException as error:
         connection.invalidate(error)  # the reply may be unread
         if not isinstance(error, private_api.load_psycopg().Error):

@@ -58,10 +58,10 @@ def test_copies_with_the_claim_executed_directly(database, explore, monkeypatch)
     begin_without_cursor = private_api.begin_without_cursor
     row_counts = []
 
-    def pause_and_begin(pooled, sql, values):
-        (seat,) = (seat for seat in database.seats if pooled.info["id"] in seat.connection_ids)
+    def pause_and_begin(guard, sql, values):
+        (seat,) = (seat for seat in database.seats if guard.connection_info["id"] in seat.connection_ids)
         results = []
-        seat.execute(lambda *_: results.append(begin_without_cursor(pooled, sql, values)), None, sql)
+        seat.execute(lambda *_: results.append(begin_without_cursor(guard, sql, values)), None, sql)
         row_counts.extend(results)
         return results[0]
 
