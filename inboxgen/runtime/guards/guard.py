@@ -48,7 +48,12 @@ class Guard:
         self.session = session
         self.connection = connection
         self.transaction = connection.get_transaction()
-        self.dbapi_connection: Any = connection.connection.dbapi_connection
+        dbapi_connection: Any = connection.connection.dbapi_connection
+        self.dbapi_connection = dbapi_connection
+        # With asyncio, `dbapi_connection` is SQLAlchemy's adapter around this.
+        self.driver_connection = connection.dialect.get_driver_connection(
+            dbapi_connection
+        )
         # Shared by every Connection that uses the same DBAPI connection.
         self.connection_info = connection.info
         # Set by the runtime after the handler has returned.
@@ -74,10 +79,6 @@ class Guard:
 
         dialect = connection.dialect
         self.driver = inbox.check_engine(dialect, self.dbapi_connection)
-        # With asyncio, `dbapi_connection` is SQLAlchemy's adapter around this.
-        self.driver_connection: Any = dialect.get_driver_connection(
-            self.dbapi_connection
-        )
         self.backend = inbox.backend(dialect)
         assert isinstance(self.backend.database, GuardedDatabase)
         self.database = self.backend.database
