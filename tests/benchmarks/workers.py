@@ -56,7 +56,7 @@ def report(source_class, route_name, measurements):
 def main():
     parser = ArgumentParser(description=__doc__)
     parser.add_argument("--brokers", nargs="+", choices=SOURCES, default=list(SOURCES))
-    parser.add_argument("--rounds", type=int, default=5, help="default: %(default)s")
+    parser.add_argument("--rounds", type=int, default=7, help="default: %(default)s")
     parser.add_argument("--messages", type=int, default=300, help="in the smallest turn (default: %(default)s)")
     parser.add_argument("--seed", type=int, default=0, help="for the order of the turns (default: %(default)s)")
     options = parser.parse_args()
