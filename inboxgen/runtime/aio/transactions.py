@@ -89,7 +89,7 @@ async def new_transaction(
             if warning is not None:
                 _warn_once(inbox.log, warning)
             if not guard.committed and connection.in_transaction():
-                await _end_uncommitted(session, connection, guard)
+                await _end_uncommitted(session, connection, guard, bind)
         except Exception as error:
             await _after_error(session, connection, guard, error)
             raise
@@ -219,13 +219,17 @@ async def _roll_back(inbox: Inbox, session: AsyncSession) -> None:
 
 
 async def _end_uncommitted(
-    session: AsyncSession, connection: AsyncConnection, guard: Guard
+    session: AsyncSession,
+    connection: AsyncConnection,
+    guard: Guard,
+    bind: Engine | Connection,
 ) -> None:
     """Roll back with fewer round trips than session.rollback(), where possible."""
     if roll_back := guard.database.quick_rollback(guard):
         await connection.run_sync(roll_back)
-    elif guard.database.rolls_back_by_closing:
-        # After session.rollback(), the pool would send another ROLLBACK.
+    elif guard.database.rolls_back_by_closing and isinstance(bind, Engine):
+        # After session.rollback(), the pool would send another ROLLBACK. A connection
+        # that the session is bound to belongs to the application, and must stay open.
         try:
             await connection.close()
         except Exception as error:

@@ -142,7 +142,7 @@ class GuardedDatabase(Database):
     may_fail_option: ClassVar[str | None] = None
     # Whether check_table() does anything. Calling it can start a greenlet.
     checks_table: ClassVar[bool] = False
-    # Whether to roll back by closing the connection, which saves a round trip.
+    # Whether to roll back by closing the connection, which saves a second ROLLBACK.
     rolls_back_by_closing: ClassVar[bool] = False
     # The errors after which the connection must not be reused.
     invalidating_errors: ClassVar[tuple[type[Exception], ...]] = ()

@@ -12,6 +12,8 @@ LIST_DATABASES = "PRAGMA database_list"
 class GuardedSQLite(SQLite, GuardedDatabase):
     """SQLite, with the checks of a managed transaction."""
 
+    rolls_back_by_closing = True
+
     def set_savepoint(self, connection: Connection) -> None:
         """Also check the attached databases, now that the claim has succeeded."""
         super().set_savepoint(connection)

@@ -87,7 +87,7 @@ def new_transaction(
             if warning is not None:
                 _warn_once(inbox.log, warning)
             if not guard.committed and connection.in_transaction():
-                _end_uncommitted(session, connection, guard)
+                _end_uncommitted(session, connection, guard, bind)
         except Exception as error:
             _after_error(session, connection, guard, error)
             raise
@@ -214,12 +214,18 @@ def _roll_back(inbox: Inbox, session: Session) -> None:
         session.invalidate()
 
 
-def _end_uncommitted(session: Session, connection: Connection, guard: Guard) -> None:
+def _end_uncommitted(
+    session: Session,
+    connection: Connection,
+    guard: Guard,
+    bind: Engine | Connection,
+) -> None:
     """Roll back with fewer round trips than session.rollback(), where possible."""
     if roll_back := guard.database.quick_rollback(guard):
         roll_back(connection)
-    elif guard.database.rolls_back_by_closing:
-        # After session.rollback(), the pool would send another ROLLBACK.
+    elif guard.database.rolls_back_by_closing and isinstance(bind, Engine):
+        # After session.rollback(), the pool would send another ROLLBACK. A connection
+        # that the session is bound to belongs to the application, and must stay open.
         try:
             connection.close()
         except Exception as error:

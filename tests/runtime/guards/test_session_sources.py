@@ -10,6 +10,7 @@ from sqlalchemy.orm import Session, scoped_session, sessionmaker
 from inboxgen.runtime.sync.self_test.trial import Trial
 from tests.runtime.batches.shop import Shop, apply, apply_unless_poison
 from tests.runtime.batches.test_other_sessions import SPEC as SQLITE_SPEC
+from tests.runtime.guards.delivery import DUPLICATE, PROCESSED
 from tests.runtime.races.databases import database
 from tests.support.generated import generated
 
@@ -116,3 +117,10 @@ def test_a_failed_innodb_check_is_logged_once_and_stops_nothing(mariadb_url, cap
     engine.dispose()
     assert outcomes == ["PROCESSED", "DUPLICATE", "PROCESSED"]
     assert caplog.text.count("InnoDB check failed") == 1
+
+
+def test_duplicate_leaves_the_factorys_connection_open(counter):
+    with counter.engine.connect() as connection:
+        results = [counter.deliver(sessions=sessionmaker(connection)) for _ in range(3)]
+        assert results == [PROCESSED, DUPLICATE, DUPLICATE]
+        assert not connection.closed
