@@ -41,8 +41,8 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         if private_api.is_tested("sqlalchemy", sqlalchemy.__version__):
             return "sent together with BEGIN"
         return (
-            "sent together with BEGIN, but with more CPU time, because this package "
-            f"was not tested with SQLAlchemy {sqlalchemy.__version__}"
+            "sent together with BEGIN, but without other shortcuts, because this "
+            f"package was not tested with SQLAlchemy {sqlalchemy.__version__}"
         )
 
     def before_statement(
@@ -79,11 +79,9 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
 
     def quick_rollback(self, guard: Guard) -> Callable[[Connection], None] | None:
         """Keep psycopg's prepared statements, unless a statement has failed."""
-        connection = guard.connection
-        is_intact = guard.has_begun and not (guard.unfinished or connection.invalidated)
-        if not (is_intact and _has_shortcuts(guard)):
-            return None
-        return partial(psycopg_shortcuts.roll_back, guard)
+        if _has_shortcuts(guard) and psycopg_shortcuts.can_roll_back(guard):
+            return partial(psycopg_shortcuts.roll_back, guard)
+        return None
 
     def check_server(self, guard: Guard) -> None:
         """Read libpq's status, or else ask the server."""

@@ -5,7 +5,7 @@ release can change such a name. Callers therefore check first, and otherwise tak
 slower path with documented interfaces:
 
 - pipelining_cursor(), begin_without_cursor() and send_rollback() need a tested psycopg;
-- is_observed() and raise_like_execute() need a tested SQLAlchemy;
+- is_observed(), has_rollback_listener() and raise_like_execute() need a tested SQLAlchemy;
 - watch_for_begin() needs can_watch_for_begin().
 """
 
@@ -201,6 +201,11 @@ def _is_foreign(function: object) -> bool:
     if type(function) is not FunctionType:
         return True
     return not function.__globals__["__name__"].startswith(("sqlalchemy.", "psycopg."))
+
+
+def has_rollback_listener(connection: Any) -> bool:
+    """Return whether a listener is called before the connection rolls back."""
+    return bool(connection.dispatch.rollback)
 
 
 def raise_like_execute(

@@ -91,6 +91,18 @@ def _plain_sql(claim: sa.Insert, dialect: sa.Dialect, *columns: str) -> str | No
     return str(compiled)
 
 
+def can_roll_back(guard: Guard) -> bool:
+    """Return whether roll_back() can end the transaction ahead of the session."""
+    connection = guard.connection
+    return (
+        guard.has_begun
+        and not (guard.unfinished or connection.invalidated)
+        and private_api.is_tested("sqlalchemy", sa.__version__)
+        # It expects the transaction to be open.
+        and not private_api.has_rollback_listener(connection)
+    )
+
+
 def roll_back(guard: Guard, connection: sa.Connection) -> None:
     """Roll back a transaction in which nothing failed, and keep prepared statements.
 

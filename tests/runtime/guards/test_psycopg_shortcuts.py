@@ -225,6 +225,19 @@ def test_duplicate_survives_a_failed_rollback(connect):
     assert client.deliver() == PROCESSED
 
 
+def test_rollback_listener_runs_in_the_transaction(connect):
+    client = connect()
+    assert client.deliver() == PROCESSED
+    statuses = []
+
+    @sa.event.listens_for(client.engine, "rollback")
+    def record(connection):
+        statuses.append(connection.connection.driver_connection.info.transaction_status.name)
+
+    assert client.deliver(new=False) == DUPLICATE
+    assert statuses == ["INTRANS"]
+
+
 def test_interrupted_rollback_discards_only_its_connection(connect, monkeypatch):
     client = connect()
     assert client.deliver() == PROCESSED
@@ -381,7 +394,7 @@ def private_functions_used(package):
     ("library", "trips", "functions"),
     [
         (None, 3, {"begin_without_cursor", "send_rollback", "is_observed"}),
-        (sa, 3, {"pipelining_cursor", "send_rollback"}),
+        (sa, 3, {"pipelining_cursor"}),
         (psycopg, 4, set()),
     ],
     ids=["tested", "newer SQLAlchemy", "newer psycopg"],

@@ -13,7 +13,7 @@ from sqlalchemy.exc import ArgumentError
 from sqlalchemy.ext.asyncio import create_async_engine
 from sqlalchemy.pool import NullPool
 
-from async_api_inbox.models import Base
+from app_async_inbox.models import Base
 
 # Add the metadata of your own tables here: [Base.metadata, ...].
 target_metadata = [Base.metadata]

@@ -1,11 +1,11 @@
-"""The handler of the credit consumer."""
+"""The handler of the publish consumer."""
+
+from collections.abc import Mapping
 
 from sqlalchemy.orm import Session
 
-from ..messages import CreditRequested
 
-
-def handle(session: Session, message: CreditRequested) -> None:
+def handle(session: Session, message: Mapping[str, object]) -> None:
     """Apply the message through `session`, in the same transaction as its marker.
 
     Only writes through `session` happen exactly once. An email could be sent twice.
@@ -20,4 +20,4 @@ def handle(session: Session, message: CreditRequested) -> None:
     A batch shares one transaction. If one message fails, the others are rolled back
     and passed to this handler again.
     """
-    raise NotImplementedError("credit does not handle its messages yet")
+    raise NotImplementedError("publish does not handle its messages yet")

@@ -1,11 +1,11 @@
-"""The handler of the shipping consumer."""
+"""The handler of the search consumer."""
 
 from sqlalchemy.orm import Session
 
-from ..messages import OrderChanged
+from ..messages import InvoicePaid
 
 
-def handle(session: Session, message: OrderChanged) -> None:
+def handle(session: Session, message: InvoicePaid) -> None:
     """Apply the message through `session`, in the same transaction as its marker.
 
     Only writes through `session` happen exactly once. An email could be sent twice.
@@ -14,7 +14,7 @@ def handle(session: Session, message: OrderChanged) -> None:
     the message is retried. To recover from a failed statement, wrap it in
     `with session.begin_nested():`.
 
-    Outdated messages for the same `order_id` are skipped.
+    Outdated messages for the same `number` are skipped.
     Write the entity's whole state, not only what this message changed.
     """
-    raise NotImplementedError("shipping does not handle its messages yet")
+    raise NotImplementedError("search does not handle its messages yet")
