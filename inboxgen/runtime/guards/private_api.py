@@ -5,7 +5,8 @@ release can change such a name. Callers therefore check first, and otherwise tak
 slower path with documented interfaces:
 
 - pipelining_cursor(), begin_without_cursor() and send_rollback() need a tested psycopg;
-- is_observed(), has_rollback_listener() and raise_like_execute() need a tested SQLAlchemy;
+- is_observed(), has_rollback_listener() and raise_like_execute() need a tested
+  SQLAlchemy;
 - watch_for_begin() needs can_watch_for_begin().
 """
 
