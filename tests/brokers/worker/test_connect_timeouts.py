@@ -45,6 +45,7 @@ def test_pg8000_has_no_timeout_once_connected(postgresql_url):
     engine.dispose()
 
 
+@pytest.mark.slow
 def test_mssql_python_gets_a_login_timeout_and_no_query_timeout():
     driver = pytest.importorskip("mssql_python")
     pytest.importorskip("sqlalchemy.dialects.mssql.mssqlpython")
