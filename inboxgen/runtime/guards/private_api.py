@@ -101,9 +101,13 @@ def _is_idle(driver: Any) -> bool:
 
 def _wait(guard: Guard, steps: Generator[Any, Any, Any]) -> Any:
     """Let psycopg run a generator that talks to the server, and return its result."""
+
+    def wait(driver: Any) -> Any:
+        return driver.wait(steps)
+
     if guard.dbapi_connection is guard.driver_connection:
-        return guard.driver_connection.wait(steps)
-    return guard.dbapi_connection.run_async(lambda driver: driver.wait(steps))
+        return wait(guard.driver_connection)
+    return guard.dbapi_connection.run_async(wait)
 
 
 def _begin_with(driver: Any, query: Any) -> Generator[Any, Any, Any]:
@@ -134,6 +138,8 @@ def _exchange(driver: Any, query: Any, name: bytes) -> Generator[Any, Any, list[
     """
     psycopg = load_psycopg()
     pgconn = driver.pgconn
+    fetch_reply: Callable[[Any], Generator[Any, Any, list[Any]]]
+    fetch_reply = psycopg.generators.fetch_many
     results: list[Any] = []
     try:
         pgconn.enter_pipeline_mode()
@@ -147,7 +153,7 @@ def _exchange(driver: Any, query: Any, name: bytes) -> Generator[Any, Any, list[
         pgconn.pipeline_sync()
         yield from psycopg.generators.send(pgconn)
         for _reply in ("BEGIN", "the query", "the end of the pipeline"):
-            results += yield from psycopg.generators.fetch_many(pgconn)
+            results += yield from fetch_reply(pgconn)
         pgconn.exit_pipeline_mode()
     except BaseException as error:
         pgconn.finish()  # replies may be unread, so the connection cannot be reused

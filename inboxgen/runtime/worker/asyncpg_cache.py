@@ -8,7 +8,7 @@ from time import monotonic
 from typing import Any
 from uuid import uuid4
 
-import sqlalchemy as sa
+from sqlalchemy import Engine, ExceptionContext, event
 
 from ..commands.pooling import announced_pid
 
@@ -21,13 +21,13 @@ _MAX_AGE_SECONDS = 1
 _STALE_PARAMETER_ERRORS = ("22000", "42804", "42883")
 
 
-def cache_on_direct_connections(engine: sa.Engine) -> None:
+def cache_on_direct_connections(engine: Engine) -> None:
     """Make the engine cache prepared statements wherever that is safe."""
     size = engine.url.query.get("prepared_statement_cache_size", _CACHE_SIZE)
-    sa.event.listen(engine, "do_connect", _Connector(int(str(size))).connect)
+    event.listen(engine, "do_connect", _Connector(int(str(size))).connect)
     types = _ParameterTypes()
-    sa.event.listen(engine, "do_execute", types.execute)
-    sa.event.listen(engine, "handle_error", types.expire_after_error)
+    event.listen(engine, "do_execute", types.execute)
+    event.listen(engine, "handle_error", types.expire_after_error)
 
 
 class _Connector:
@@ -80,7 +80,7 @@ class _ParameterTypes:
         cursor.execute(f"{sql}\n-- {self._generation}", values)
         return True
 
-    def expire_after_error(self, context: sa.ExceptionContext) -> None:
+    def expire_after_error(self, context: ExceptionContext) -> None:
         """Spare the next messages an error that a stale type may have caused."""
         sqlstate = getattr(context.original_exception, "sqlstate", None)
         if sqlstate in _STALE_PARAMETER_ERRORS:
