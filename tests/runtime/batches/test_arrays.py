@@ -16,6 +16,7 @@ from inboxgen.targets.sql.statements import runtime_statements
 from tests.benchmarks.round_trips import counting
 from tests.runtime.batches.shop import SPEC, Shop
 from tests.support.generated import generated
+from tests.support.sequences import cache_sequences
 
 EVERY_TYPE = """
 inbox: orders
@@ -134,8 +135,10 @@ def round_trips(driver, url, size, duplicates):
 
 
 @pytest.mark.parametrize("driver", DRIVERS)
-def test_round_trips_do_not_depend_on_the_size_of_a_batch(shop_on, driver):
-    url = shop_on("postgresql").engine.url
+def test_round_trips_do_not_depend_on_the_size_of_a_batch(isolated_on, driver):
+    engine = isolated_on("postgresql").engine
+    cache_sequences(engine)
+    url = engine.url
     assert round_trips(driver, url, 135, 0) == round_trips(driver, url, 2, 0) <= MOST_ROUND_TRIPS[driver]
     assert round_trips(driver, url, 135, 135) == round_trips(driver, url, 2, 2)
 
