@@ -72,6 +72,12 @@ def deliver_async(url, name):
     return asyncio.run(package.runtime.consume(sessions, "plain", key, name, handle)).outcome.name
 
 
+def deliver_batch(workload, sessions, names):
+    """Return the outcomes' names. With several names, this claims and looks up the markers with arrays."""
+    deliveries = [(workload.package.MessageKey(message_id=name), {"name": name}) for name in names]
+    return [result.outcome.name for result in workload.package.consume_batched_batch(sessions, deliveries)]
+
+
 def deliver_in_own_transaction(sessions, name):
     package = generated(CALLER)
     with sessions.begin() as session, package.deduplicate_plain(session, package.MessageKey(message_id=name)) as is_new:
@@ -113,6 +119,27 @@ def test_a_duplicate_waits_until_the_standby_has_its_marker(primary, standby, wo
     assert standby.sql(f"SELECT pg_promote(true, {TIMEOUT})") == [True]
     assert effects(standby) == ["batched", "fast", "plain"]
     assert workload.deliver(workload.sessions(standby.url()), "mail") == "DUPLICATE"
+
+
+def test_a_batch_waits_until_the_standby_has_its_markers(primary, standby, workload):
+    make_synchronous(primary)
+    sessions = workload.sessions(primary.url(user="consumer"))
+    unreplicated = workload.sessions(primary.url().update_query_dict({"options": "-c synchronous_commit=local"}))
+    old, new = (["a", "b", "c"], ["d", "e", "f"])
+    assert deliver_batch(workload, unreplicated, old) == ["PROCESSED"] * 3
+    with threads(primary) as pool:
+        batches = [pool.submit(deliver_batch, workload, sessions, names) for names in (old, new)]
+
+        def both_are_waiting():
+            assert [batch.result() for batch in batches if batch.done()] == []
+            return len(primary.sql(WAITING)) == len(batches)
+
+        wait_until(both_are_waiting)
+        standby.start()
+        assert [batch.result(TIMEOUT) for batch in batches] == [["DUPLICATE"] * 3, ["PROCESSED"] * 3]
+    assert standby.sql(f"SELECT pg_promote(true, {TIMEOUT})") == [True]
+    assert deliver_batch(workload, workload.sessions(standby.url()), old + new) == ["DUPLICATE"] * 6
+    assert effects(standby) == old + new
 
 
 def test_a_canceled_wait_for_the_standby_is_transient(primary, workload):
