@@ -57,12 +57,9 @@ class Broker(ABC):
         return work
 
     def deliver(self, engine, copies):
-        delivery = self.module("decoding").Delivery
-        deliveries = [delivery(copy.message.body, copy.headers, lost=copy.lost) for copy in copies]
-        decisions = self.module("deliveries").handle_all(sessionmaker(engine), copies[0].message.consumer, deliveries)
         undecided = list(copies)
         try:
-            for decision in decisions:
+            for decision in self._decide(engine, copies):
                 self._settle(undecided.pop(0), decision)
         except Crash:
             for copy in undecided:
@@ -78,6 +75,12 @@ class Broker(ABC):
     def read(self, table):
         with self.engine.connect() as connection:
             return connection.execute(table.select().order_by(*table.primary_key)).all()
+
+    def _decide(self, engine, copies):
+        """Pass the copies to the package, and return an iterator over its decisions."""
+        delivery = self.module("decoding").Delivery
+        deliveries = [delivery(copy.message.body, copy.headers, lost=copy.lost) for copy in copies]
+        return self.module("deliveries").handle_all(sessionmaker(engine), copies[0].message.consumer, deliveries)
 
     def _redeliver_once(self):
         for copy in list(self.unacknowledged):

@@ -4,6 +4,8 @@ from collections import Counter
 from functools import partial
 from importlib import import_module
 
+from sqlalchemy.ext.asyncio import async_sessionmaker
+
 from inboxgen.runtime.queries import ago
 from tests.product.interleavings.broker import Broker, Message
 from tests.product.interleavings.explorer.access import PRIVATE, Access, Mode
@@ -26,6 +28,7 @@ consumers:
   card: {handles: Paid, effect: external, lease: 10m, on_unknown: retry, idempotency_window: 24h}
   mail: {handles: Paid, effect: external, lease: 10m, on_unknown: park}
 """
+ASYNC_SPEC = SPEC.replace("kind: rabbitmq, client: pika", "kind: rabbitmq, client: faststream") + "api: async\n"
 TRANSACTIONAL = ("credit", "ledger", "balance")
 EXTERNAL = ("card", "mail")
 PROVIDER_CALL = frozenset({Access(Mode.PUBLISH, "provider")})
@@ -104,3 +107,32 @@ class Shop(Broker):
     def _pause(self, label, footprint):
         if actor := getattr(self.current, "actor", None):
             actor.pause(label, footprint)
+
+
+class AsyncShop(Shop):
+    """Its actors deliver to the transactional consumers of an async package. Redeliveries use the sync one."""
+
+    def __init__(self, database, changes=()):
+        super().__init__(database)
+        self._seats = {seat.engine: seat for seat in database.seats}
+        self._async_package = generated(ASYNC_SPEC, changes=changes)
+        for consumer in TRANSACTIONAL:
+            self._async_module(f"handlers.{consumer}").handle = partial(self._write_effect_async, consumer)
+
+    def _decide(self, engine, copies):
+        seat = self._seats.get(engine)
+        if seat is None:
+            yield from super()._decide(engine, copies)
+            return
+        delivery = self._async_module("decoding").Delivery
+        deliveries = [delivery(copy.message.body, copy.headers, lost=copy.lost) for copy in copies]
+        sessions = async_sessionmaker(seat.async_engine)
+        decisions = self._async_module("deliveries").handle_all(sessions, copies[0].message.consumer, deliveries)
+        while decision := seat.loop.run_until_complete(anext(decisions, None)):
+            yield decision
+
+    def _async_module(self, name):
+        return import_module(f"{self._async_package.__name__}.{name}")
+
+    async def _write_effect_async(self, consumer, session, paid):
+        await session.run_sync(partial(self._write_effect, consumer), paid)

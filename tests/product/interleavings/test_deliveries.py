@@ -30,9 +30,9 @@ DELIVERIES = {
 }
 
 
-def deliveries(name, first_fails):
+def deliveries(name, first_fails, open_shop=Shop):
     def scenario(database):
-        shop = Shop(database)
+        shop = open_shop(database)
         actors = {}
         for number, messages in enumerate(DELIVERIES[name], start=1):
             error = RuntimeError("the handler failed") if first_fails and number == 1 else None

@@ -1,18 +1,21 @@
 """A database with one engine for each actor. The server reports which actors wait for each other."""
 
+import asyncio
 import sqlite3
 from collections import defaultdict
 from contextlib import suppress
 from functools import partial
 
 import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import create_async_engine
+from sqlalchemy.util import greenlet_spawn
 
 from tests.product.interleavings.explorer.access import PRIVATE, classify_statement
 from tests.product.interleavings.explorer.actors import COMMIT, Action, Crash
 
 MAX_ACTORS = 3
-# The package checks MySQL's storage engine once. A pause there would shift the steps of the first schedule.
-_ONCE_PER_ENGINE = "SHOW CREATE TABLE"
+# The package checks for MySQL's storage engine and for Citus once. A pause there would shift a schedule's steps.
+_SENT_ONCE = ("SHOW CREATE TABLE", "SELECT current_setting('citus.version'")
 # Each row has a waiting connection, and one that it waits for.
 _LOCK_WAITS = {
     "postgresql": """
@@ -36,12 +39,17 @@ _LOCK_WAITS = {
 
 
 class Database:
-    """`engine` never pauses, and is for preparing and checking a schedule. SQLite's `level` is a journal mode."""
+    """`engine` never pauses, and is for preparing and checking a schedule. SQLite's `level` is a journal mode.
 
-    def __init__(self, url, level):
+    With `async_driver`, which must be one for PostgreSQL, the actors get async engines.
+    """
+
+    def __init__(self, url, level, async_driver=None):
         self.engine = sa.create_engine(url)
         self.name = self.engine.name
-        self.seats = [Seat(url, level) for _ in range(MAX_ACTORS)]
+        seat_url = url.set(drivername=f"postgresql+{async_driver}") if async_driver else url
+        seat_class = AsyncSeat if async_driver else Seat
+        self.seats = [seat_class(seat_url, level) for _ in range(MAX_ACTORS)]
         self._observer = sa.create_engine(url, isolation_level="AUTOCOMMIT").connect()
         if self.name == "sqlite":
             self._observer.exec_driver_sql(f"PRAGMA journal_mode = {level}")
@@ -59,8 +67,10 @@ class Database:
 
     def close(self):
         self._observer.close()
-        for engine in (self.engine, self._observer.engine, *(seat.engine for seat in self.seats)):
-            engine.dispose()
+        self._observer.engine.dispose()
+        self.engine.dispose()
+        for seat in self.seats:
+            seat.close()
 
 
 class Seat:
@@ -72,23 +82,33 @@ class Seat:
         self._level = level
         is_sqlite = url.get_backend_name() == "sqlite"
         options = {"connect_args": {"timeout": 0}} if is_sqlite else {"isolation_level": level}
-        self.engine = sa.create_engine(url, **options)
+        self.engine = self._create_engine(url, **options)
         sa.event.listen(self.engine, "connect", self._on_connect)
         sa.event.listen(self.engine, "close", self._on_close)
-        self.engine.connect().close()  # the dialect's first queries are not part of any schedule
+        self._call(lambda: self.engine.connect().close())  # the dialect's first queries are not part of any schedule
         dialect = self.engine.dialect
         for name in ("do_execute", "do_executemany", "do_execute_no_params"):
             setattr(dialect, name, partial(self.execute, getattr(dialect, name)))
         dialect.do_commit = partial(self._commit, dialect.do_commit)
         dialect.do_rollback = partial(self._roll_back, dialect.do_rollback)
 
+    def close(self):
+        self._call(self.engine.dispose)
+
+    def _create_engine(self, url, **options):
+        return sa.create_engine(url, **options)
+
+    def _call(self, function):
+        function()
+
     def _on_connect(self, connection, record):
         if self.engine.name == "sqlite":
             _skip_fsync(connection, record)
             return
         if self.engine.name == "postgresql":
-            record.info["id"] = connection.info.backend_pid
-            connection.execute("SET deadlock_timeout = '10ms'")
+            cursor = connection.cursor()
+            cursor.execute("SELECT pg_backend_pid(), set_config('deadlock_timeout', '10ms', false)")
+            record.info["id"] = cursor.fetchone()[0]
             connection.commit()
         else:
             record.info["id"] = connection.thread_id()
@@ -101,7 +121,7 @@ class Seat:
         """Pause the actor until it may send the statement, and then call `execute`."""
         label = " ".join(statement.split())
         request = partial(execute, cursor, statement, *arguments, **options)
-        if label.startswith(_ONCE_PER_ENGINE):
+        if label.startswith(_SENT_ONCE):
             request()
         else:
             self.actor.send(label, classify_statement(label, self._level), request)
@@ -123,6 +143,26 @@ class Seat:
             raise error(2013, "Lost connection to MySQL server during query")
         connection.dbapi_connection.close()
         raise error("server closed the connection unexpectedly")
+
+
+class AsyncSeat(Seat):
+    """Has an event loop, which runs in the thread of the seat's actor. A pause blocks both."""
+
+    def __init__(self, url, level):
+        self.loop = asyncio.new_event_loop()
+        super().__init__(url, level)
+
+    def close(self):
+        super().close()
+        self.loop.run_until_complete(self.loop.shutdown_asyncgens())
+        self.loop.close()
+
+    def _create_engine(self, url, **options):
+        self.async_engine = create_async_engine(url, **options)
+        return self.async_engine.sync_engine
+
+    def _call(self, function):
+        self.loop.run_until_complete(greenlet_spawn(function))
 
 
 def _skip_fsync(connection, _record):

@@ -1,0 +1,40 @@
+"""Async deliveries race on PostgreSQL, where each driver has its own way to claim and to check the transaction."""
+
+import pytest
+
+from tests.product.interleavings.conftest import level_id
+from tests.product.interleavings.explorer import search
+from tests.product.interleavings.explorer.run import Violation
+from tests.product.interleavings.shop import AsyncShop
+from tests.product.interleavings.test_deliveries import DELIVERIES, deliveries
+from tests.runtime.races.conftest import LEVELS
+from tests.support.generated import Change
+
+DRIVERS = ("asyncpg", "psycopg_async")
+TRANSACTIONAL = [name for name in DELIVERIES if not name.startswith("external")]
+
+
+@pytest.fixture(params=[(driver, level) for driver in DRIVERS for level in LEVELS["postgresql"]], ids=level_id)
+def database(request, open_database):
+    driver, level = request.param
+    pytest.importorskip(driver.removesuffix("_async"))
+    return open_database("postgresql", level, async_driver=driver)
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("first_fails", [False, True], ids=["succeeds", "fails"])
+@pytest.mark.parametrize("name", TRANSACTIONAL)
+def test_async_deliveries(explore, name, first_fails):
+    explore(deliveries(name, first_fails, AsyncShop))
+
+
+def test_a_claim_that_returns_no_transaction_id_but_proceeds_is_found(open_database):
+    pytest.importorskip("asyncpg")
+    proceeds = Change(
+        "_core/guards/transaction_ids",
+        "if guard.transaction_id is None:\n        return False",
+        "if guard.transaction_id is None:\n        return True",
+    )
+    database = open_database("postgresql", "READ COMMITTED", async_driver="asyncpg")
+    with pytest.raises(Violation, match="applied twice"):
+        search.explore(database, deliveries("copies", False, lambda database: AsyncShop(database, (proceeds,))))
