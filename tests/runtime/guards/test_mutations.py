@@ -24,6 +24,7 @@ from tests.runtime.guards import (
 from tests.runtime.guards.async_delivery import AsyncDeliverer
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, Handler, rolled_back
 from tests.support.generated import ASYNC, SYNC, Change, generated
+from tests.support.sequences import cache_sequences
 
 Scenario = Callable[[Counter, Path], DeliveryResult]
 
@@ -51,6 +52,12 @@ def replica(counter: Counter, folder: Path) -> DeliveryResult:
 
 def rejected_claim(counter: Counter, _: Path, table_fault: str) -> DeliveryResult:
     return test_rejected_claims.rejected_claim(counter, table_fault)
+
+
+def claim_sent_to_a_foreign_table(counter: Counter, _: Path) -> DeliveryResult:
+    """The claim's transaction gets no id, unless the sequence writes to the WAL."""
+    cache_sequences(counter.engine)
+    return test_rejected_claims.rejected_claim(counter, "trigger that writes to a foreign child table")
 
 
 def twice(counter: Counter, _: Path) -> DeliveryResult:
@@ -273,7 +280,7 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
     "read-back of what others have committed, not to a foreign table": (
         "postgresql",
         (NO_ONLY,),
-        partial(rejected_claim, table_fault="trigger that writes to a foreign child table"),
+        claim_sent_to_a_foreign_table,
         test_rejected_claims.REFUSED,
     ),
     "read-back in a transaction of its own, on sqlite": (
