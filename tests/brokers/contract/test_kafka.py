@@ -181,16 +181,25 @@ def test_header_name_that_is_not_utf8_affects_only_its_record(service, source):
         assert not worker.has_reconnected()
 
 
-@pytest.mark.parametrize("check_crcs", ["false", "true"])
-def test_unreadable_batch_blocks_only_its_partition(service, source, check_crcs):
-    gzip_header = b"\x1f\x8b\x08\0\0\0\0\0"
+@pytest.mark.parametrize(
+    ("check_crcs", "compression", "intact", "corrupt"),
+    [
+        ("false", "gzip", b"\x1f\x8b\x08\0\0\0\0\0", b"not gzip"),
+        # After a checksum error, librdkafka resumes parsing at a wrong position, and some bytes there make it abort.
+        # Without compression, that position is always inside the padding.
+        ("true", "none", b"padding", b"PADDING"),
+    ],
+    ids=["compression", "checksum"],
+)
+def test_unreadable_batch_blocks_only_its_partition(service, source, check_crcs, compression, intact, corrupt):
     service.publish(message("before"))
-    source.publish(message("bad", headers=[("padding", "x" * 1000)]), source.new_producer({"compression.type": "gzip"}))
+    producer = source.new_producer({"compression.type": compression})
+    source.publish(message("bad", headers=[("padding", "x" * 1000)]), producer)
     service.publish(message("after"))
     with source.proxied() as (url, proxy):
         # Kafka would not store an invalid batch.
         rewrite = proxy.rewrite
-        proxy.rewrite = lambda data, to_client: rewrite(data, to_client).replace(gzip_header, b"not gzip")
+        proxy.rewrite = lambda data, to_client: rewrite(data, to_client).replace(intact, corrupt)
         worker = service.start(broker_url=f"{url}&socket.timeout.ms=30000&check.crcs={check_crcs}")
         service.wait_until(lambda: worker.log().count(f"cannot read {source.name}/0/1") > 1, "two failed fetches")
         service.publish(message("other", group=1))
