@@ -72,12 +72,6 @@ def deliver_async(url, name):
     return asyncio.run(package.runtime.consume(sessions, "plain", key, name, handle)).outcome.name
 
 
-def deliver_batch(workload, sessions, names):
-    """Return the outcomes' names. With several names, this claims and looks up the markers with arrays."""
-    deliveries = [(workload.package.MessageKey(message_id=name), {"name": name}) for name in names]
-    return [result.outcome.name for result in workload.package.consume_batched_batch(sessions, deliveries)]
-
-
 def deliver_in_own_transaction(sessions, name):
     package = generated(CALLER)
     with sessions.begin() as session, package.deduplicate_plain(session, package.MessageKey(message_id=name)) as is_new:
@@ -122,13 +116,14 @@ def test_a_duplicate_waits_until_the_standby_has_its_marker(primary, standby, wo
 
 
 def test_a_batch_waits_until_the_standby_has_its_markers(primary, standby, workload):
+    """A batch of several messages claims and looks up its markers with arrays."""
     make_synchronous(primary)
     sessions = workload.sessions(primary.url(user="consumer"))
     unreplicated = workload.sessions(primary.url().update_query_dict({"options": "-c synchronous_commit=local"}))
     old, new = (["a", "b", "c"], ["d", "e", "f"])
-    assert deliver_batch(workload, unreplicated, old) == ["PROCESSED"] * 3
+    assert workload.deliver_batch(unreplicated, old) == ["PROCESSED"] * 3
     with threads(primary) as pool:
-        batches = [pool.submit(deliver_batch, workload, sessions, names) for names in (old, new)]
+        batches = [pool.submit(workload.deliver_batch, sessions, names) for names in (old, new)]
 
         def both_are_waiting():
             assert [batch.result() for batch in batches if batch.done()] == []
@@ -138,7 +133,7 @@ def test_a_batch_waits_until_the_standby_has_its_markers(primary, standby, workl
         standby.start()
         assert [batch.result(TIMEOUT) for batch in batches] == [["DUPLICATE"] * 3, ["PROCESSED"] * 3]
     assert standby.sql(f"SELECT pg_promote(true, {TIMEOUT})") == [True]
-    assert deliver_batch(workload, workload.sessions(standby.url()), old + new) == ["DUPLICATE"] * 6
+    assert workload.deliver_batch(workload.sessions(standby.url()), old + new) == ["DUPLICATE"] * 6
     assert effects(standby) == old + new
 
 

@@ -52,14 +52,18 @@ class Workload:
     def deliver(self, sessions, name):
         """Deliver the message `name` to the consumer that its first word names, and return the outcome's name."""
         consumer = name.split()[0]
-        delivery = (self.package.MessageKey(message_id=name), {"name": name})
         if consumer == "batched":
-            (result,) = self.package.consume_batched_batch(sessions, [delivery])
+            (outcome,) = self.deliver_batch(sessions, [name])
+            return outcome
+        return getattr(self.package, f"consume_{consumer}")(sessions, *self._delivery(name)).outcome.name
+
+    def deliver_batch(self, sessions, names):
+        """Deliver these messages together to the consumer `batched`, and return the outcomes' names."""
+        results = self.package.consume_batched_batch(sessions, [self._delivery(name) for name in names])
+        for result in results:
             if isinstance(result, self.package.Failed):
                 raise result.error
-        else:
-            result = getattr(self.package, f"consume_{consumer}")(sessions, *delivery)
-        return result.outcome.name
+        return [result.outcome.name for result in results]
 
     def try_delivery(self, sessions, name):
         """Return whether a worker would acknowledge the delivery. An error must be transient."""
@@ -69,6 +73,9 @@ class Workload:
             if self.package.classify(error).name != "TRANSIENT":
                 raise
             return False
+
+    def _delivery(self, name):
+        return self.package.MessageKey(message_id=name), {"name": name}
 
     def _insert(self, session, message):
         session.execute(text("INSERT INTO effects (name) VALUES (:name)"), message)

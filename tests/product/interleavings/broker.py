@@ -32,6 +32,10 @@ class Copy:
     headers: dict = field(default_factory=dict)
     lost: int = 0
 
+    def to_delivery(self, decoding):
+        """Return the `Delivery` of a package's `decoding` module."""
+        return decoding.Delivery(self.message.body, self.headers, lost=self.lost)
+
 
 class Broker(ABC):
     def __init__(self, database):
@@ -78,8 +82,7 @@ class Broker(ABC):
 
     def _decide(self, engine, copies):
         """Pass the copies to the package, and return an iterator over its decisions."""
-        delivery = self.module("decoding").Delivery
-        deliveries = [delivery(copy.message.body, copy.headers, lost=copy.lost) for copy in copies]
+        deliveries = [copy.to_delivery(self.module("decoding")) for copy in copies]
         return self.module("deliveries").handle_all(sessionmaker(engine), copies[0].message.consumer, deliveries)
 
     def _redeliver_once(self):

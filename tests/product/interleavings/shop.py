@@ -124,8 +124,7 @@ class AsyncShop(Shop):
         if seat is None:
             yield from super()._decide(engine, copies)
             return
-        delivery = self._async_module("decoding").Delivery
-        deliveries = [delivery(copy.message.body, copy.headers, lost=copy.lost) for copy in copies]
+        deliveries = [copy.to_delivery(self._async_module("decoding")) for copy in copies]
         sessions = async_sessionmaker(seat.async_engine)
         decisions = self._async_module("deliveries").handle_all(sessions, copies[0].message.consumer, deliveries)
         while decision := seat.loop.run_until_complete(anext(decisions, None)):
