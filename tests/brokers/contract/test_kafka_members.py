@@ -3,6 +3,8 @@
 One node cannot hand its roles to another, so the proxy edits or delays its responses.
 """
 
+import subprocess
+import sys
 from contextlib import ExitStack, closing, contextmanager
 from dataclasses import replace
 from importlib import import_module
@@ -10,9 +12,11 @@ from threading import Event
 
 import pytest
 
+from tests.brokers.contract import closing_members
 from tests.brokers.contract.packages import Variant, package_for
 from tests.brokers.contract.service import message
 from tests.brokers.transport.workers import TIMEOUT_SECONDS, wait_until
+from tests.support.generated import ROOT
 
 confluent_kafka = pytest.importorskip("confluent_kafka")
 kafka = import_module("tests.brokers.contract.adapters.kafka")
@@ -25,6 +29,7 @@ PROTOCOLS = {
     "consumer-protocol": {"group.protocol": "consumer"},
 }
 OFFSET_KEYS = {"keyed_by_offset": True, "epoch": "1"}
+CLOSES = 40
 
 
 class Faults:
@@ -335,3 +340,13 @@ def test_static_id_of_another_process_is_reported(connect, source, module, proto
     reconnected = connect(url, settings=processes[0 if protocol == "eager" else 1])
     reconnected.receive(0, 0)
     assert not reconnected.is_fetching
+
+
+@pytest.mark.parametrize("protocol", ["eager", "cooperative"])
+def test_member_closes_although_it_has_not_seen_its_assignment(adapter, source, protocol):
+    """The client's race is most likely for a static member, which need not tell Kafka that it leaves."""
+    url = kafka.url_of(source.worker_settings | PROTOCOLS[protocol] | {"group.instance.id": "pod"})
+    (folder,) = package_for(adapter, Variant()).__path__
+    command = [sys.executable, "-m", closing_members.__name__, folder, source.name, url, str(CLOSES)]
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
+    assert (result.stdout, result.returncode) == ("closed\n" * CLOSES, 0), result.stderr

@@ -1,8 +1,9 @@
 """Reads and commits a consumer group's offsets in one topic."""
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from datetime import datetime
 from functools import partial
+from time import sleep
 from typing import Any
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, TopicPartition
@@ -12,6 +13,8 @@ from .retries import is_transient, retry
 from .settings import KafkaSettings
 from .topics import Topic
 
+_Listener = Callable[[list[TopicPartition]], None]
+_LEAVE_SECONDS = 0.1  # usually long enough for a closing client to leave its group
 _REQUIRED_SETTINGS = {"enable.auto.commit": False, "enable.partition.eof": True}
 REBALANCE_ERRORS = (
     "REBALANCE_IN_PROGRESS",
@@ -38,6 +41,18 @@ class Group:
         self.consumer: Any = Consumer(config | _REQUIRED_SETTINGS)
         self.is_subscribed = False
         self._settings = settings
+
+    def subscribe(
+        self, *, on_assign: _Listener, on_revoke: _Listener, on_lost: _Listener
+    ) -> None:
+        """Join the group. The listeners are called in a poll, but not by close()."""
+        self.consumer.subscribe(
+            [self.topic.name],
+            on_assign=partial(self._notify, on_assign),
+            on_revoke=partial(self._notify, on_revoke),
+            on_lost=partial(self._notify, on_lost),
+        )
+        self.is_subscribed = True
 
     def commit(
         self, checkpoints: dict[int, Checkpoint], topic_id: str | None = None
@@ -126,6 +141,17 @@ class Group:
         """Leave the group."""
         self.is_subscribed = False
         self.consumer.close()
+
+    def _notify(
+        self, listener: _Listener, _consumer: object, partitions: list[TopicPartition]
+    ) -> None:
+        if self.is_subscribed:
+            listener(partitions)
+        else:
+            # If a rebalance began after the last poll, librdkafka leaves the group
+            # without waiting for this callback. The client changes its assignment when
+            # the callback returns, and hangs with the GIL held if the two coincide.
+            sleep(_LEAVE_SECONDS)
 
     def _offsets(
         self, checkpoints: dict[int, Checkpoint], topic_id: str

@@ -93,13 +93,11 @@ class Member:
         Even with a limit of 0, this takes part in a rebalance.
         """
         if not self.group.is_subscribed:
-            self._consumer.subscribe(
-                [self.topic.name],
+            self.group.subscribe(
                 on_assign=self._on_assign,
                 on_revoke=self._on_revoke,
                 on_lost=self._on_lost,
             )
-            self.group.is_subscribed = True
         for partition in self.partitions.values():
             # Each poll can add a record, even if none is handed out.
             is_full = len(partition.waiting) > self._prefetch
@@ -244,8 +242,8 @@ class Member:
             change([TopicPartition(self.topic.name, partition.number)])
             partition.is_paused = is_paused
 
-    def _on_assign(self, _consumer: object, assigned: list[TopicPartition]) -> None:
-        if not assigned or not self.group.is_subscribed:
+    def _on_assign(self, assigned: list[TopicPartition]) -> None:
+        if not assigned:
             return
         for entry in assigned:
             if entry.topic != self.topic.name:  # a static member's former assignment
@@ -270,19 +268,17 @@ class Member:
                 self.topic.id, number, checkpoint, self._settings
             )
 
-    def _on_revoke(self, consumer: object, revoked: list[TopicPartition]) -> None:
+    def _on_revoke(self, revoked: list[TopicPartition]) -> None:
         try:
-            if self.group.is_subscribed:
-                for entry in revoked:
-                    # No handler runs during a poll, so none has crashed.
-                    if partition := self.partitions.get(entry.partition):
-                        partition.unmark_in_flight()
-                self.try_commit(is_urgent=True)
+            for entry in revoked:
+                # No handler runs during a poll, so none has crashed.
+                if partition := self.partitions.get(entry.partition):
+                    partition.unmark_in_flight()
+            self.try_commit(is_urgent=True)
         finally:
-            self._on_lost(consumer, revoked)
+            self._on_lost(revoked)
 
-    def _on_lost(self, _consumer: object, lost: list[TopicPartition]) -> None:
+    def _on_lost(self, lost: list[TopicPartition]) -> None:
         for entry in lost:
-            partition = self.partitions.pop(entry.partition, None)
-            if partition is not None and self.group.is_subscribed:
+            if partition := self.partitions.pop(entry.partition, None):
                 self._set_paused(partition, False)  # a pause outlasts the assignment

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 from contextlib import ExitStack, closing, contextmanager, suppress
+from time import sleep
 from typing import ClassVar
 from urllib.parse import quote, urlencode, urlsplit
 from uuid import uuid4
@@ -94,7 +95,8 @@ class Topic(Source):
         """Yield a consumer of the group that has all partitions, and keeps them because it does not poll."""
         group = {"group.id": self.group, "enable.auto.commit": False}
         with closing(Consumer(self._settings | QUICK_FETCHES | group | settings)) as consumer:
-            consumer.subscribe([self.name])
+            # The client can hang if it is closed during a rebalance. See `Group._notify` in the runtime.
+            consumer.subscribe([self.name], on_revoke=lambda *_: sleep(0.1))
             wait_until(lambda: consumer.poll(0) or consumer.assignment(), "the assignment")
             yield consumer
 
