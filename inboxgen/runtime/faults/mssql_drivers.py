@@ -6,8 +6,8 @@ from . import package_of
 
 _DB_LIBRARY_TIMEOUT = 20003
 _CONNECTION_LOST = 10054  # Used for client errors, which have no server error number.
-# mssql-python reports no error number. It is inferred from the driver's error category,
-# or else from the start of the server's English message.
+# Before 1.19, mssql-python reports no error number. It is inferred from the driver's
+# error category, or else from the start of the server's English message.
 _CONSTRAINT_VIOLATION = 2627
 _DRIVER_ERRORS = {
     "Integrity constraint violation": _CONSTRAINT_VIOLATION,
@@ -56,6 +56,7 @@ _SERVER_ERRORS = {
     "Database '.*' on server '.*' is not currently available": 40613,
     "Cannot process (create or update )?request": 49918,
 }
+_STEP_PREFIX = re.compile(r"^[A-Za-z ]+: (?=\[)")  # "Executing parameters: ", from 1.19
 _VENDOR_PREFIX = re.compile(r"^(?:\[[^\]]*\])*")  # [Microsoft][SQL Server]
 # These keywords identify other integrity errors, and are never translated.
 _NOT_UNIQUE = re.compile(
@@ -112,16 +113,22 @@ def _parse_pymssql(error: BaseException) -> tuple[int, str]:
 
 
 def _parse_mssql_python(error: BaseException) -> tuple[int, str]:
-    """Return the error's inferred number, or 0 if it is unknown, and its text."""
-    text: str = getattr(error, "ddbc_error", "")
-    number = _DRIVER_ERRORS.get(getattr(error, "driver_error", ""), 0)
-    before_value = text.partition("(")[0]
-    if number == _CONSTRAINT_VIOLATION and _NOT_UNIQUE.search(before_value):
-        return 0, text
-    if number:
-        return number, text
+    """Return the error's number, or 0 if it is unknown, and its text."""
+    text = _STEP_PREFIX.sub("", getattr(error, "ddbc_error", ""))
+    inferred = _DRIVER_ERRORS.get(getattr(error, "driver_error", ""), 0)
+    reported: int | None = getattr(error, "native_error", None)
+    if inferred == _CONSTRAINT_VIOLATION:
+        before_value = text.partition("(")[0]
+        if _NOT_UNIQUE.search(before_value):
+            inferred = 0
+        return reported or inferred, text
+    # The category comes first: a connection error has the operating system's number.
+    return inferred or reported or _number_of_english_message(text), text
+
+
+def _number_of_english_message(text: str) -> int:
     message = _VENDOR_PREFIX.sub("", text)
-    for pattern, server_number in _SERVER_ERRORS.items():
+    for pattern, number in _SERVER_ERRORS.items():
         if re.match(pattern, message):
-            return server_number, text
-    return 0, text
+            return number
+    return 0

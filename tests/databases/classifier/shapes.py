@@ -95,11 +95,20 @@ def pymssql_batch(number: int, text: str = "") -> Exception:
 
 
 def mssql_python(text: str, description: str = "Integrity constraint violation") -> Exception:
-    """Build an mssql-python error, which has a description of the SQLSTATE and no error number."""
+    """Build an error of mssql-python before 1.19, which has a description of the SQLSTATE and no error number."""
     name = "IntegrityError" if "Integrity" in description else "DatabaseError"
     error: Any = _class("mssql_python.exceptions", name)(description, _ORIGIN + text)
     if not hasattr(error, "ddbc_error"):  # the driver is not installed, so set its attributes here
         error.driver_error, error.ddbc_error = description, f"[Microsoft][SQL Server]{text}"
+    return error  # type: ignore[no-any-return]
+
+
+def mssql_python_numbered(number: int, text: str = "", description: str | None = None) -> Exception:
+    """Build an error of mssql-python 1.19, which also names the driver's step."""
+    is_violation = number in (515, 547, 1505, 2601, 2627)
+    default = "Integrity constraint violation" if is_violation else "Syntax error or access violation"
+    error: Any = mssql_python(text, description or default)
+    error.ddbc_error, error.native_error = f"Executing parameters: {_ORIGIN}{text}", number
     return error  # type: ignore[no-any-return]
 
 
@@ -110,9 +119,10 @@ NUMBERED: dict[str, Callable[[int, str], Exception]] = {
     "pymssql": pymssql,
     "pymssql-fetch": pymssql_fetch,
     "pymssql-batch": pymssql_batch,
+    "mssql-python": mssql_python_numbered,
 }
 SQL_SERVER: dict[str, Callable[[int, str], Exception]] = NUMBERED | {
-    "mssql-python": lambda _number, text: mssql_python(text)
+    "mssql-python-1.18": lambda _number, text: mssql_python(text)
 }
 
 # Error number and message for a duplicate value V in key K of table T, by server language.

@@ -135,6 +135,7 @@ def test_raiserror_text_is_not_parsed(numbered: Callable[[int, str], Exception],
         (shapes._class("pymssql.exceptions", "OperationalError")((20009, b"Unable to connect")), "UNAVAILABLE"),
         (shapes.mssql_python("Transaction (Process ID 5) was deadlocked", "Serialization failure"), "RETRY"),
         (shapes.mssql_python("TCP Provider: Error code 0x68", "Communication link failure"), "UNAVAILABLE"),
+        (shapes.mssql_python_numbered(104, "TCP Provider", "Communication link failure"), "UNAVAILABLE"),
         (shapes.mssql_python("Login timeout expired", "Timeout expired"), "UNAVAILABLE"),
         (
             shapes.mssql_python("Lock request time out period exceeded.", "Syntax error or access violation"),

@@ -109,6 +109,10 @@ def _cases() -> list[tuple[Callable[[], BaseException], str]]:
         (lambda: shapes.mssql_python("The INSERT statement conflicted with the CHECK constraint"), "OTHER"),
         (lambda: shapes.mssql_python(duplicate_key_error("en index", key="u", value="CHECK")[1]), "UNIQUE_OTHER"),
         (lambda: shapes.mssql_python("Lock request time out period exceeded.", "Syntax error"), "LOCK_WAIT"),
+        (lambda: shapes.mssql_python_numbered(*english), "UNIQUE_OURS"),
+        (lambda: shapes.mssql_python_numbered(547, "Konflikt"), "OTHER"),
+        (lambda: shapes.mssql_python_numbered(1222), "LOCK_WAIT"),
+        (lambda: shapes.mssql_python_numbered(104, "", "Communication link failure"), "UNAVAILABLE"),
     ]
 
 
@@ -208,6 +212,10 @@ MUTANTS = [
     (MSSQL_DRIVERS, 'text.partition("(")[0]', "text"),
     (MSSQL_DRIVERS, "|CHECK|", "|"),
     (MSSQL_DRIVERS, '_VENDOR_PREFIX.sub("", text)', "text"),
+    (MSSQL_DRIVERS, "[A-Za-z ]+: ", "[A-Za-z]+: "),
+    (MSSQL_DRIVERS, "reported or inferred", "inferred"),
+    (MSSQL_DRIVERS, "inferred or reported", "inferred"),
+    (MSSQL_DRIVERS, "inferred or reported", "reported or inferred"),
 ]
 
 

@@ -1,7 +1,10 @@
 """Classify SQL Server's errors as each driver raises them."""
 
 import pytest
+import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
+
+from tests.databases.sql_server.application import FIRST_ID
 
 TRANSIENT = {
     615: "Could not find database ID 5, name 'shop'.",
@@ -51,3 +54,20 @@ def test_value_that_quotes_an_outage_is_not_transient(app):
 def test_lock_timeout_on_the_claim_is_in_progress(app):
     app.database.script(r"INSERT INTO \[inbox\]", {"number": 1222, "text": "Lock request time out period exceeded."})
     assert app.outcome("shipping") == "IN_PROGRESS"
+
+
+def test_errors_are_recognized_by_their_number(app):
+    app.database.script(r"INSERT INTO \[inbox\]", {"number": 1222, "text": "Zeitüberschreitung der Sperranforderung."})
+    assert app.outcome("shipping") == "IN_PROGRESS"
+
+
+def test_violation_of_the_inbox_key_is_distinguished_from_others(app):
+    def insert_twice(statement):
+        with pytest.raises(DBAPIError) as raised, app.sessions.begin() as session:
+            for _ in range(2):
+                session.execute(statement, {"value": FIRST_ID})
+        return app.package.classify(raised.value).name
+
+    marker = "INSERT INTO inbox (message_id, consumer, received_at) VALUES (:value, 'shipping', SYSUTCDATETIME())"
+    assert insert_twice(sa.text(marker)) == "DUPLICATE"
+    assert insert_twice(sa.text("INSERT INTO orders (number) VALUES (:value)")) == "CONFLICT"
