@@ -88,10 +88,10 @@ def replay_all(inbox, sessions):
 
 
 def stored_letters(inbox, sessions):
-    """List the state and the body of each row in the dead-letter table."""
+    """List the state and the body of each row in the dead-letter table. An item that shares its body has None."""
     with sessions() as session:
         rows = session.scalars(sa.select(inbox.models.DeadLetter).order_by(inbox.models.DeadLetter.id))
-        return [(row.state, json.loads(row.body)) for row in rows]
+        return [(row.state, json.loads(row.body or "null")) for row in rows]
 
 
 def store_rows(inbox, sessions, name):

@@ -100,7 +100,10 @@ def record_tree(paths, target):
         for handler in folder.glob("orders_inbox/handlers/[a-z]*.py"):
             skeleton = handler.read_text().partition("\n    raise ")[0]
             handler.write_text(f"{skeleton}\n    {HANDLER_BODIES[handler.stem]}\n\n\nCALLS = []\n")
-        shutil.copytree(folder, target)
+        shutil.copytree(folder, target, ignore=shutil.ignore_patterns("_core"))
+        # The runtime is the same in each tree, so a release's trees share one copy. See `trees.released_tree`.
+        for core in folder.glob("orders_inbox/_core"):
+            shutil.copytree(core, target.parent / "_core", dirs_exist_ok=True)
 
 
 def record_skeletons(examples, target):

@@ -8,7 +8,8 @@ from inboxgen import __version__
 from tests.product.docs.pages import read_page
 from tests.product.upgrades.trees import CALLER, RELEASED, Tree
 
-ROWS = re.findall(r"^\| 0\.\d \| `(\w+)` \| `(generator \w+)\.\.\.` \|$", read_page("compatibility.md"), re.MULTILINE)
+ROW = r"^\| 0\.\d \| `(\w+)` \| `(generator \w+|version [\d.]+)"
+ROWS = re.findall(ROW, read_page("compatibility.md"), re.MULTILINE)
 
 
 @pytest.mark.parametrize("release", sorted(path.name for path in RELEASED.iterdir()))

@@ -16,15 +16,20 @@ from tests.product.upgrades.programs import (
 from tests.product.upgrades.trees import (
     ALL_TABLES,
     ALL_TABLES_0_3,
+    ALL_TABLES_0_4,
     CALLER,
+    CALLER_0_4,
     COLUMN_RENAME,
     KEY_CHANGE,
     KEY_CHANGE_0_3,
-    RELEASED,
+    KEY_CHANGE_0_4,
     TABLE_RENAME,
     WEBHOOK_EACH,
+    WEBHOOK_EACH_0_4,
     WEBHOOK_OWN_DECODER,
+    WEBHOOK_OWN_DECODER_0_4,
     Tree,
+    released_tree,
 )
 
 
@@ -57,6 +62,9 @@ def upgrade(tree, url):
         (KEY_CHANGE_0_3, ["settle_tenant"], "postgresql"),
         (KEY_CHANGE_0_3, ["settle_tenant"], "mysql"),
         (KEY_CHANGE_0_3, ["settle_tenant"], "sqlite"),
+        (KEY_CHANGE_0_4, ["settle_tenant"], "postgresql"),
+        (KEY_CHANGE_0_4, ["settle_tenant"], "mariadb"),
+        (KEY_CHANGE_0_4, ["settle_tenant"], "sqlite"),
         (TABLE_RENAME, ["drop_old_name"], "mariadb"),
     ],
     indirect=["url"],
@@ -64,10 +72,10 @@ def upgrade(tree, url):
 def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
-    assert run(deliver, RELEASED / released, url, "a") == ["a"]
+    assert run(deliver, released_tree(released), url, "a") == ["a"]
     upgrade(tree, url)
     assert run(deliver, tree.root, url, "a", "b") == ["b"]
-    assert run(deliver, RELEASED / released, url, "a", "b", "c") == ["c"]
+    assert run(deliver, released_tree(released), url, "a", "b", "c") == ["c"]
     for slug in contract:
         tree.generate("--settled")
         assert tree.revisions()[-1] == slug
@@ -75,26 +83,30 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
     assert run(deliver, tree.root, url, "a", "b", "c", "d") == ["d"]
 
 
-@pytest.mark.parametrize(("released", "shares_count"), [(ALL_TABLES, False), (ALL_TABLES_0_3, True)])
+@pytest.mark.parametrize(
+    ("released", "shares_count"), [(ALL_TABLES, False), (ALL_TABLES_0_3, True), (ALL_TABLES_0_4, True)]
+)
 @pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
 def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
-    idempotency_key = run(store_rows, RELEASED / released, url, "before")
+    idempotency_key = run(store_rows, released_tree(released), url, "before")
     upgrade(tree, url)
     run(use_rows, tree.root, url, "before", idempotency_key)
     # During a rolling deployment, the released code also gets rows that the new code wrote.
     idempotency_key = run(store_rows, tree.root, url, "after")
-    run(use_rows, RELEASED / released, url, "after", idempotency_key, shares_count)
+    run(use_rows, released_tree(released), url, "after", idempotency_key, shares_count)
 
 
-def test_markers_of_the_callers_transaction_stay_usable(url, tmp_path):
-    tree = Tree.copy_of(CALLER, tmp_path)
+@pytest.mark.parametrize("released", [CALLER, CALLER_0_4])
+@pytest.mark.reduced_matrix("sqlite-*")
+def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path):
+    tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
-    assert run(deliver_in_own_transaction, RELEASED / CALLER, url, "a", "a") == ["a"]
+    assert run(deliver_in_own_transaction, released_tree(released), url, "a", "a") == ["a"]
     upgrade(tree, url)
     assert run(deliver_in_own_transaction, tree.root, url, "a", "b") == ["b"]
-    assert run(deliver_in_own_transaction, RELEASED / CALLER, url, "a", "b", "c") == ["c"]
+    assert run(deliver_in_own_transaction, released_tree(released), url, "a", "b", "c") == ["c"]
 
 
 @pytest.mark.parametrize(
@@ -105,6 +117,8 @@ def test_markers_of_the_callers_transaction_stay_usable(url, tmp_path):
         (WEBHOOK_EACH, "sqlite"),
         (WEBHOOK_OWN_DECODER, "postgresql"),
         (WEBHOOK_OWN_DECODER, "sqlite"),
+        (WEBHOOK_EACH_0_4, "sqlite"),
+        (WEBHOOK_EACH_0_4, "mariadb"),
     ],
     indirect=["url"],
 )
@@ -114,7 +128,7 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
     keyless = {"note": "no id"}
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
-    old = RELEASED / released
+    old = released_tree(released)
     assert run(post, old, url, [good, dead, keyless], [dead]) == (503, [good])
     assert run(post, old, url, [good, dead, keyless], [dead]) == (204, [])
     assert run(post, old, url, [good, resent], [resent]) == (503, [])
@@ -130,12 +144,32 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
     # During a rolling deployment, the released code also gets rows that the new code wrote.
     assert [run(post, tree.root, url, [good, replayed], [replayed])[0] for _ in range(2)] == [503, 204]
     if released == WEBHOOK_OWN_DECODER:
-        # The released commands cannot read a shared body, and must leave its rows alone.
+        # The commands of 0.3 cannot read a shared body, and must leave its rows alone.
         assert run(replay_all, old, url) == (1, [])
         assert run(replay_all, tree.root, url) == (1, [replayed])
     else:
         assert run(replay_all, old, url) == (1, [replayed])
     assert run(stored_letters, old, url) == [(state, body)]
+
+
+@pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
+def test_items_that_share_a_body_are_replayed_by_either_release(url, tmp_path):
+    tree = Tree.copy_of(WEBHOOK_OWN_DECODER_0_4, tmp_path)
+    tree.migrate(url, "upgrade head")
+    old = released_tree(WEBHOOK_OWN_DECODER_0_4)
+
+    def store(folder, *ids):
+        items = [{"id": name} for name in ids]
+        assert [run(post, folder, url, items, items)[0] for _ in range(2)] == [503, 204]
+        assert [body for _, body in run(stored_letters, folder, url) if body] == [{"events": items}]
+        return items
+
+    before = store(old, "a", "b")
+    upgrade(tree, url)
+    assert run(replay_all, tree.root, url) == (0, before)
+    after = store(tree.root, "c", "d")
+    assert run(replay_all, old, url) == (0, after)
+    assert run(stored_letters, tree.root, url) == []
 
 
 @pytest.mark.parametrize("released", [KEY_CHANGE, ALL_TABLES, ALL_TABLES_0_3, CALLER])
@@ -159,7 +193,7 @@ def test_modules_that_moved_are_removed_unless_edited(released, tmp_path):
 @pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
 @pytest.mark.parametrize(("is_new", "start"), [(False, "A handled message"), (True, "Processed messages")])
 def test_only_a_new_tree_gets_the_plain_comment(is_new, start, url, tmp_path):
-    spec = Tree(RELEASED / CALLER).spec
+    spec = Tree(released_tree(CALLER)).spec
     tree = Tree(tmp_path) if is_new else Tree.copy_of(CALLER, tmp_path)
     tree.generate("--init-alembic", spec=spec)
     tree.generate(spec=spec.replace("postgresql, ", "").replace(", mariadb", ""))

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from inboxgen.repository.lock import parse_lock
 from tests.generator.changes.repositories import SPEC, Repository
+from tests.support.shared_folders import shared_folder
 
 RELEASED = Path(__file__).parent / "released"
 ALL_TABLES = "5a4c5879/all_tables"
@@ -16,6 +17,25 @@ KEY_CHANGE_0_3 = "ba4d4249/key_change"
 CALLER = "ba4d4249/caller"
 WEBHOOK_EACH = "ba4d4249/webhook_each"
 WEBHOOK_OWN_DECODER = "ba4d4249/webhook_own_decoder"
+ALL_TABLES_0_4 = "7a96ac09e/all_tables"
+KEY_CHANGE_0_4 = "7a96ac09e/key_change"
+CALLER_0_4 = "7a96ac09e/caller"
+WEBHOOK_EACH_0_4 = "7a96ac09e/webhook_each"
+WEBHOOK_OWN_DECODER_0_4 = "7a96ac09e/webhook_own_decoder"
+
+
+def released_tree(name):
+    """Return a read-only tree as its release wrote it, with the modules of `_core/` that its lock file lists."""
+    recorded = RELEASED / name
+
+    def assemble(folder):
+        shutil.copytree(recorded, folder, dirs_exist_ok=True)
+        for entry in Tree(recorded).lock.entries:
+            if entry.path.startswith("orders_inbox/_core/"):
+                (folder / entry.path).parent.mkdir(parents=True, exist_ok=True)
+                shutil.copy(recorded.parent / entry.path.removeprefix("orders_inbox/"), folder / entry.path)
+
+    return shared_folder(name, assemble)
 
 
 class Tree(Repository):
@@ -23,7 +43,7 @@ class Tree(Repository):
 
     @classmethod
     def copy_of(cls, released, tmp_path):
-        return cls(shutil.copytree(RELEASED / released, tmp_path / "tree"))
+        return cls(shutil.copytree(released_tree(released), tmp_path / "tree"))
 
     @property
     def spec(self):

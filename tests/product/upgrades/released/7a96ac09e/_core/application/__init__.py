@@ -1,0 +1,1 @@
+"""Finds the application's objects that the spec names."""

@@ -1,0 +1,4 @@
+"""`transaction: caller`: deduplicates messages inside the application's transaction.
+
+Nothing here listens to every engine or session of the process.
+"""

@@ -1,0 +1,236 @@
+"""Claims a message inside the caller's transaction.
+
+A marker is a row that records that a consumer has processed a message, and the claim is
+its INSERT. The claim and the block share a savepoint, so both are kept or neither is.
+"""
+
+import sys
+from collections.abc import Mapping
+from contextlib import ExitStack, suppress
+from dataclasses import dataclass, field
+from typing import Any, cast
+
+from sqlalchemy import Connection, exc
+from sqlalchemy.orm import Session, SessionTransaction
+
+from ..definition import Inbox, Key
+from ..errors import AtomicityError, RefusedWithoutMarker
+from ..faults import Fault
+from .guard import TRANSACTION_ENDED, Guard
+from .loaded_objects import loaded_values, restore_objects
+from .lost_work import fail_connection_commit, fail_session_commit, restore_as_failed
+from .nesting import innermost_block
+
+_CLAIM_SAVEPOINT = "inbox_claim"
+# The marker that rejected a claim can be purged before it is read.
+_CLAIM_ATTEMPTS = 2
+
+
+@dataclass(frozen=True)
+class Deduplicator:
+    """An inbox in caller mode. `guards` has the special ones, by dialect name."""
+
+    inbox: Inbox
+    key_class: type[Key]
+    guards: Mapping[str, type[Guard]] = field(default_factory=dict[str, type[Guard]])
+
+
+class Block:
+    """The savepoint that holds one marker and its effect."""
+
+    def __init__(
+        self, deduplicator: Deduplicator, session: Session, marker: dict[str, object]
+    ) -> None:
+        self._inbox = deduplicator.inbox
+        self._session = session
+        self._marker = marker
+        with ExitStack() as cleanup:
+            cleanup.enter_context(innermost_block(session))
+            self._begin(session, deduplicator.guards)
+            cleanup.callback(self._guard.close)
+            self._cleanup = cleanup.pop_all()
+
+    def _begin(self, session: Session, guards: Mapping[str, type[Guard]]) -> None:
+        bind = self._inbox.bind
+        try:
+            # session.connection() would send a pending savepoint before the check.
+            if root := session.get_transaction():
+                connection = root.connection(bind["mapper"], clause=bind["clause"])
+            else:
+                connection = session.connection(bind_arguments=dict(bind))
+        except exc.UnboundExecutionError:
+            self._inbox.check_binds(session)
+            raise
+        self._connection = connection
+        self._dialect = connection.dialect
+        self._root = cast("SessionTransaction", session.get_transaction())
+        self._transaction = connection.get_transaction() or connection.begin()
+        _require_transaction(self._inbox, connection)
+        self._flush_earlier_changes()
+        self._savepoint = session.begin_nested()
+        self._loaded_values = loaded_values(session)
+        guard_class = guards.get(connection.dialect.name, Guard)
+        self._guard = guard_class(self._inbox, self._savepoint, connection)
+
+    def enter(self) -> bool:
+        """Claim the message, and return whether it is new."""
+        try:
+            _mark_changed_for_zope(self._session)
+            return self._claim()
+        except BaseException as error:
+            self.exit(error)
+            raise
+
+    def exit(self, error: BaseException | None) -> None:
+        """Keep the marker and the block's writes, or undo both after an error."""
+        with self._cleanup:
+            if error is not None:
+                self._undo(error)
+                return
+            try:
+                if self._guard.violation:
+                    raise self._guard.violation
+                if self._is_intact():
+                    self._session.flush()
+            except BaseException as failure:
+                self._undo(failure)
+                raise
+            self._release()
+
+    def _flush_earlier_changes(self) -> None:
+        """Flush outside the savepoint, where a failure also undoes earlier blocks."""
+        try:
+            self._session.flush()
+        except BaseException:
+            fail_session_commit(self._session.get_nested_transaction() or self._root)
+            bind = self._session.get_bind(**self._inbox.bind)
+            is_callers_connection = bind is self._connection
+            if is_callers_connection and not self._transaction.is_active:
+                fail_connection_commit(self._transaction)
+            raise
+
+    def _claim(self) -> bool:
+        is_known = self._guard.reads_first and self._has_marker()
+        # This sends the SAVEPOINT.
+        self._session.connection(bind_arguments=dict(self._inbox.bind))
+        if is_known:
+            return False
+        # Rolling back the session's own savepoint could expire the caller's objects.
+        self._dialect.do_savepoint(self._connection, _CLAIM_SAVEPOINT)
+        for _ in range(_CLAIM_ATTEMPTS):
+            if self._insert_marker():
+                return True
+            self._dialect.do_rollback_to_savepoint(self._connection, _CLAIM_SAVEPOINT)
+            # A trigger or another unique key can also reject a new message.
+            if self._has_marker():
+                return False
+        raise RefusedWithoutMarker(
+            f"{self._marker}: the claim was rejected, but no marker exists. Check the "
+            "table for a trigger, a rule, a lagging sequence or another unique key."
+        )
+
+    def _insert_marker(self) -> bool:
+        try:
+            return self._guard.insert_marker(self._marker)
+        except Exception as error:  # a handle_error listener can replace the DBAPIError
+            fault = self._inbox.classifier.diagnose(error)
+            if fault in (Fault.UNIQUE_OURS, Fault.UNIQUE_OTHER):
+                return False
+            raise
+
+    def _has_marker(self) -> bool:
+        backend = self._guard.backend
+        # InnoDB's locking read also sees a marker that is newer than the snapshot.
+        row = self._connection.execute(backend.find, self._marker).mappings().first()
+        if row is None:
+            return False
+        if self._inbox.leases and self._inbox.leases.read(row):
+            raise RefusedWithoutMarker(
+                f"{self._marker}: an external effect is unfinished. Resolve it with "
+                "the release that has `effect: external`."
+            )
+        barrier = backend.database.replication_barrier(row)
+        if barrier is not None:
+            self._connection.execute(barrier)
+        return True
+
+    def _is_intact(self) -> bool:
+        """Return False if the savepoint is already known to be unusable."""
+        if self._guard.may_be_aborted():
+            return False
+        is_active = self._savepoint.is_active and self._transaction.is_active
+        return is_active and not self._connection.invalidated
+
+    def _release(self) -> None:
+        """Release the savepoint, which fails if the server ended the transaction."""
+        swallowed = self._guard.original_error()
+        if not swallowed and not self._savepoint.is_active:
+            swallowed = self._guard.undone_error  # a failed flush rolls back by itself
+        try:
+            if not self._is_intact():
+                raise AtomicityError(TRANSACTION_ENDED)
+            self._guard.confirm_release(self._marker)
+            self._guard.may_release = True
+            self._savepoint.commit()
+        except BaseException as error:
+            self._abort()
+            if swallowed and isinstance(error, Exception):
+                raise swallowed from swallowed.orig
+            diagnose = self._inbox.classifier.diagnose
+            if isinstance(error, exc.DBAPIError) and diagnose(error) is Fault.OTHER:
+                raise AtomicityError(TRANSACTION_ENDED) from error
+            raise
+
+    def _undo(self, error: BaseException) -> None:
+        """Roll back to the savepoint, or abort the transaction if that fails."""
+        original = self._guard.original_error()
+        if isinstance(error, exc.PendingRollbackError):
+            # Without a cause, classify() would blame earlier work in the transaction.
+            cause = original or self._guard.undone_error
+            error.__cause__ = cause or AtomicityError(TRANSACTION_ENDED)
+        can_recover = self._transaction.is_active and self._guard.can_recover()
+        is_undone = False
+        try:
+            if can_recover:
+                with suppress(Exception):  # it must not hide `error`
+                    self._savepoint.rollback()
+                    # A failed flush has already tried, so the call may send nothing.
+                    if self._guard.has_rolled_back and not self._guard.errors:
+                        restore_objects(self._session, self._loaded_values)
+                        is_undone = self._guard.confirm_rollback()
+        finally:
+            if not is_undone:
+                self._abort()
+        is_consequence = isinstance(error, (exc.SQLAlchemyError, AtomicityError))
+        if original and is_consequence and error is not original and not is_undone:
+            raise original from original.orig
+
+    def _abort(self) -> None:
+        """Discard the transaction, so that commit() fails until the next rollback()."""
+        if self._session.get_transaction() is not self._root:
+            restore_as_failed(self._root, AtomicityError(TRANSACTION_ENDED))
+        fail_session_commit(self._root)
+        fail_connection_commit(self._transaction)
+        if self._session.get_nested_transaction() is self._savepoint:
+            if self._connection.get_nested_transaction():
+                self._savepoint.rollback()
+            else:
+                self._savepoint.close()
+
+
+def _require_transaction(inbox: Inbox, connection: Connection) -> None:
+    """Make sure that a savepoint on `connection` will be inside a transaction."""
+    inbox.check_engine(connection.dialect, connection.connection.dbapi_connection)
+    # sqlite3 sends no BEGIN before a SAVEPOINT, whose RELEASE would then commit.
+    driver: Any = connection.connection.driver_connection
+    if connection.dialect.name == "sqlite" and not driver.in_transaction:
+        connection.exec_driver_sql(f"BEGIN {driver.isolation_level}")
+
+
+def _mark_changed_for_zope(session: Session) -> None:
+    """Make zope.sqlalchemy commit the marker. It notices only the ORM's writes."""
+    if zope := sys.modules.get("zope.sqlalchemy"):
+        for listener in session.dispatch.after_flush:
+            events: Any = getattr(listener, "__self__", None)
+            if isinstance(events, zope.ZopeTransactionEvents):
+                events.mark_changed(session)

@@ -1,0 +1,154 @@
+"""Watches one session and its connection while a `deduplicate_*` block is open."""
+
+from collections.abc import Callable, Mapping
+from contextlib import ExitStack
+from typing import Any, NoReturn
+from weakref import WeakSet, ref
+
+from sqlalchemy import Connection, Dialect, ExceptionContext, event, exc
+from sqlalchemy.orm import Session, SessionTransaction
+
+from ..classifier import Verdict
+from ..definition import Inbox
+from ..errors import AtomicityError
+
+_COMMIT_IN_BLOCK = (
+    "commit() was called inside the block. Commit after the block. Give a service that "
+    "must commit its own Session(session.connection(), "
+    'join_transaction_mode="create_savepoint").'
+)
+TRANSACTION_ENDED = (
+    "the transaction failed or ended inside the block. Roll back the session. To undo "
+    "the block's work, raise an exception instead of calling rollback()."
+)
+
+# The references are weak because an exception from a signal handler can skip close().
+_open_guards: set[ref["Guard"]] = set()
+_watched_dialects: WeakSet[Dialect] = WeakSet()
+
+
+class Guard:
+    """Listeners that stop a commit inside the block and record database errors.
+
+    A subclass describes a database on which an error affects more than its statement.
+    """
+
+    # Whether to look for the marker before inserting it.
+    reads_first = False
+
+    def __init__(
+        self, inbox: Inbox, savepoint: SessionTransaction, connection: Connection
+    ) -> None:
+        self.inbox = inbox
+        self.connection = connection
+        self.backend = inbox.backend(connection.dialect)
+        # Raised again at the end of the block, in case the block caught it.
+        self.violation: AtomicityError | None = None
+        # The errors that no rollback to a savepoint has recovered from.
+        self.errors: list[exc.DBAPIError] = []
+        # The error that the latest such rollback recovered from.
+        self.undone_error: exc.DBAPIError | None = None
+        # Whether the last statement was such a rollback.
+        self.has_rolled_back = False
+        self.may_release = False
+        # Whether a statement has succeeded, so that the driver is in a transaction.
+        self._has_begun = False
+        self._driver = inbox.drivers[connection.dialect.driver]
+        self._savepoint = savepoint
+        self._errors_before_savepoint: dict[str, int] = {}
+        self._listeners = ExitStack()
+        self._listen(savepoint.session, "before_commit", self._before_session_commit)
+        # After a rollback, the session continues on a new connection.
+        self._listen(savepoint.session, "after_begin", self._forbid_commits)
+        self._forbid_commits(connection)
+        self._listen(connection, "after_cursor_execute", self._after_statement)
+        # SQLAlchemy offers this event for an engine, but not for one connection.
+        if connection.dialect not in _watched_dialects:
+            event.listen(connection.dialect, "handle_error", _record_error)
+            _watched_dialects.add(connection.dialect)
+        _open_guards.add(ref(self, _open_guards.discard))
+
+    def close(self) -> None:
+        """Remove the listeners from the session and the connection."""
+        _open_guards.discard(ref(self))
+        self._listeners.close()
+
+    def insert_marker(self, marker: Mapping[str, object]) -> bool:
+        """Execute the claim, and return whether it inserted a row."""
+        return self.connection.execute(self.backend.claim, marker).rowcount == 1
+
+    def original_error(self) -> exc.DBAPIError | None:
+        """Return the error that ended the transaction, rather than its consequences."""
+        for error in self.errors:
+            if self.inbox.classifier.classify(error) is Verdict.TRANSIENT:
+                return error
+        return self.errors[0] if self.errors else None
+
+    def may_be_aborted(self) -> bool:
+        """Return whether a recorded error can have aborted the transaction."""
+        return False
+
+    def can_recover(self) -> bool:
+        """Return whether the transaction may continue once the block is undone."""
+        return True
+
+    def confirm_release(self, marker: Mapping[str, object]) -> None:
+        """Raise AtomicityError for a loss that releasing the savepoint would hide."""
+
+    def confirm_rollback(self) -> bool:
+        """Return whether the rollback to the savepoint has undone the whole block."""
+        return True
+
+    def _listen(self, target: object, name: str, listener: Callable[..., None]) -> None:
+        if not event.contains(target, name, listener):
+            event.listen(target, name, listener, named=True)
+            self._listeners.callback(event.remove, target, name, listener)
+
+    def _forbid_commits(self, connection: Connection, **_: object) -> None:
+        if connection.engine is self.connection.engine:
+            self._listen(connection, "commit", self._before_connection_commit)
+            self._listen(connection, "before_cursor_execute", self._before_statement)
+
+    def _reject(self, message: str) -> NoReturn:
+        self.violation = AtomicityError(message)
+        raise self.violation
+
+    def _before_session_commit(self, session: Session) -> None:
+        # The block may release the savepoints that it has set itself.
+        is_inner = session.get_nested_transaction() not in (None, self._savepoint)
+        if not is_inner and not self.may_release:
+            self._reject(_COMMIT_IN_BLOCK)
+
+    def _before_connection_commit(self, conn: Connection) -> None:
+        # After a failed commit, SQLAlchemy would not send a ROLLBACK.
+        conn.connection.rollback()
+        self._reject(_COMMIT_IN_BLOCK)
+
+    def _before_statement(self, conn: Connection, statement: str, **_: object) -> None:
+        self.has_rolled_back = False
+        if command := self.backend.database.syntax.forbidden_command(statement):
+            self._reject(
+                f"{command} ends or outlasts the transaction. Run it outside the block."
+            )
+        if self._has_begun and self._driver.has_left_transaction(conn):
+            self._reject(TRANSACTION_ENDED)
+
+    def _after_statement(self, statement: str, **_: Any) -> None:
+        self._has_begun = True
+        sql = statement.upper()
+        if sql.startswith("SAVE"):
+            self._errors_before_savepoint[sql.split()[-1]] = len(self.errors)
+        elif sql.startswith(("ROLLBACK TO", "ROLLBACK TRAN")):
+            self.has_rolled_back = True
+            self.undone_error = self.original_error()
+            del self.errors[self._errors_before_savepoint.get(sql.split()[-1], 0) :]
+
+
+def _record_error(context: ExceptionContext) -> None:
+    error = context.sqlalchemy_exception
+    if not isinstance(error, exc.DBAPIError):
+        return
+    for reference in _open_guards.copy():  # other threads change the set
+        guard = reference()
+        if guard and guard.connection is context.connection:
+            guard.errors.append(error)

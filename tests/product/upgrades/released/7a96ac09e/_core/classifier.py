@@ -1,0 +1,169 @@
+"""Classifies database errors: duplicate key, other conflict, transient or unknown.
+
+Only the driver's exception is read. SQLAlchemy's error text includes the statement's
+parameters, which the sender of a message controls.
+"""
+
+import re
+from collections.abc import Iterator
+from enum import Enum
+
+from sqlalchemy import exc
+
+from .faults import DatabaseErrors, Fault, raised_through
+
+# Quotes must be closed, so that a FROM inside a string literal does not match.
+_SELECT_FROM = r"SELECT (?:[^\n']|'[^\n']*')*\nFROM(?: ONLY)?"
+_TENANT_SCHEMA = r"(?:[^\s.]+\.)?"
+_SAVEPOINT_ROLLBACKS = ("ROLLBACK TO", "ROLLBACK TRAN")
+
+
+class Verdict(Enum):
+    """The category of an error."""
+
+    # The deduplication key rejected a row. This alone is no reason to acknowledge.
+    DUPLICATE = "duplicate"
+    # Another unique key was violated.
+    CONFLICT = "conflict"
+    # A temporary database problem. Back off, and do not count it against the message.
+    TRANSIENT = "transient"
+    # An error in the message or the handler, or an unrecognized error.
+    OTHER = "other"
+
+
+class Classifier:
+    """Classifies errors for one inbox.
+
+    `tables` has each spelling of the inbox's tables in a statement. With `per_tenant`,
+    any schema can precede them. Every inbox inserts and selects, and `commands` has the
+    start of its other statements, such as "UPDATE".
+
+    With `caller_transaction`, the transaction can contain the caller's earlier work.
+    """
+
+    def __init__(
+        self,
+        *databases: DatabaseErrors,
+        tables: tuple[str, ...],
+        per_tenant: bool = False,
+        commands: tuple[str, ...] = (),
+        caller_transaction: bool = False,
+    ) -> None:
+        self._databases = databases
+        self._caller_transaction = caller_transaction
+        self._own_statement = _statement_start(databases, tables, per_tenant, commands)
+
+    def classify(self, error: BaseException) -> Verdict:
+        """Return the category of an error from SQLAlchemy or a driver."""
+        return Verdict(self.diagnose(error).verdict)
+
+    def diagnose(self, error: BaseException) -> Fault:
+        """Find the driver's exception among the causes, and return its fault."""
+        no_connection = False
+        statement = ""
+        for cause in _causes(error):
+            if isinstance(cause, exc.DBAPIError):
+                no_connection = cause.connection_invalidated
+                statement = cause.statement or ""
+            # SQLAlchemy's TimeoutError means that the connection pool is exhausted.
+            if isinstance(cause, exc.TimeoutError) or _raised_during_checkout(cause):
+                no_connection = True
+            if self._caller_transaction and _lost_by_earlier_work(cause):
+                return Fault.RETRY
+            fault = self._driver_fault(cause, statement)
+            if fault is None:
+                continue
+            if fault is not Fault.OTHER:
+                return fault
+            if statement.startswith(_SAVEPOINT_ROLLBACKS) and cause.__context__:
+                # The savepoint is gone because an earlier error ended the transaction.
+                return self.diagnose(cause.__context__)
+            break
+        return Fault.UNAVAILABLE if no_connection else Fault.OTHER
+
+    def is_timeout_or_conflict(self, error: BaseException) -> bool:
+        """Detect a handler's statement that timed out, deadlocked or did not serialize.
+
+        A statement that exceeds its limit on sort memory or temporary files counts too.
+        Unlike an outage, such a transient error can recur forever for one message.
+        """
+        for cause in _causes(error):
+            if isinstance(cause, exc.DBAPIError) and self.is_own(cause.statement or ""):
+                return False
+            for database in self._databases:
+                if database.exceeds_statement_limit(cause):
+                    return True
+        return self.diagnose(error) in (Fault.LOCK_WAIT, Fault.RETRY)
+
+    def is_own(self, statement: str) -> bool:
+        """Distinguish the inbox's statements from a handler's."""
+        return self._own_statement.match(statement) is not None
+
+    def _driver_fault(self, error: BaseException, statement: str) -> Fault | None:
+        """Return the fault for a driver's exception, or None for any other."""
+        faults = (database.read(error) for database in self._databases)
+        fault = next(filter(None, faults), None)
+        # A missing table or privilege in the inbox's SQL is an incomplete deployment.
+        # In the handler's SQL it may be a bug, which must not be retried forever.
+        if fault is Fault.UNDEPLOYED and not self.is_own(statement):
+            return Fault.OTHER
+        if fault is Fault.NO_DATABASE:
+            # There is no statement if the error occurred while connecting.
+            from_handler = statement and not self.is_own(statement)
+            return Fault.OTHER if from_handler else Fault.UNAVAILABLE
+        return fault
+
+
+def _statement_start(
+    databases: tuple[DatabaseErrors, ...],
+    tables: tuple[str, ...],
+    per_tenant: bool,
+    commands: tuple[str, ...],
+) -> re.Pattern[str]:
+    """Match a command, one of the tables, and the first character after its name."""
+    before = ["INSERT INTO", _SELECT_FROM, *commands]
+    after = [
+        r"\(",  # A column list.
+        r"\n",  # SQLAlchemy starts a query's WHERE clause on a new line.
+    ]
+    if "UPDATE" in commands:
+        after.append("S")  # SET
+    for database in databases:
+        before += database.before_table
+        after += database.after_table
+    schema = _TENANT_SCHEMA if per_tenant else ""
+    table = "|".join(map(re.escape, tables))
+    return re.compile(
+        f"(?:{'|'.join(before)}) {schema}(?:{table}) (?:{'|'.join(after)})"
+    )
+
+
+def _causes(error: BaseException) -> Iterator[BaseException]:
+    """Yield `error` and its chain of causes, stopping at a cycle.
+
+    `__context__` is not followed: an error that was being handled may be unrelated.
+    """
+    seen: set[int] = set()
+    cause: BaseException | None = error
+    while cause is not None and id(cause) not in seen:
+        seen.add(id(cause))
+        yield cause
+        # SQLAlchemy keeps the driver's exception in `orig`.
+        wrapped: object = getattr(cause, "orig", None)
+        cause = wrapped if isinstance(wrapped, BaseException) else cause.__cause__
+
+
+def _lost_by_earlier_work(error: BaseException) -> bool:
+    """Detect a transaction that was already lost. A block to blame sets a cause."""
+    return isinstance(error, exc.PendingRollbackError) and error.__cause__ is None
+
+
+def _raised_during_checkout(error: BaseException) -> bool:
+    """Detect an error from Pool.connect(), such as a listener's failed token fetch.
+
+    SQLAlchemy wraps only the driver's errors, so the traceback is the only evidence.
+    """
+    return any(
+        module.startswith("sqlalchemy.pool.") and function == "connect"
+        for module, function in raised_through(error)
+    )

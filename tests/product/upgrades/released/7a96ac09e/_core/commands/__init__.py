@@ -1,0 +1,1 @@
+"""The commands of `python -m <package>`: their arguments, statements and reports."""

@@ -1,0 +1,46 @@
+"""Sets up and checks the engine that a command creates for a database URL."""
+
+from collections.abc import Collection
+from contextlib import closing
+from pathlib import Path
+
+from sqlalchemy import Engine, event
+from sqlalchemy.engine.interfaces import DBAPIConnection
+
+from .pooling import connect_args_for
+from .results import UsageError
+
+
+class EngineSetup:
+    """The setup for a command that uses few connections, and only briefly."""
+
+    def options(self, url: str) -> dict[str, object]:
+        """Return the keyword arguments with which the engine is created."""
+        return {"connect_args": connect_args_for(url)}
+
+    def configure(self, engine: Engine) -> None:
+        """Add listeners to the new engine."""
+        if engine.dialect.name == "mssql":
+            event.listen(engine, "connect", _set_lock_timeout)
+
+
+def check_database(engine: Engine, dialects: Collection[str]) -> None:
+    """Raise UsageError if the engine's URL cannot be that of the inbox's database."""
+    if engine.dialect.name not in dialects:
+        raise UsageError(
+            f"the database URL is for {engine.dialect.name}, but this inbox supports "
+            f"{', '.join(dialects)}. Change the URL, or `dialects` in the spec."
+        )
+    # SQLite would silently create an empty database.
+    file = engine.url.database if engine.dialect.name == "sqlite" else None
+    if file and not file.startswith((":", "file:")) and not Path(file).exists():
+        raise UsageError(
+            f"the SQLite file {file} does not exist. Check the database URL."
+        )
+
+
+def _set_lock_timeout(connection: DBAPIConnection, _record: object) -> None:
+    """Limit lock waits on SQL Server, where neither a URL nor a login can do so."""
+    with closing(connection.cursor()) as cursor:
+        cursor.execute("SET LOCK_TIMEOUT 30000")
+    connection.commit()

@@ -1,0 +1,1 @@
+"""The parts of the `dead-letters` command that run no consumer."""

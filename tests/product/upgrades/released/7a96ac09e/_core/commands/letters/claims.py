@@ -1,0 +1,79 @@
+"""Resolves the claim of a dead letter that is replayed or dropped."""
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+from typing import Any
+
+import sqlalchemy as sa
+
+from ...definition import Key
+from ...markers import differ
+from ...queries import read_clock
+from ..status.claims import Claims
+from ..status.messages import Messages
+from ..status.state import MarkerRow, State, Status
+
+
+@dataclass(frozen=True)
+class LetterClaims:
+    """The claims of dead letters."""
+
+    claims: Claims
+    # Computes a message's fingerprint, by stored consumer name.
+    fingerprints: Mapping[str, Callable[[Any], str]] | None = None
+
+    def release(
+        self,
+        connection: sa.Connection,
+        *,
+        consumer: str,
+        claimant: str,
+        key: Key,
+        message: object,
+        started_at: datetime,
+    ) -> None:
+        """Release the claim of `claimant`, unless it was made for other content."""
+        values = key.columns()
+        if self.fingerprints and consumer in self.fingerprints:
+            # A status does not cover a dead letter whose key was only just recovered.
+            fingerprint = self.fingerprints[consumer](message)
+            for marker in self.claims.read(connection, self.claims.matches(values)):
+                if marker.consumer == claimant and differ(
+                    marker.fingerprint, fingerprint
+                ):
+                    return
+        self.claims.resolve(connection, claimant, values, "in progress", started_at)
+
+    def complete(
+        self, connection: sa.Connection, messages: Messages, dropped_ids: Sequence[int]
+    ) -> None:
+        """Mark the claims of dropped messages as done, so that no later copy runs."""
+        started_at = read_clock(connection)
+        for marker in _unneeded(messages.find(connection), dropped_ids):
+            note = marker.reason or "its dead letter was dropped"
+            if marker.state == "in progress" and marker.leased_until is None:
+                note = "its dead letter was dropped, and the effect did not happen"
+            self.claims.resolve(
+                connection, marker.consumer, marker.key, "done", started_at, note
+            )
+
+
+def _unneeded(
+    statuses: Sequence[Status], dropped_ids: Sequence[int]
+) -> list[MarkerRow]:
+    """Return the markers whose dead letters are all dropped."""
+    dropped: dict[int, MarkerRow] = {}
+    still_needed: set[int] = set()
+    for status in statuses:
+        marker = status.marker
+        letter = status.letter
+        if marker is None or letter is None:
+            continue
+        if status.state is State.MISMATCH or letter.was_undecodable:
+            continue  # The claim was made for other content.
+        if letter.id in dropped_ids:
+            dropped[marker.id] = marker
+        else:
+            still_needed.add(marker.id)
+    return [marker for marker in dropped.values() if marker.id not in still_needed]

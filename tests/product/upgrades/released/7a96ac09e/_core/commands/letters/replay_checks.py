@@ -1,0 +1,98 @@
+"""Decides which dead letters to replay, before any consumer runs."""
+
+from collections.abc import Sequence
+from datetime import timedelta
+
+from ...letters.letter import Row, has_body
+from ...letters.status import DEAD, IN_FLIGHT, WORKER_CRASHED
+from ...text import printable
+from ..status.letter_states import is_incomparable
+from ..status.state import LetterRow, State, Status
+from .replays import (
+    AMBIGUOUS,
+    INCOMPARABLE,
+    OUTCOME_RESULTS,
+    UNACCEPTABLE_MISMATCH,
+    UNVERIFIED,
+    ReplayOptions,
+    ReplayResult,
+)
+
+
+def dead_or_alerting(statuses: Sequence[Status]) -> list[int]:
+    """Select the dead letters that no broker will redeliver, or that need review."""
+    return [
+        status.letter.id
+        for status in statuses
+        if status.letter and (status.alerts or status.letter.state == DEAD)
+    ]
+
+
+def all_stored(statuses: Sequence[Status]) -> list[int]:
+    """Select failing messages too, because a provider may never resend them."""
+    rows = [
+        status.letter
+        for status in statuses
+        if status.letter
+        and (status.state is not State.RUNNING or status.letter.state == DEAD)
+    ]
+    # A message that crashed the server may crash this command too, so it goes last.
+    rows.sort(key=lambda row: (row.reason in (IN_FLIGHT, WORKER_CRASHED), row.first_at))
+    return [row.id for row in rows]
+
+
+def check_replayable(
+    row: Row, status: Status, options: ReplayOptions, retention: int | None
+) -> ReplayResult | None:
+    """Return why a dead letter cannot be replayed, or None if it can.
+
+    `retention` is the retention period in seconds, if the spec has one.
+    """
+    letter = status.letter
+    assert letter is not None  # the status is that of `row`
+    if not letter.has_consumer:
+        return ReplayResult(
+            f"consumer {printable(status.consumer)} is no longer in the spec. "
+            "Restore the consumer, or drop this dead letter. `show --raw` exports it."
+        )
+    if not has_body(row):
+        return ReplayResult(
+            "its body was too large to store. "
+            "Redeliver it from the broker, then drop this dead letter."
+        )
+    if row["message_key"] and status.key is None:
+        return ReplayResult(
+            "the stored key does not fit the current spec. Restore the key's type, or "
+            "export it with `show --raw`, publish it with a new id and drop it."
+        )
+    if status.state is State.UNVERIFIED:
+        return _explain_unverified(letter, status)
+    if status.state is State.MISMATCH and not letter.compares_content:
+        return UNACCEPTABLE_MISMATCH
+    if status.state is State.MISMATCH and not options.accept_payload:
+        return OUTCOME_RESULTS["mismatch"]
+    if _may_be_purged(letter, status, retention) and not options.yes:
+        return ReplayResult(
+            "older than the retention period, so it may have been processed and its "
+            "marker purged. Pass --yes to process it anyway."
+        )
+    return None
+
+
+def _explain_unverified(letter: LetterRow, status: Status) -> ReplayResult:
+    if letter.removed_fields:
+        return AMBIGUOUS
+    if letter.lacks_fingerprint:
+        return ReplayResult(
+            "its key was processed, but its body is invalid and cannot be "
+            "compared. Fix the spec, or check its content and drop it."
+        )
+    return INCOMPARABLE if is_incomparable(letter, status.marker) else UNVERIFIED
+
+
+def _may_be_purged(letter: LetterRow, status: Status, retention: int | None) -> bool:
+    """Return whether the message may have had a marker that no longer exists."""
+    has_own_marker = status.marker is not None and status.state is not State.MISMATCH
+    if retention is None or has_own_marker:
+        return False
+    return status.now - letter.first_at > timedelta(seconds=retention)

@@ -1,0 +1,69 @@
+"""What an operator allows a replay to do, and what the replay reports."""
+
+from datetime import datetime
+from typing import NamedTuple
+
+
+class ReplayOptions(NamedTuple):
+    """The arguments of `dead-letters replay`."""
+
+    all: bool
+    accept_payload: bool
+    yes: bool
+    # With --not-done, the database's time when the command began.
+    not_done_at: datetime | None
+
+
+class ReplayResult(NamedTuple):
+    """The result of replaying one dead letter."""
+
+    text: str
+    succeeded: bool = False
+
+
+NOT_FOUND = ReplayResult("not found. It may have been replayed or dropped.")
+UNACCEPTABLE_MISMATCH = ReplayResult(
+    "its key was already used with different content. "
+    "Publish it with a new id, or drop it."
+)
+UNVERIFIED = ReplayResult(
+    "it has a marker, but the effect may be missing. "
+    "Check the effect, then drop this dead letter."
+)
+AMBIGUOUS = ReplayResult(
+    "a field was removed from its key, so the marker may belong to another message. "
+    "If its effect is missing, export it with `show --raw` and publish it with a new "
+    "id. Then drop this dead letter."
+)
+INCOMPARABLE = ReplayResult(
+    "its key was processed, but the marker has no comparable fingerprint. "
+    "If this content was not applied, publish it with a new id. Then drop it."
+)
+ATTEMPTED_SINCE = ReplayResult(
+    "still parked, because an attempt ended after this command began. "
+    "Check again whether the effect happened."
+)
+# By the value of the consumer's Outcome.
+OUTCOME_RESULTS = {
+    "processed": ReplayResult("handled", succeeded=True),
+    "duplicate": ReplayResult("already handled", succeeded=True),
+    "outdated": ReplayResult(
+        "skipped: its entity is already at this version or a newer one", succeeded=True
+    ),
+    "ignored": ReplayResult(
+        "kept, because its type matches `ignore` or it is an ignored tombstone. "
+        "Change the spec to handle it, or drop this dead letter."
+    ),
+    "in progress": ReplayResult("another worker is processing it. Try again later."),
+    "mismatch": ReplayResult(
+        "its key was already used with different content. "
+        "Pass --accept-payload to process this content too."
+    ),
+    "parked": ReplayResult(
+        "parked with an unknown result. If the effect happened, drop it. "
+        "Otherwise replay it with --not-done."
+    ),
+    "lease lost": ReplayResult(
+        "finished after its lease expired. Check whether the effect happened twice."
+    ),
+}

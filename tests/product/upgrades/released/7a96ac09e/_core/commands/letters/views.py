@@ -1,0 +1,147 @@
+"""The actions `list`, `show` and `check`, which only read."""
+
+import json
+import sys
+from argparse import Namespace
+from base64 import b64encode
+from collections.abc import Sequence
+from typing import Any
+
+import sqlalchemy as sa
+
+from ...letters.headers import stored_headers, write_headers
+from ...letters.letter import Row, has_body
+from ...text import printable
+from ..output import table
+from ..results import EXIT_UNHEALTHY, CommandError, CommandResult, UsageError
+from ..status.with_letters import MessagesWithLetters
+from .redaction import Redactor
+
+NONE_FOUND = "No dead letters found."
+_LISTED_ERROR_LENGTH = 60
+_SHOWN_LENGTH = 20_000  # --json and --raw do not truncate.
+_LIST_FIELDS = (
+    "id",
+    "consumer",
+    "message_key",
+    "state",
+    "reason",
+    "attempts",
+    "last_at",
+    "error",
+)
+_SHOWN_FIELDS = (*_LIST_FIELDS, "retries", "first_at", "error_class", "body_size")
+_CONTENT_FIELDS = ("headers", "body")
+
+
+class LetterViews:
+    """Reports on the dead letters of an inbox."""
+
+    def __init__(self, messages: MessagesWithLetters) -> None:
+        self._messages = messages
+        self._store = messages.letters.store
+
+    def list_all(self, connection: sa.Connection) -> CommandResult:
+        """Return a table of all failed messages."""
+        rows = self._find(connection, _LIST_FIELDS)
+        shortened = [{**row, "error": _shorten(row["error"] or "")} for row in rows]
+        return CommandResult(rows, table(shortened) or NONE_FOUND)
+
+    def check(self, connection: sa.Connection, tolerated: int) -> CommandResult:
+        """Count the dead letters that need review."""
+        statuses = self._messages.find(connection)
+        count = sum(status.alerts for status in statuses if status.letter)
+        data = {"dead": count, "max": tolerated}
+        return CommandResult(data, f"{count:,} dead letters", count <= tolerated)
+
+    def show(self, connection: sa.Connection, options: Namespace) -> CommandResult:
+        """Return the details of the selected dead letters."""
+        fields = _SHOWN_FIELDS + _CONTENT_FIELDS if options.body else _SHOWN_FIELDS
+        rows = self._find(connection, fields, options.ids)
+        if options.body:
+            for row in rows:
+                self._decode_content(row, options.redact)
+        text = "\n\n".join(map(_format_details, rows)) or NONE_FOUND
+        return CommandResult(rows, text, ok=len(rows) == len(options.ids))
+
+    def show_raw(self, connection: sa.Connection, ids: Sequence[int]) -> CommandResult:
+        """Return the content exactly as it was received, so that it can be resent."""
+        rows = self._messages.letters.select(connection, self._store.column.keys(), ids)
+        if missing := set(ids).difference(row["id"] for row in rows):
+            raise CommandError(
+                f"dead letter {min(missing)} not found. Run `dead-letters list`.",
+                EXIT_UNHEALTHY,
+            )
+        data = [self._raw_json(row) for row in rows]
+        return CommandResult(data, "", raw=rows[0]["body"])
+
+    def _find(
+        self,
+        connection: sa.Connection,
+        fields: Sequence[str],
+        ids: Sequence[int] | None = None,
+    ) -> list[dict[str, Any]]:
+        """Read `fields` and the status of the rows with these ids, or of all rows."""
+        rows = self._messages.letters.select(connection, fields, ids)
+        if ids is None:
+            statuses = self._messages.find(connection)
+        else:
+            statuses = self._messages.find_letters(connection, ids)
+        states = {
+            status.letter.id: status.state for status in statuses if status.letter
+        }
+        return [
+            {**row, "status": states[row["id"]]} for row in rows if row["id"] in states
+        ]
+
+    def _decode_content(self, row: dict[str, Any], hidden: Sequence[str]) -> None:
+        """Replace a row's headers and body with their values, except `hidden` ones."""
+        # An earlier release may have stored a credential.
+        headers = self._store.header_filter.without_credentials(
+            json.loads(row["headers"])
+        )
+        redactor = Redactor(hidden)
+        row["headers"] = redactor.decode(json.dumps(headers).encode())
+        row["body"] = redactor.decode(row["body"])
+        if redactor.not_found:
+            missing = printable(", ".join(sorted(redactor.not_found)))
+            print(
+                f"{row['id']}: --redact found no field named {missing}", file=sys.stderr
+            )
+
+    def _raw_json(self, row: Row) -> dict[str, object]:
+        if not has_body(row):
+            raise CommandError(
+                f"the body of {row['id']} was too large to store. "
+                "Get it from the broker."
+            )
+        # An earlier release may have stored a credential.
+        headers = self._store.header_filter.without_credentials(stored_headers(row))
+        if row["raw_headers"] is not None:
+            headers = json.loads(write_headers(headers))
+        body = b64encode(row["body"]).decode()
+        return {"id": row["id"], "headers": headers, "body": body}
+
+
+def check_raw_arguments(options: Namespace) -> None:
+    """Raise UsageError unless --raw can be used with the other arguments."""
+    if options.redact:
+        raise UsageError("--raw cannot hide fields. Use --body with --redact.")
+    if len(options.ids) > 1 and not options.json:
+        raise UsageError("--raw writes a single body. Pass one ID, or add --json.")
+    if sys.stdout.isatty() and not options.json:
+        raise UsageError(
+            "--raw output can contain terminal control codes. "
+            "Redirect it, or use --body."
+        )
+
+
+def _shorten(error: str) -> str:
+    first_line, _, _ = error.partition("\n")
+    return first_line[:_LISTED_ERROR_LENGTH]
+
+
+def _format_details(row: Row) -> str:
+    return "\n".join(
+        f"{name}: {printable(value, _SHOWN_LENGTH)}" for name, value in row.items()
+    )

@@ -1,0 +1,10 @@
+"""The logger of maintenance work."""
+
+from logging import Logger
+
+from ..definition import Inbox
+
+
+def operations_log(inbox: Inbox) -> Logger:
+    """Return the logger of the commands, and of their functions such as `purge`."""
+    return inbox.log.getChild("operations")

@@ -1,0 +1,105 @@
+"""The `stats` command."""
+
+from argparse import Namespace
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import sqlalchemy as sa
+
+from ..queries import SECONDS_PER_DAY, ago, read, skip_uncommitted
+from .command import TransactionCommand
+from .output import table
+from .results import CommandResult
+from .status.messages import Messages
+from .status.state import Status
+
+Counts = dict[str, Any]  # One row of the output.
+
+
+@dataclass
+class Stats(TransactionCommand):
+    """Counts markers, dead letters and alerts."""
+
+    messages: Messages
+    # With a retention period, returns the condition for what a purge would delete.
+    is_purgeable: Callable[[sa.Connection], sa.ColumnElement[bool]] | None = None
+
+    name = "stats"
+    help = "count each consumer's markers"
+    description = (
+        "Count each consumer's markers and show their age. This scans the whole table."
+    )
+
+    def run(self, connection: sa.Connection, options: Namespace) -> CommandResult:
+        """Return the counts as a table, followed by the totals."""
+        rows = self._count_markers(connection)
+        lines = [table(rows)] if rows else []
+        lines += _marker_totals(rows)
+        if self.messages.can_be_unfinished:
+            statuses = self.messages.find(connection)
+            lines += _alert_totals(statuses)
+            rows = self._add_status_counts(rows, statuses)
+        return CommandResult(rows, "\n".join(lines))
+
+    def _count_markers(self, connection: sa.Connection) -> list[Counts]:
+        markers = self.messages.markers
+        groups = [markers.consumer.label("consumer")]
+        if markers.state is not None:
+            groups.append(markers.state.label("state"))
+        received_at = markers.inbox.table.c[markers.inbox.received_at]
+        conditions = {
+            "last_24_h": received_at > ago(connection.dialect.name, SECONDS_PER_DAY)
+        }
+        if self.is_purgeable:
+            conditions["can_be_purged"] = self.is_purgeable(connection)
+        query = sa.select(
+            *groups,
+            sa.func.count().label("markers"),
+            *(
+                sa.func.count(sa.case((condition, 1))).label(name)
+                for name, condition in conditions.items()
+            ),
+            sa.func.min(received_at).label("oldest"),
+            sa.func.max(received_at).label("newest"),
+        )
+        query = query.group_by(*groups).order_by(*groups)
+        return read(connection, skip_uncommitted(query, markers.inbox.table))
+
+    def _add_status_counts(
+        self, rows: Sequence[Counts], statuses: Sequence[Status]
+    ) -> list[Counts]:
+        """Count dead letters and alerts in the row of their consumer and state."""
+        empty: Counts = {"consumer": None, "markers": 0, "last_24_h": 0}
+        if self.is_purgeable:
+            empty["can_be_purged"] = 0
+        empty |= {"oldest": None, "newest": None, "letters": 0, "alerts": 0}
+        groups = {(row["consumer"], row.get("state")): empty | row for row in rows}
+        for status in statuses:
+            labels: dict[str, str | None] = {"consumer": status.consumer}
+            if self.messages.markers.state is not None:
+                labels["state"] = status.marker.state if status.marker else None
+            row = groups.setdefault(
+                (status.consumer, labels.get("state")), empty | labels
+            )
+            row["letters"] += int(status.letter is not None)
+            row["alerts"] += int(status.alerts)
+        return list(groups.values())
+
+
+def _marker_totals(rows: Sequence[Counts]) -> list[str]:
+    total = sum(row["markers"] for row in rows)
+    recent = sum(row["last_24_h"] for row in rows)
+    lines = [f"{total:,} markers, {recent:,} of them from the last 24 hours."]
+    if expired := sum(row.get("can_be_purged", 0) for row in rows):
+        lines.append(f"{expired:,} markers have expired. Run `purge` to delete them.")
+    return lines
+
+
+def _alert_totals(statuses: Sequence[Status]) -> list[str]:
+    lines: list[str] = []
+    if dead := sum(status.alerts for status in statuses if status.letter):
+        lines.append(f"{dead:,} dead letters need review. Run `dead-letters list`.")
+    if stuck := sum(status.alerts for status in statuses if not status.letter):
+        lines.append(f"{stuck:,} claims need review. Run `unfinished`.")
+    return lines

@@ -1,0 +1,101 @@
+"""Reads the rows of the dead-letter table."""
+
+from collections.abc import Callable, Collection, Sequence
+from typing import Any, NamedTuple
+
+import sqlalchemy as sa
+
+from ...decoding.delivery import Delivery
+from ...letters.headers import stored_headers
+from ...letters.letter import Row, has_body
+from ...letters.shared_bodies import read_shared_body
+from ...letters.store import DeadLetters
+from ...queries import read, skip_uncommitted
+from .state import LetterRow
+
+ROWS_PER_QUERY = 100  # Well within every database's limit on parameters.
+_LARGE_FIELDS = ("body", "headers", "raw_headers", "error")
+
+
+class Fingerprints(NamedTuple):
+    """The consumers that compare content, and how they read it from a delivery."""
+
+    consumers: Collection[str]  # by stored name
+    read: Callable[[str, Delivery], str | None]
+
+
+class Letters:
+    """The dead letters of an inbox. `max_failures` is that of the spec."""
+
+    def __init__(
+        self,
+        store: DeadLetters[Any],
+        *,
+        max_failures: int,
+        fingerprints: Fingerprints | None = None,
+    ) -> None:
+        self.store = store
+        self._max_failures = max_failures
+        self._fingerprints = fingerprints
+
+    def select(
+        self,
+        connection: sa.Connection,
+        fields: Sequence[str],
+        ids: Sequence[int] | None = None,
+    ) -> list[dict[str, Any]]:
+        """Read `fields` from the dead letters with these ids, or from all of them."""
+        column = self.store.column
+        labeled = (
+            column[field].label(field) for field in sorted({"identity", *fields})
+        )
+        query = sa.select(*labeled).where(self.store.is_message).order_by(column.id)
+        if ids is not None:
+            query = query.where(column.id.in_(ids))
+        rows = read(connection, skip_uncommitted(query, self.store.table))
+        for row in rows:
+            if row.get("body") == b"":
+                row["body"] = read_shared_body(connection, self.store, row["identity"])
+        return [{field: row[field] for field in fields} for row in rows]
+
+    def read(
+        self, connection: sa.Connection, ids: Sequence[int] | None = None
+    ) -> list[LetterRow]:
+        """Return the dead letters with these ids, or all of them, without content."""
+        fields = sorted(set(self.store.column.keys()).difference(_LARGE_FIELDS))
+        return [self._interpret(row) for row in self.select(connection, fields, ids)]
+
+    def compute_fingerprints(
+        self, connection: sa.Connection, ids: Sequence[int]
+    ) -> dict[int, str | None]:
+        """Decode these dead letters again, and return their fingerprints by id."""
+        if self._fingerprints is None:
+            return {}
+        computed: dict[int, str | None] = {}
+        fields = self.store.column.keys()
+        for start in range(0, len(ids), ROWS_PER_QUERY):
+            rows = self.select(connection, fields, ids[start : start + ROWS_PER_QUERY])
+            for row in filter(has_body, rows):
+                delivery = Delivery(row["body"], stored_headers(row))
+                computed[row["id"]] = self._fingerprints.read(row["consumer"], delivery)
+        return computed
+
+    def _interpret(self, row: Row) -> LetterRow:
+        key = self.store.keys.stored_key(row)
+        comparing = self._fingerprints.consumers if self._fingerprints else ()
+        return LetterRow(
+            key=key.columns() if key else None,
+            id=row["id"],
+            consumer=row["consumer"],
+            state=row["state"],
+            reason=row["reason"],
+            attempts=row["attempts"],
+            retries=row["retries"],
+            first_at=row["first_at"],
+            error_class=row["error_class"],
+            fingerprint=row["fingerprint"],
+            removed_fields=self.store.keys.removed_fields(row),
+            has_consumer=row["consumer"] in self.store.stored_names.values(),
+            compares_content=row["consumer"] in comparing,
+            keeps_retrying=(row["retries"] or 0) >= self._max_failures,
+        )

@@ -1,0 +1,122 @@
+"""The rows that the inbox stores about a message, and the state that they give it."""
+
+from collections.abc import Mapping, Sequence
+from datetime import datetime, timedelta
+from enum import StrEnum
+from typing import NamedTuple
+
+# The values of a message key by column name, as the marker stores them.
+KeyValues = Mapping[str, object]
+
+# A message that is unfinished for this long may never be redelivered.
+OVERDUE_AFTER = timedelta(hours=1)
+
+
+class State(StrEnum):
+    """The state of a message for one consumer, in order of precedence."""
+
+    MISMATCH = "mismatch"  # Its key was used with different content.
+    UNVERIFIED = "unverified"  # It has a marker, but the effect may be missing.
+    APPLIED = "applied"
+    RUNNING = "running"
+    PARKED = "parked"
+    FAILED = "failed"
+    DEAD = "dead"
+    OVERDUE = "overdue"
+    RETRYING = "retrying"
+    UNKNOWN = "unknown"  # Nothing is stored.
+
+
+class MarkerRow(NamedTuple):
+    """A marker. The defaults stand for columns that the table does not have."""
+
+    key: KeyValues
+    id: int
+    consumer: str
+    received_at: datetime
+    processed_at: datetime | None
+    state: str = "done"
+    attempt: int | None = None
+    leased_until: datetime | None = None
+    reason: str | None = None
+    fingerprint: str | None = None
+    is_adopted: bool = False  # Another program may have written it.
+
+    @property
+    def is_unprocessed(self) -> bool:
+        """Whether another program may have stored it without processing the message."""
+        return self.is_adopted and self.state == "done" and self.processed_at is None
+
+
+class LetterRow(NamedTuple):
+    """A row of the dead-letter table, without the message's content."""
+
+    key: KeyValues | None
+    id: int
+    consumer: str
+    state: str
+    reason: str
+    attempts: int
+    retries: int | None
+    first_at: datetime
+    error_class: str | None
+    fingerprint: str | None
+    removed_fields: Sequence[str] = ()  # The fields of its key that the spec lacks.
+    has_consumer: bool = True  # The spec still has its consumer.
+    compares_content: bool = False  # Its consumer has a `fingerprint`.
+    keeps_retrying: bool = False  # Its retries have reached `max_failures`.
+
+    @property
+    def was_undecodable(self) -> bool:
+        """Whether its body could not be decoded at the last attempt."""
+        return (self.error_class or "").endswith(".decoding.Undecodable")
+
+    @property
+    def lacks_fingerprint(self) -> bool:
+        """Whether its consumer compares content, but this content is unknown."""
+        return self.compares_content and self.fingerprint is None
+
+
+class Status(NamedTuple):
+    """A message's rows, and the state that they gave it at the time `now`."""
+
+    consumer: str
+    key: KeyValues | None
+    marker: MarkerRow | None
+    letter: LetterRow | None
+    state: State
+    now: datetime
+
+    @property
+    def alerts(self) -> bool:
+        """Whether the message needs manual review."""
+        if self.state is State.RETRYING:
+            return self.letter is not None and self.letter.keeps_retrying
+        return self.state not in (State.APPLIED, State.RUNNING, State.UNKNOWN)
+
+
+def marker_state(marker: MarkerRow, now: datetime) -> State | None:
+    """Return the state that a marker proves, or None if it waits for a redelivery."""
+    if marker.state == "done":
+        return State.UNVERIFIED if marker.is_unprocessed else State.APPLIED
+    if marker.state in ("parked", "failed"):
+        return State(marker.state)
+    if marker.leased_until and marker.leased_until > now:
+        return State.RUNNING
+    return None
+
+
+def waiting_state(since: datetime | None, now: datetime) -> State:
+    """Return the state of a message that has waited for a redelivery since then."""
+    if since is None:
+        return State.UNKNOWN
+    return State.OVERDUE if now - since > OVERDUE_AFTER else State.RETRYING
+
+
+def first_seen(marker: MarkerRow | None, letter: LetterRow | None) -> datetime | None:
+    """Return when the earlier of the two rows was written."""
+    times = [
+        marker.received_at if marker else None,
+        letter.first_at if letter else None,
+    ]
+    return min((time for time in times if time), default=None)

@@ -1,0 +1,114 @@
+"""The `unfinished` command."""
+
+import shlex
+from argparse import ArgumentParser, Namespace
+from dataclasses import dataclass
+
+from sqlalchemy import Connection
+
+from .command import TransactionCommand
+from .consumers import ConsumerNames
+from .keys import KeyArguments
+from .output import table
+from .results import CommandResult, UsageError
+from .status.messages import Messages
+from .status.state import State, Status, first_seen
+
+_DEFAULT_LIMIT = 100
+
+
+@dataclass
+class Unfinished(TransactionCommand):
+    """Lists the claims and dead letters whose messages have not been applied."""
+
+    messages: Messages
+    consumers: ConsumerNames
+    key: KeyArguments
+
+    name = "unfinished"
+    help = "list unfinished and parked messages, with an exit code for alerting"
+    description = """\
+List the messages that were received but not applied, alerts first.
+
+A message alerts if it needs manual review: it is parked, failed, dead, a mismatch or
+unverified, it keeps being retried, or it has been unfinished for over an hour. The exit
+code is 1 if more than --max messages alert.
+"""
+
+    def add_arguments(self, parser: ArgumentParser) -> None:
+        """Add the command's options."""
+        parser.add_argument(
+            "--consumer",
+            type=self.consumers.stored_name,
+            help="report on this consumer only",
+        )
+        parser.add_argument(
+            "--max",
+            type=int,
+            default=0,
+            metavar="N",
+            help="the number of alerts to tolerate (default: %(default)s)",
+        )
+        parser.add_argument(
+            "--limit",
+            type=int,
+            default=_DEFAULT_LIMIT,
+            metavar="N",
+            help="the number of messages to print; all are counted "
+            "(default: %(default)s)",
+        )
+
+    def check_arguments(self, options: Namespace) -> None:
+        """Reject a negative number."""
+        for flag, value in (("--max", options.max), ("--limit", options.limit)):
+            if value < 0:
+                raise UsageError(f"{flag} must be 0 or more, got {value}")
+
+    def run(self, connection: Connection, options: Namespace) -> CommandResult:
+        """List the messages, and count the alerts."""
+        found = self.messages.find(connection, consumer=options.consumer)
+        if not found:
+            self.consumers.check(options.consumer)
+        statuses = [status for status in found if status.state is not State.APPLIED]
+        statuses.sort(
+            key=lambda status: (
+                not status.alerts,
+                first_seen(status.marker, status.letter) or status.now,
+            )
+        )
+        alerts = sum(status.alerts for status in statuses)
+        shown = statuses[: options.limit]
+
+        lines = [table([self._as_row(status) for status in shown])] if shown else []
+        lines.append(f"{len(statuses):,} unfinished, {alerts:,} to review.")
+        if len(shown) < len(statuses):
+            lines.append("Raise --limit to list them all.")
+        if alerts:
+            lines.append("Run `why KEY` for a message's next step.")
+        data = {
+            "total": len(statuses),
+            "alerts": alerts,
+            "max": options.max,
+            "messages": [self._as_json(status) for status in shown],
+        }
+        return CommandResult(data, "\n".join(lines), ok=alerts <= options.max)
+
+    def _as_row(self, status: Status) -> dict[str, object]:
+        key = shlex.join(self.key.format(status.key).values()) if status.key else None
+        row: dict[str, object] = {
+            "consumer": status.consumer,
+            "key": key,
+            "status": status.state,
+            "alert": "yes" if status.alerts else "no",
+            "since": first_seen(status.marker, status.letter),
+        }
+        if self.messages.has_letters:
+            row["dead_letter"] = str(status.letter.id) if status.letter else None
+        return row
+
+    def _as_json(self, status: Status) -> dict[str, object]:
+        return {
+            "key": self.key.format(status.key) if status.key else None,
+            "alert": status.alerts,
+            **self.messages.summarize(status.consumer, [status]),
+        }

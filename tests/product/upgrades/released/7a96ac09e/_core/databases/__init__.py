@@ -1,0 +1,195 @@
+"""What the runtime needs to know about a database. Each submodule describes one."""
+
+import re
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from functools import lru_cache
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, TypeVar
+
+import sqlalchemy as sa
+from sqlalchemy.ext.compiler import compiles
+
+from ..errors import AtomicityError
+
+if TYPE_CHECKING:
+    from sqlalchemy.orm import Session
+
+SQLALCHEMY_VERSION = tuple(map(int, re.findall(r"\d+", sa.__version__)[:3]))
+# Older versions read a claim's row count after closing the cursor, which resets the
+# count in drivers such as psycopg.
+SQLALCHEMY_FOR_ALL_DRIVERS = (2, 0, 40)
+OLDEST_SQLALCHEMY = (2, 0, 23)
+# Longer statements usually contain data, and would make the cache large.
+_MAX_CACHED_LENGTH = 4096
+
+_T = TypeVar("_T")
+
+
+def cached_by_sql(function: Callable[[str], _T]) -> Callable[[str], _T]:
+    """Cache a result that depends only on the text of a statement.
+
+    Most handlers execute the same few statements for every message.
+    """
+    cached = lru_cache(maxsize=256)(function)
+    return lambda sql: function(sql) if len(sql) > _MAX_CACHED_LENGTH else cached(sql)
+
+
+class Driver(NamedTuple):
+    """How to read the state of a driver's connection."""
+
+    # Takes the DBAPI connection, and returns whether it commits each statement.
+    autocommits: Callable[[Any], object] = lambda connection: connection.autocommit
+    # Takes the driver's own connection, if that knows the answer without a round trip.
+    # A lost connection counts as open, so that its next statement reports the outage.
+    is_in_transaction: Callable[[Any], object] | None = None
+    minimum_sqlalchemy: tuple[int, ...] = SQLALCHEMY_FOR_ALL_DRIVERS
+
+    def has_left_transaction(self, connection: sa.Connection) -> bool:
+        """Return whether the driver reports that it has no transaction."""
+        if self.is_in_transaction is None:
+            return False
+        # The pool's `driver_connection` is None for a detached connection.
+        dbapi_connection: Any = connection.connection.dbapi_connection
+        driver = connection.dialect.get_driver_connection(dbapi_connection)
+        return not self.is_in_transaction(driver)
+
+
+class Syntax:
+    """The patterns that find forbidden statements in one SQL dialect.
+
+    Args:
+        keywords: A quick filter. Every forbidden statement contains one of these words.
+        ignored: Text in which a keyword is not a statement: literals, quoted names,
+            comments and the bodies of routines.
+        forbidden: Statements that end the transaction, or that switch the schema or the
+            role for longer than the transaction. Group 1 is the command.
+    """
+
+    def __init__(self, keywords: re.Pattern[str], ignored: str, forbidden: str) -> None:
+        self.keywords = keywords
+        self.ignored = ignored
+        self.forbidden = forbidden
+        self.forbidden_command = cached_by_sql(self._forbidden_command)
+
+    def _forbidden_command(self, sql: str) -> str | None:
+        """Return the first command in `sql` that a handler must not execute, if any."""
+        if not self.keywords.search(sql.upper()):
+            return None
+        match = re.search(self.forbidden, re.sub(self.ignored, " ", sql))
+        return match[1] if match else None
+
+
+class Database:
+    """One database of one inbox.
+
+    Args:
+        drivers: The drivers in the spec, as SQLAlchemy's `dialect.driver` names them.
+        grants: The minimum privileges of the consumers' database user.
+    """
+
+    names: ClassVar[tuple[str, ...]]  # the values of SQLAlchemy's `dialect.name`
+    known_drivers: ClassVar[Mapping[str, Driver]]
+    syntax: ClassVar[Syntax]
+    # Timestamps come from the database's clock, which all instances share. These are
+    # SQL for the UTC time now, and `:seconds` from now, which is NULL for NULL.
+    clock: ClassVar[str]
+    clock_plus_seconds: ClassVar[str]
+    # Whether a marker is read with a lock, so that the read can time out or deadlock.
+    lookup_takes_locks: ClassVar[bool] = False
+    has_read_committed: ClassVar[bool] = True
+
+    def __init__(self, *, drivers: Sequence[str], grants: str = "") -> None:
+        self.drivers = {name: self.known_drivers[name] for name in drivers}
+        self.grants = grants
+        # The oldest version with which one of the drivers works.
+        self.minimum_sqlalchemy = min(
+            driver.minimum_sqlalchemy for driver in self.drivers.values()
+        )
+
+    def now(self) -> sa.ColumnElement[Any]:
+        """Return an expression for the current time."""
+        return sa.literal_column(self.clock, sa.DateTime())
+
+    def insert(self, table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
+        """Return an INSERT that fails or inserts nothing if `key` already exists."""
+        return sa.insert(table)
+
+    def returning_transaction_id(self, claim: sa.Insert) -> sa.Insert | None:
+        """Adapt a claim to return the transaction's id, if the database has one.
+
+        The claim must not have been executed, or SQLAlchemy would ignore the change.
+        """
+        return None
+
+    def lookup(self, query: sa.Select[Any], table: sa.Table) -> sa.Select[Any]:
+        """Adapt a query for markers, so that its rows can be trusted."""
+        return query
+
+    def lookup_after_claim(
+        self, lookup: sa.Select[Any], table: sa.Table
+    ) -> sa.Select[Any] | None:
+        """Return a lookup that is safe in the transaction of a rejected claim."""
+        return None
+
+    def confirm_claim(
+        self, *is_marker: sa.ColumnElement[bool]
+    ) -> sa.Select[Any] | None:
+        """Return a query that verifies a claim before its commit, if one is needed."""
+        return None
+
+    def replication_barrier(self, marker: sa.RowMapping) -> sa.Executable | None:
+        """Return any write to commit before trusting a marker from `lookup()`."""
+        return None
+
+    def confirming_commit(
+        self, session: "Session", connection: sa.Connection
+    ) -> AbstractContextManager[None]:
+        """Surround a commit, and raise if a failover could still undo it."""
+        return nullcontext()
+
+
+def require_sqlalchemy(version: tuple[int, ...]) -> None:
+    """Raise ImportError if the installed SQLAlchemy is older than `version`."""
+    if version > SQLALCHEMY_VERSION:
+        raise ImportError(
+            f"SQLAlchemy {_dotted(version)} or later is required, found "
+            f"{sa.__version__}"
+        )
+
+
+def check_driver(drivers: Mapping[str, Driver], dialect: sa.Dialect) -> None:
+    """Raise AtomicityError if the driver needs a newer version of SQLAlchemy."""
+    if SQLALCHEMY_VERSION >= SQLALCHEMY_FOR_ALL_DRIVERS:
+        return
+    version = drivers.get(dialect.driver, Driver()).minimum_sqlalchemy
+    if version > SQLALCHEMY_VERSION:
+        raise AtomicityError(
+            f"the driver {dialect.driver} requires SQLAlchemy {_dotted(version)} or "
+            "later. Upgrade SQLAlchemy.",
+            misconfigured=True,
+        )
+
+
+def _dotted(version: tuple[int, ...]) -> str:
+    return ".".join(map(str, version))
+
+
+def insert_if_new(table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
+    """Return an INSERT that does nothing if the unique key `key` already exists.
+
+    With on_conflict_do_nothing(), SQLAlchemy 2.0 would compile it for every message.
+    The class is new for each call, because `key` is not part of the cache key.
+    """
+
+    class InsertIfNew(sa.Insert):
+        inherit_cache = True
+
+    def compile_insert(insert: InsertIfNew, compiler: Any, **options: Any) -> str:
+        columns = ", ".join(map(compiler.preparer.format_column, key))
+        sql = compiler.visit_insert(insert, **options)
+        on_conflict = f" ON CONFLICT ({columns}) DO NOTHING"
+        end = sql.rindex(" RETURNING ") if len(insert.exported_columns) else len(sql)
+        return f"{sql[:end]}{on_conflict}{sql[end:]}"
+
+    compiles(InsertIfNew)(compile_insert)
+    return InsertIfNew(table)

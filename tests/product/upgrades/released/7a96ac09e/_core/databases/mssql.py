@@ -1,0 +1,123 @@
+"""SQL Server's statements, drivers and syntax."""
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any, ClassVar
+
+import sqlalchemy as sa
+from sqlalchemy.ext.compiler import compiles
+from sqlalchemy.util import await_only
+
+from . import Database, Driver, Syntax
+
+# Selects the number of COMMITs that SQL Server needs to make the transaction durable.
+TRANCOUNT = sa.select(sa.literal_column("@@TRANCOUNT", sa.Integer))
+
+# Transact-SQL needs no semicolons, so a command counts anywhere. Two statements are
+# allowed when sent alone, because SQLAlchemy uses them for savepoints: a conditional
+# BEGIN TRANSACTION, and ROLLBACK TRANSACTION with a name.
+_SYNTAX = Syntax(
+    keywords=re.compile("COMMIT|ROLLBACK|TRAN|USE|EXEC"),
+    ignored=r"""(?isx)
+    '(?:[^']|'')*' | "(?:[^"]|"")*" | --[^\r\n]* | /\*.*?(?:\*/|\Z) | \[[^\]]*\]""",
+    forbidden=r"""(?ix)
+    \A(?!\s*(?:ROLLBACK\s+TRAN(?:SACTION)?\s+[\w@#$]+
+    |IF\s+@@TRANCOUNT\s*=\s*0\s+BEGIN\s+TRANSACTION)\s*;?\s*\Z)
+    [\s\S]*?(?<![\w@#$])
+    (COMMIT|ROLLBACK|BEGIN\s+(?:DISTRIBUTED\s+)?TRAN(?:SACTION)?
+    |SET\s+IMPLICIT_TRANSACTIONS|USE(?!\s+(?:HINT|PLAN)\b)|EXEC(?:UTE)?\s+AS)\b""",
+)
+
+
+def _pymssql_autocommits(connection: Any) -> object:
+    return connection.autocommit_state
+
+
+class SQLServer(Database):
+    """SQL Server."""
+
+    names = ("mssql",)
+    known_drivers: ClassVar[Mapping[str, Driver]] = {
+        "pyodbc": Driver(),
+        "pymssql": Driver(_pymssql_autocommits),
+        # Only SQLAlchemy 2.1 can create its engine. The import does not require that
+        # version, because the package may be used with another database.
+        "mssqlpython": Driver(),
+        "aioodbc": Driver(),
+    }
+    syntax = _SYNTAX
+    clock = "SYSUTCDATETIME()"
+    # DATEADD rejects a NULL that has no type.
+    clock_plus_seconds = "DATEADD(second, CAST(:seconds AS int), SYSUTCDATETIME())"
+    lookup_takes_locks = True
+
+    def insert(self, table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
+        """Select the id of the new row."""
+        return _InsertSelectingId(table).execution_options(selects_marker_id=True)
+
+    def lookup(self, query: sa.Select[Any], table: sa.Table) -> sa.Select[Any]:
+        """Take a lock, or READ UNCOMMITTED could return an uncommitted marker."""
+        return query.with_hint(table, "WITH (READCOMMITTEDLOCK)", "mssql")
+
+    def confirm_claim(self, *is_marker: sa.ColumnElement[bool]) -> sa.Select[Any]:
+        """Select @@TRANCOUNT, or no row if the claimed marker was rolled back."""
+        return TRANCOUNT.where(*is_marker)
+
+
+class _InsertSelectingId(sa.Insert):
+    """An INSERT that selects the new row's id, because SET NOCOUNT hides the row count.
+
+    It selects nothing if a trigger or IGNORE_DUP_KEY discarded the row.
+    """
+
+    inherit_cache = True
+
+
+@compiles(_InsertSelectingId, "mssql")
+def _compile_insert(insert: _InsertSelectingId, compiler: Any, **options: Any) -> str:
+    # The first statement covers a transaction that a handler ended without the driver
+    # noticing. The marker would otherwise be committed without its effect.
+    #
+    # SCOPE_IDENTITY() keeps the id of an earlier INSERT, so it is compared with its
+    # previous value. That INSERT can be into another table, and have the same id by
+    # chance. The claim then looks rejected, and gets a higher id on its second attempt.
+    # Distinguishing the two would cost every claim a read of the table.
+    return (
+        "IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 "
+        "THROW 50001, 'inbox claim needs an open transaction', 1;\n"
+        "DECLARE @last decimal(38) = SCOPE_IDENTITY();\n"
+        f"{compiler.visit_insert(insert, **options)};\n"
+        "SELECT SCOPE_IDENTITY()\n"
+        "WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0)"
+    )
+
+
+def skip_row_counts(cursor: Any, context: Any) -> None:
+    """Advance to the first result set. Drivers raise an error only on reaching it."""
+    if cursor.description is None:
+        context.cursor = _CursorWithRowCount(cursor)
+        while cursor.description is None and _next_result(cursor, context.dialect):
+            pass
+
+
+class _CursorWithRowCount:
+    """A cursor proxy that keeps the row count after the cursor has moved past it."""
+
+    def __init__(self, cursor: Any) -> None:
+        self.rowcount = cursor.rowcount
+        self._cursor = cursor
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._cursor, name)
+
+
+def _next_result(cursor: Any, dialect: sa.Dialect) -> bool:
+    """Advance to the next result, and return whether there is one."""
+    if not dialect.is_async:
+        return bool(cursor.nextset())
+    # SQLAlchemy's async cursor adapter drops the return value of nextset().
+    driver_cursor = cursor._cursor
+    has_result: bool = await_only(driver_cursor.nextset())
+    if has_result and driver_cursor.description:
+        cursor._rows.extend(await_only(driver_cursor.fetchall()))
+    return has_result

@@ -1,0 +1,77 @@
+"""The statements, drivers and syntax of MySQL and MariaDB."""
+
+import re
+from collections.abc import Mapping
+from typing import Any, ClassVar
+
+import sqlalchemy as sa
+
+from . import OLDEST_SQLALCHEMY, Database, Driver, Syntax
+
+# DDL is forbidden too, because it causes an implicit commit:
+# https://dev.mysql.com/doc/refman/9.0/en/implicit-commit.html. CREATE and DROP of a
+# TEMPORARY table do not commit, but ALTER and TRUNCATE do. MariaDB allows compound
+# statements outside stored programs. EXECUTE could run any prepared statement.
+# The server executes /*! ... */, and "--" starts a comment only before whitespace.
+_SYNTAX = Syntax(
+    keywords=re.compile(
+        "COMMIT|ROLLBACK|ALTER|ANALYZE|BEGIN|INDEX|CHECK|CREATE|DROP|BACKUP|EXECUTE"
+        "|FLUSH|GRANT|INSTALL|LOCK|OPTIMIZE|RENAME|REPAIR|RESET|REVOKE|ROLE|PASSWORD"
+        "|START|TRUNCATE|USE|XA"
+    ),
+    ignored=r"""(?isx)
+    '(?:[^'\\]|''|\\.)*' | "(?:[^"\\]|""|\\.)*" | `(?!autocommit`)[^`]*`
+    | --(?=\s|$)[^\n]* | \#[^\n]* | /\*(?!M?!).*?(?:\*/|\Z)""",
+    forbidden=r"""(?ix)
+    (?:^|;|\*/|/\*M?!\d*|\b(?:THEN|ELSE|DO|BEGIN|LOOP|REPEAT)(?=[\s\w]*;))
+    \s*(?:SET\s+STATEMENT\s[^;]*?\sFOR\s+)?
+    (COMMIT|ALTER|ANALYZE\s+(?:\w+\s+)?TABLE|BEGIN|CACHE\s+INDEX|CHECK\s+TABLE
+    |(?:CREATE|DROP)\b(?!\s+(?:(?:OR\s+REPLACE\s+)?TEMPORARY|PREPARE)\b)
+    |BACKUP|EXECUTE|FLUSH|GRANT|INSTALL|LOAD\s+INDEX
+    |LOCK\s+TABLES?|OPTIMIZE|RENAME|REPAIR|RESET|REVOKE
+    |SET\s+(?:DEFAULT\s+ROLE|PASSWORD)
+    |SET\b[^;]*?(?<![\w@.`])(?:@@(?:\w+\.)?)?`?AUTOCOMMIT(?=`?\s*:?=)
+    |START\s+TRANSACTION|TRUNCATE|UNINSTALL|UNLOCK\s+TABLES?|USE|XA
+    |ROLLBACK(?!\s+((WORK|TRANSACTION)\s+)?TO\b))\b""",
+)
+
+
+def _get_autocommit(connection: Any) -> object:
+    return connection.get_autocommit()
+
+
+def _get_adapted_autocommit(connection: Any) -> object:
+    # The async adapters of SQLAlchemy 2.0.40 do not forward this method.
+    return connection.driver_connection.get_autocommit()
+
+
+def _connector_autocommits(connection: Any) -> bool:
+    """Return MySQL Connector's autocommit setting, which it reads from the server."""
+    try:
+        return bool(connection.autocommit)
+    except Exception:
+        # An interrupted query leaves the connection in an unknown state.
+        connection.close()
+        raise
+
+
+class MySQL(Database):
+    """MySQL and MariaDB. A URL with either name can lead to either server."""
+
+    names = ("mysql", "mariadb")
+    known_drivers: ClassVar[Mapping[str, Driver]] = {
+        "pymysql": Driver(_get_autocommit, minimum_sqlalchemy=OLDEST_SQLALCHEMY),
+        "mysqldb": Driver(_get_autocommit),
+        "mysqlconnector": Driver(_connector_autocommits),
+        "mariadbconnector": Driver(),
+        "aiomysql": Driver(_get_adapted_autocommit),
+        "asyncmy": Driver(_get_adapted_autocommit),
+    }
+    syntax = _SYNTAX
+    clock = "UTC_TIMESTAMP(6)"
+    clock_plus_seconds = "UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND"
+    lookup_takes_locks = True
+
+    def lookup(self, query: sa.Select[Any], table: sa.Table) -> sa.Select[Any]:
+        """Take a lock, or READ UNCOMMITTED could return an uncommitted marker."""
+        return query.with_for_update(read=True)

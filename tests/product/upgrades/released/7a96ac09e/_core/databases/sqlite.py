@@ -1,0 +1,63 @@
+"""SQLite's statements, drivers and syntax."""
+
+import re
+from collections.abc import Mapping, Sequence
+from typing import Any, ClassVar
+
+import sqlalchemy as sa
+
+from . import OLDEST_SQLALCHEMY, Database, Driver, Syntax, insert_if_new
+
+_LEGACY_TRANSACTION_CONTROL = -1  # sqlite3 has this constant from Python 3.12
+
+# A statement can start after a semicolon, the end of a nested comment or a byte order
+# mark. ROLLBACK TO a savepoint is allowed, and so is the END of a trigger's body.
+_SYNTAX = Syntax(
+    keywords=re.compile("COMMIT|END|ABORT|PREPARE|ROLLBACK"),
+    ignored=r"""(?isx)
+    \A\s*CREATE(?:\s+\w+){0,3}\s+(?:FUNCTION|PROCEDURE|TRIGGER)\b.*?\bBEGIN\b.*\bEND\b
+    | '(?:[^']|'')*' | "(?:[^"]|"")*" | --[^\r\n]* | /\*.*?(?:\*/|\Z)""",
+    forbidden=r"""(?ix)
+    (?:^|;|\*/)[\s\ufeff]*(COMMIT|END|ABORT|PREPARE\s+TRANSACTION
+    |ROLLBACK(?!\s+((WORK|TRANSACTION)\s+)?TO\b))\b""",
+)
+
+
+def _sends_begin(connection: Any) -> bool:
+    """Return whether the driver sends BEGIN before the first write."""
+    control = getattr(connection, "autocommit", _LEGACY_TRANSACTION_CONTROL)
+    is_legacy = control == _LEGACY_TRANSACTION_CONTROL
+    return is_legacy and connection.isolation_level is not None
+
+
+# Otherwise autocommit=False or a "begin" listener must have sent BEGIN by now.
+def _sqlite3_autocommits(connection: Any) -> bool:
+    return not (_sends_begin(connection) or connection.in_transaction)
+
+
+def _aiosqlite_autocommits(connection: Any) -> bool:
+    return not (_sends_begin(connection) or connection.driver_connection.in_transaction)
+
+
+def _is_in_transaction(driver: Any) -> object:
+    return driver.in_transaction
+
+
+class SQLite(Database):
+    """SQLite."""
+
+    names = ("sqlite",)
+    known_drivers: ClassVar[Mapping[str, Driver]] = {
+        "pysqlite": Driver(_sqlite3_autocommits, _is_in_transaction, OLDEST_SQLALCHEMY),
+        "aiosqlite": Driver(_aiosqlite_autocommits, _is_in_transaction),
+    }
+    syntax = _SYNTAX
+    clock = "strftime('%Y-%m-%d %H:%M:%f000', 'now')"
+    clock_plus_seconds = (
+        "strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds')"
+    )
+    has_read_committed = False
+
+    def insert(self, table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
+        """Add ON CONFLICT DO NOTHING."""
+        return insert_if_new(table, key)

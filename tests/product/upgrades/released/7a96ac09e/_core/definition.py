@@ -1,0 +1,280 @@
+"""Everything that the runtime knows about one inbox. Generated code creates it."""
+
+from collections.abc import Callable, Mapping, Sequence
+from logging import getLogger
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    NamedTuple,
+    Never,
+    Protocol,
+    TypeAlias,
+    TypeVar,
+    cast,
+)
+
+import sqlalchemy as sa
+from sqlalchemy.exc import UnboundExecutionError
+
+from .classifier import Classifier
+from .databases import Database, Driver, require_sqlalchemy
+from .errors import AtomicityError
+from .outcomes import Report
+
+if TYPE_CHECKING:  # inboxgen compiles these statements without loading the ORM
+    from sqlalchemy import orm
+
+_R = TypeVar("_R")
+# A class in the generated models.py.
+Model: TypeAlias = "type[orm.DeclarativeBase]"
+
+
+class Key(Protocol):
+    """A generated `MessageKey`."""
+
+    def columns(self) -> dict[str, object]:
+        """Return the values to store in the marker, by column name."""
+        ...
+
+
+class Aliased:
+    """The base of a key that is claimed together with another spelling."""
+
+    __slots__ = ()
+    alias: Key
+
+
+class Codec(Protocol[_R]):
+    """Stores a handler's result in its marker."""
+
+    def dump(self, result: _R) -> str:
+        """Return the text to store. Raise for a result of the wrong type."""
+        ...
+
+    def load(self, inbox: "Inbox", text: str | None) -> _R | None:
+        """Return a stored result, or None if it is absent or unreadable."""
+        ...
+
+
+class Step(NamedTuple):
+    """A statement that inserts or updates a marker in place of the usual claim."""
+
+    statement: Mapping[Database, sa.Insert | sa.Update]
+    values: Mapping[str, object]
+
+
+class Unfinished(Protocol):
+    """Reads the markers of a table that has the columns of external effects."""
+
+    def columns(self, database: Database) -> Sequence[sa.ColumnElement[Any]]:
+        """Return what a lookup must select for `read()`."""
+        ...
+
+    def read(self, marker: sa.RowMapping) -> Report[Never] | None:
+        """Report a marker whose effect is not done. Return None for any other."""
+        ...
+
+    def is_released(self, marker: sa.RowMapping) -> bool:
+        """Return whether the marker is a claim whose effect did not happen."""
+        ...
+
+    def complete_released(self, inbox: "Inbox") -> Step:
+        """Return the step that takes over a claim whose effect did not happen."""
+        ...
+
+
+class Context(Protocol):
+    """The application's context, in which every session must be used."""
+
+    def ensure(self) -> Any:
+        """Return a context manager, which is asynchronous with `api: async`."""
+        ...
+
+
+class Backend(NamedTuple):
+    """One database of an inbox, and its statements. They take `Inbox.values()`."""
+
+    database: Database
+    # Inserts one marker. It fails or inserts nothing if the marker already exists.
+    claim: sa.Insert
+    # Selects one committed marker by its unique key.
+    find: sa.Select[Any]
+    # The same, in the transaction of a claim that inserted nothing, if that is safe.
+    find_after_claim: sa.Select[Any] | None
+    # On SQL Server, selects @@TRANCOUNT unless the claimed marker was rolled back. It
+    # also takes the marker's id.
+    confirm_claim: sa.Select[Any] | None
+    # On PostgreSQL, a claim that returns the transaction's id if it inserts its row.
+    claim_returning_id: sa.Insert | None
+
+
+class Inbox:
+    """An inbox: its table, its databases, and the features that change a claim.
+
+    Args:
+        name: The name in the spec.
+        logger: The name of the logger.
+        marker: The model of the inbox table.
+        unique_key: The columns of the unique key, including the consumer's.
+        databases: The databases in the spec.
+        classifier: The classifier of their errors.
+        id: The name of a column, like the next five arguments.
+        fingerprint: The column of payload fingerprints, if consumers compare them.
+        result: The column of results, if the table has it.
+        leases: The reader of unfinished markers, if the table can have any.
+        context: The application's context, if the spec names one.
+        session_class: Returns the class that sessions must have, if there is one.
+        rejects_other_sessions: Whether a handler's uncommitted writes in another
+            session fail the delivery. Otherwise they are logged.
+    """
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        logger: str,
+        marker: Model,
+        unique_key: Sequence[str],
+        databases: Sequence[Database],
+        classifier: Classifier,
+        id: str = "id",
+        consumer: str = "consumer",
+        received_at: str = "received_at",
+        processed_at: str = "processed_at",
+        fingerprint: str | None = None,
+        result: str | None = None,
+        leases: Unfinished | None = None,
+        context: Context | None = None,
+        session_class: Callable[[], type[Any]] | None = None,
+        rejects_other_sessions: bool = True,
+    ) -> None:
+        require_sqlalchemy(max(item.minimum_sqlalchemy for item in databases))
+        self.name = name
+        self.log = getLogger(logger)
+        self.table = table_of(marker)
+        self.databases = databases
+        self.classifier = classifier
+        self.id = id
+        self.consumer = consumer
+        self.received_at = received_at
+        self.processed_at = processed_at
+        self.fingerprint = fingerprint
+        self.result = result
+        self.leases = leases
+        self.context = context
+        self.session_class = session_class
+        self.rejects_other_sessions = rejects_other_sessions
+
+        self.unique_key = [self.table.c[name] for name in unique_key]
+        self.matches_key = [
+            column == sa.bindparam(column.name) for column in self.unique_key
+        ]
+        # Arguments for Session.get_bind(). They describe a write, so that a session
+        # that routes reads to a replica chooses the primary.
+        self.bind: dict[str, Any] = {
+            "mapper": marker.__mapper__,
+            "clause": sa.update(self.table),
+        }
+        # Whether reading a marker can time out or deadlock.
+        self.lookup_takes_locks = any(item.lookup_takes_locks for item in databases)
+        # The deployment errors that have been logged since the last commit.
+        self.logged_errors: set[str] = set()
+        self.drivers: dict[str, Driver] = {}  # by `dialect.driver`
+        self.backends: dict[str, Backend] = {}  # by `dialect.name`
+        self.claims: dict[Database, sa.Insert] = {}
+        for database in databases:
+            backend = self._new_backend(database)
+            self.drivers |= database.drivers
+            self.backends |= dict.fromkeys(database.names, backend)
+            self.claims[database] = backend.claim
+
+    def values(self, consumer: str, key: Key) -> dict[str, object]:
+        """Return the values of a marker's unique key, by column name."""
+        return {**key.columns(), self.consumer: consumer}
+
+    def bind_of(self, session: "orm.Session") -> sa.Engine | sa.Connection:
+        """Return the session's bind for all of the inbox's tables."""
+        try:
+            return session.get_bind(**self.bind)
+        except UnboundExecutionError:
+            self.check_binds(session)
+            raise  # a factory without any bind may still be configured
+
+    def check_binds(self, session: "orm.Session") -> None:
+        """Raise AtomicityError if the session has `binds` that omit the inbox."""
+        # The attribute is private in SQLAlchemy 2.0.
+        if not any(vars(session).get(name) for name in ("binds", "_Session__binds")):
+            return
+        try:
+            session.get_bind(**self.bind)
+        except UnboundExecutionError:
+            raise AtomicityError(
+                f"the session's `binds` have no engine for the table {self.table.name}."
+                f" Import Marker from {self.bind['mapper'].class_.__module__}, and add "
+                "`Marker: engine` to `binds`, with the engine that the message's "
+                "writes use.",
+                misconfigured=True,
+            ) from None
+
+    def backend(self, dialect: sa.Dialect) -> Backend:
+        """Return an engine's backend. Raise AtomicityError if the spec lacks it."""
+        if dialect.name not in self.backends:
+            raise AtomicityError(
+                f"the inbox was not generated for {dialect.name}. Add it to "
+                "`dialects` in the spec, and regenerate.",
+                misconfigured=True,
+            )
+        return self.backends[dialect.name]
+
+    def check_engine(self, dialect: sa.Dialect, dbapi_connection: object) -> Driver:
+        """Return the driver. Raise AtomicityError if it is unknown or autocommits."""
+        if dialect.driver not in self.drivers:
+            raise AtomicityError(
+                f"the inbox was not generated for the driver {dialect.driver}. Add it "
+                "to `drivers` in the spec, and regenerate.",
+                misconfigured=True,
+            )
+        driver = self.drivers[dialect.driver]
+        if driver.autocommits(dbapi_connection):
+            raise AtomicityError(
+                "the engine is in AUTOCOMMIT mode. Use an engine with transactions.",
+                misconfigured=True,
+            )
+        return driver
+
+    def select_markers(
+        self, database: Database, *first_columns: sa.ColumnElement[Any]
+    ) -> sa.Select[Any]:
+        """Return a query for committed markers, with what read_marker() needs.
+
+        `first_columns` replace the marker's id.
+        """
+        columns = list(first_columns or [self.table.c[self.id]])
+        columns += [
+            self.table.c[name] for name in (self.fingerprint, self.result) if name
+        ]
+        if self.leases:
+            columns += self.leases.columns(database)
+        return database.lookup(sa.select(*columns), self.table)
+
+    def _new_backend(self, database: Database) -> Backend:
+        now = database.now()
+        insert = database.insert(self.table, self.unique_key)
+        insert = insert.values({self.received_at: now, self.processed_at: now})
+        # inline() omits the implicit RETURNING clause, which would hide the row count.
+        claim = insert.inline().execution_options(preserve_rowcount=True)
+        find = self.select_markers(database).where(*self.matches_key)
+        matches_id = self.table.c[self.id] == sa.bindparam(self.id)
+        return Backend(
+            database,
+            claim,
+            find,
+            database.lookup_after_claim(find, self.table),
+            database.confirm_claim(*self.matches_key, matches_id),
+            database.returning_transaction_id(claim),
+        )
+
+
+def table_of(model: Model) -> sa.Table:
+    """Return the table of a generated model."""
+    return cast("sa.Table", model.__table__)

@@ -1,0 +1,1 @@
+"""What becomes of a delivery: the decisions, and the rules that choose them."""

@@ -1,0 +1,100 @@
+"""Chooses the action for an outcome or an error, without regard to earlier failures."""
+
+from dataclasses import dataclass
+from datetime import timedelta
+from enum import Enum
+from random import uniform
+from typing import NamedTuple, Protocol
+
+from ..text import describe
+from .causes import Causes
+from .decisions import Action
+
+MAX_DELAY_SECONDS = 60
+_MAX_BACKOFF_EXPONENT = 10  # the attempt count comes from a header, and can be huge
+
+# By the value of an Outcome. For "in progress", see `Rules.while_in_progress`.
+_FINAL_ACTIONS = {
+    "processed": Action.ACKNOWLEDGE,
+    "duplicate": Action.ACKNOWLEDGE,
+    "outdated": Action.ACKNOWLEDGE,
+    "ignored": Action.ACKNOWLEDGE,
+    "lease lost": Action.ACKNOWLEDGE,
+    "mismatch": Action.DEAD_LETTER,
+    "parked": Action.DEAD_LETTER,
+}
+
+
+class Handled(Protocol):
+    """A generated `Handled`, whose other fields depend on the spec."""
+
+    @property
+    def outcome(self) -> Enum:
+        """A member of the generated `Outcome`."""
+        ...
+
+
+class Ending(NamedTuple):
+    """How an attempt ended, and the action if no limit has been reached."""
+
+    cause: Exception | Enum  # the error or the outcome
+    reason: str
+    action: Action
+    delay: float  # seconds until the retry
+    is_outage: bool = False  # other messages would fail in the same way
+
+    @property
+    def error(self) -> Exception | None:
+        """The error, or None if the consumer returned an outcome."""
+        return self.cause if isinstance(self.cause, Exception) else None
+
+
+@dataclass(frozen=True)
+class Rules:
+    """The rules of `inboxgen explain outcomes`. Attempts are numbered from 1."""
+
+    causes: Causes
+    # BACK_OFF for a broker that would count the redelivery as a failure.
+    while_in_progress: Action = Action.RETRY
+
+    def for_outcome(self, handled: Handled, attempt: int) -> Ending:
+        """Judge an attempt that returned."""
+        outcome = handled.outcome
+        # The field exists only if the table has the columns of external effects.
+        lease: timedelta | None = getattr(handled, "retry_after", None)
+        if lease is not None:  # wait for the other worker
+            action, delay = self.while_in_progress, lease.total_seconds()
+        else:
+            action = self.action_for_outcome(outcome)
+            delay = 0 if action is Action.ACKNOWLEDGE else _backoff_seconds(attempt)
+        return Ending(outcome, outcome.value, action, delay)
+
+    def for_error(self, error: Exception, attempt: int) -> Ending:
+        """Judge an attempt that raised."""
+        action = self.action_for_error(error)
+        is_outage = action is Action.BACK_OFF and not self.causes.has_age_limit(error)
+        delay = _backoff_seconds(attempt)
+        return Ending(error, describe(error), action, delay, is_outage)
+
+    def action_for_outcome(self, outcome: Enum) -> Action:
+        """Choose the action after an outcome that has no `retry_after`."""
+        if outcome.value == "in progress":
+            return self.while_in_progress
+        return _FINAL_ACTIONS[outcome.value]
+
+    def action_for_error(self, error: Exception) -> Action:
+        """Choose the action. RETRY counts as a failure, and BACK_OFF does not."""
+        causes = self.causes
+        if causes.is_misconfiguration(error):
+            return Action.BACK_OFF
+        if causes.is_permanent(error):
+            return Action.DEAD_LETTER
+        if causes.is_transient(error) or causes.is_not_applied(error):
+            return Action.BACK_OFF
+        return Action.RETRY
+
+
+def _backoff_seconds(attempt: int) -> float:
+    """Return the retry delay: exponential backoff with jitter."""
+    exponential: float = 2 ** min(attempt, _MAX_BACKOFF_EXPONENT)
+    return min(exponential, MAX_DELAY_SECONDS) * uniform(0.5, 1)

@@ -1,0 +1,124 @@
+"""Maps SQL Server error numbers to faults.
+
+https://learn.microsoft.com/sql/relational-databases/errors-events/database-engine-events-and-errors
+https://learn.microsoft.com/azure/azure-sql/database/troubleshoot-common-errors-issues
+"""
+
+import re
+from dataclasses import dataclass
+from functools import cached_property
+
+from sqlalchemy import exc
+
+from . import DatabaseErrors, Fault, package_of
+from .mssql_drivers import is_client_timeout, number_and_text
+
+_ANY_SCHEMA = r"(?:[^\s.'\"]+\.)?"
+# Connection errors reported by DB-Library, which pymssql uses.
+_DB_LIBRARY_ERRORS = (20002, 20003, 20004, 20006, 20009, 20047)
+_FAULTS = {
+    # Deadlock, a snapshot's conflict with an update or DDL, or an in-memory conflict.
+    **dict.fromkeys((1205, 3960, 3961, 41301, 41302, 41305, 41325), Fault.RETRY),
+    # LOCK_TIMEOUT expired.
+    1222: Fault.LOCK_WAIT,
+    # Missing column, table, schema or permission.
+    **dict.fromkeys((207, 208, 229, 230, 2760), Fault.UNDEPLOYED),
+    # Out of locks, memory, disk space, log space or connections.
+    **dict.fromkeys((701, 802, 1101, 1105, 1204, 8645), Fault.UNAVAILABLE),
+    **dict.fromkeys((1132, 8651, 9002, 17809), Fault.UNAVAILABLE),
+    # Failover: the database is read-only, recovering, restarting or a secondary.
+    **dict.fromkeys((615, 921, 922, 926, 976, 978, 979), Fault.UNAVAILABLE),
+    **dict.fromkeys((981, 982, 983), Fault.UNAVAILABLE),
+    **dict.fromkeys((3906, 3908, 4221, 6005, 17142, 18401), Fault.UNAVAILABLE),
+    # The login failed, or the database cannot be opened.
+    **dict.fromkeys((4060, 18456), Fault.UNAVAILABLE),
+    # The connection was refused or lost.
+    **dict.fromkeys((20, 53, 64, 121, 233, 596, 997), Fault.UNAVAILABLE),
+    **dict.fromkeys((10053, 10054, 10060, 10061), Fault.UNAVAILABLE),
+    # Unknown prepared statement.
+    8179: Fault.UNAVAILABLE,
+    # Azure SQL is throttling, moving or resuming the database.
+    **dict.fromkeys((10928, 10929, 10936, 41839, 42108, 42109), Fault.UNAVAILABLE),
+    **dict.fromkeys((40143, 40197, 40501, 40540, 40544, 40613), Fault.UNAVAILABLE),
+    **dict.fromkeys((40549, 40550, 40551, 40552, 40553), Fault.UNAVAILABLE),
+    **dict.fromkeys((49918, 49919, 49920, 49977, 49983), Fault.UNAVAILABLE),
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class SQLServerErrors(DatabaseErrors):
+    """Reads the exceptions that the packages in `drivers` define.
+
+    Without `schema`, a table and key with the same names in any schema count as the
+    inbox's.
+    """
+
+    unique_violations: tuple[int, ...]
+    table: str
+    keys: tuple[str, ...]
+    drivers: tuple[str, ...]
+    schema: str | None = None
+
+    before_table = (r"IF [^\n]*\nDECLARE [^\n]*\nINSERT INTO",)  # The claim.
+    after_table = ("W",)  # WITH, which starts a table hint.
+
+    def read(self, error: BaseException) -> Fault | None:
+        """Return the fault for a driver's exception, or None for any other."""
+        if package_of(error) not in self.drivers:
+            return None
+        number, text = number_and_text(error)
+        if number in self.unique_violations:
+            is_dedup_key = self._duplicate_message.match(text)
+            return Fault.UNIQUE_OURS if is_dedup_key else Fault.UNIQUE_OTHER
+        if number in _DB_LIBRARY_ERRORS and package_of(error) == "pymssql":
+            return Fault.UNAVAILABLE
+        return _FAULTS.get(number, Fault.OTHER)
+
+    def exceeds_statement_limit(self, error: BaseException) -> bool:
+        """Detect that the driver stopped waiting for a statement."""
+        # A login timeout has the same code, but no statement.
+        if not isinstance(error, exc.DBAPIError) or not error.statement:
+            return False
+        cause = error.orig or error
+        return package_of(cause) in self.drivers and is_client_timeout(cause)
+
+    @cached_property
+    def _duplicate_message(self) -> re.Pattern[str]:
+        schema = re.escape(f"{self.schema}.") if self.schema else _ANY_SCHEMA
+        any_key = "|".join(map(re.escape, self.keys))
+        return _message_start(schema + re.escape(self.table), f"(?:{any_key})")
+
+
+def _message_start(table: str, key: str) -> re.Pattern[str]:
+    """Match the start of errors 2601 and 2627 for the patterns `table` and `key`.
+
+    The languages are English, German (current and older servers), Spanish, French and
+    Japanese. In other languages, the key is not recognized. The pattern ends before the
+    duplicate value, which the sender controls.
+    """
+    return re.compile(
+        r"(?:\[[^\]]*\]\s?)*(?:"  # [23000] [Microsoft][…][SQL Server]
+        rf"Cannot insert duplicate key row in object '{table}'"
+        rf" with unique index '{key}'\."
+        rf"|Violation of UNIQUE KEY constraint '{key}'\."
+        rf" Cannot insert duplicate key in object '{table}'\."
+        rf"|Eine Zeile mit doppeltem Schlüssel kann in das {table}-Objekt"
+        rf" mit dem eindeutigen {key}-Index nicht eingefügt werden\."
+        rf'|Eine Zeile mit doppeltem Schlüssel kann in das Objekt "{table}"'
+        rf' mit dem eindeutigen Index "{key}" nicht eingefügt werden\.'
+        rf'|Verletzung der UNIQUE KEY-Einschränkung "{key}"\.'
+        rf" Ein doppelter Schlüssel kann in das {table}-Objekt nicht eingefügt werden\."
+        rf"|No se puede insertar una fila de clave duplicada en el objeto '{table}'"
+        rf" con índice único '{key}'\."
+        rf"|Infracción de la restricción UNIQUE KEY '{key}'\."
+        rf" No se puede insertar una clave duplicada en el objeto '{table}'\."
+        rf"|Impossible d'insérer une ligne de clé en double dans l'objet «\s{table}\s»"
+        rf" avec un index unique «\s{key}\s»\."
+        rf"|Violation de la contrainte UNIQUE KEY «\s{key}\s»\."
+        rf"[^«(]* dans l'objet «\s{table}\s»\."
+        rf"|一意インデックス '{key}' を含むオブジェクト '{table}'"
+        r" には重複するキー行を挿入できません。"
+        rf"|制約 '{key}' の UNIQUE KEY 違反。オブジェクト '{table}'"
+        r" には重複するキーを挿入できません。"
+        r")"
+    )

@@ -1,0 +1,86 @@
+"""Maps MySQL and MariaDB error numbers to faults.
+
+https://dev.mysql.com/doc/mysql-errors/en/
+https://mariadb.com/docs/server/reference/error-codes
+"""
+
+from dataclasses import dataclass
+
+from . import DatabaseErrors, Fault, package_of
+
+_FAULTS = {
+    # Deadlock or Galera conflict; on MariaDB, a row changed since the snapshot.
+    **dict.fromkeys((1213, 1020), Fault.RETRY),
+    # innodb_lock_wait_timeout expired, or NOWAIT found a lock.
+    **dict.fromkeys((1205, 3572), Fault.LOCK_WAIT),
+    # Missing column, table or privilege.
+    **dict.fromkeys((1044, 1054, 1142, 1143, 1146), Fault.UNDEPLOYED),
+    # Out of disk space, memory or connections.
+    **dict.fromkeys((1021, 1037, 1038, 1041, 1114), Fault.UNAVAILABLE),
+    **dict.fromkeys((1040, 1203, 1226), Fault.UNAVAILABLE),
+    1049: Fault.NO_DATABASE,
+    # Login failed, or the host is blocked after too many errors.
+    **dict.fromkeys((1045, 1129), Fault.UNAVAILABLE),
+    # The server is read-only, such as the old primary after a failover.
+    **dict.fromkeys((1290, 1792, 1836), Fault.UNAVAILABLE),
+    # The cluster node is not ready, or Group Replication rolled back the transaction.
+    **dict.fromkeys((1047, 3101), Fault.UNAVAILABLE),
+    1180: Fault.UNAVAILABLE,  # COMMIT failed, as when a Galera node loses its quorum.
+    # Server shutdown, or a statement or connection was killed or timed out.
+    **dict.fromkeys((1053, 1317, 1927, 1969, 3024, 4031), Fault.UNAVAILABLE),
+    # Unknown, stale or too many prepared statements, as when a proxy switches servers.
+    **dict.fromkeys((1243, 1461, 1615), Fault.UNAVAILABLE),
+    # Network errors reported by the server.
+    **dict.fromkeys((1158, 1159, 1160, 1161), Fault.UNAVAILABLE),
+    # Connection errors reported by the client. 2061: authentication requires TLS.
+    **dict.fromkeys((2002, 2003, 2005, 2061), Fault.UNAVAILABLE),
+    **dict.fromkeys((2006, 2012, 2013, 2055), Fault.UNAVAILABLE),
+}
+
+
+@dataclass(frozen=True, kw_only=True)
+class MySQLErrors(DatabaseErrors):
+    """Reads the exceptions that the packages in `drivers` define."""
+
+    unique_violations: tuple[int, ...]
+    table: str
+    keys: tuple[str, ...]
+    drivers: tuple[str, ...]
+
+    before_table = (r"BEGIN NOT ATOMIC\nINSERT INTO",)  # The claim on MariaDB.
+
+    def read(self, error: BaseException) -> Fault | None:
+        """Return the fault for a MySQL driver's exception, or None for any other."""
+        number = self._error_number(error)
+        if number is None:
+            return None
+        if number in self.unique_violations:
+            is_dedup_key = self._is_dedup_key(error)
+            return Fault.UNIQUE_OURS if is_dedup_key else Fault.UNIQUE_OTHER
+        if number == -1 and package_of(error) == "mysql":
+            return Fault.UNAVAILABLE  # mysql-connector lost an idle connection.
+        return _FAULTS.get(number, Fault.OTHER)
+
+    def exceeds_statement_limit(self, error: BaseException) -> bool:
+        """Detect sort_buffer_size, max_statement_time or max_execution_time."""
+        return self._error_number(error) in (1038, 1969, 3024)
+
+    def _error_number(self, error: BaseException) -> int | None:
+        if package_of(error) not in self.drivers:
+            return None
+        number: int = next((part for part in error.args if isinstance(part, int)), 0)
+        # The vendors' connectors set `errno`.
+        return getattr(error, "errno", number) or 0
+
+    def _is_dedup_key(self, error: BaseException) -> bool:
+        """Check whether the last quoted name in the error is the deduplication key.
+
+        The duplicate value comes earlier in the text, and the sender controls it.
+        """
+        text = next((part for part in error.args if isinstance(part, str)), "")
+        through_last_quote = text[: text.rfind("'") + 1]
+        # MariaDB reports only the key's name. MySQL 8.0.19 and later add the table.
+        return any(
+            through_last_quote.endswith((f"'{key}'", f"'{self.table}.{key}'"))
+            for key in self.keys
+        )

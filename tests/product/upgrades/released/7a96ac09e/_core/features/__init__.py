@@ -1,0 +1,1 @@
+"""The parts of optional features that call neither a handler nor a session."""

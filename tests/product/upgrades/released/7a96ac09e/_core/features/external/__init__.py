@@ -1,0 +1,1 @@
+"""External effects: calls outside the database, made under a lease."""

@@ -1,0 +1,127 @@
+"""Guards a transaction on PostgreSQL."""
+
+import re
+from collections.abc import Callable
+from contextlib import AbstractContextManager, suppress
+from functools import partial
+from typing import Any
+
+import sqlalchemy
+from sqlalchemy import Connection, Insert, Update
+from sqlalchemy.orm import Session
+
+from ..databases.postgresql import PostgreSQL
+from . import AtomicityError, private_api, psycopg_shortcuts
+from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
+from .replication import ConfirmingCommit
+from .transaction_ids import can_return_id, check_id, claim_returning_id
+
+# psycopg and psycopg2 report libpq's transaction status, which needs no round trip.
+# asyncpg reports a failed transaction as open, and pg8000 keeps the status private.
+_PQTRANS_INTRANS = 2
+# set_config() of the search path or the role, unless its is_local argument is true.
+_SESSION_SET_CONFIG = r"(?is)set_config(?=.*(search_path|\brole\b))(?!.*\btrue\b)"
+
+
+class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
+    """PostgreSQL, with the checks of a managed transaction."""
+
+    def needs_savepoint(self, guard: Guard) -> bool:
+        """Use a savepoint unless the driver shows libpq's status and each BEGIN."""
+        driver = guard.connection.dialect.driver
+        if driver == "psycopg":
+            return not private_api.can_watch_for_begin(guard.driver_connection)
+        return driver != "psycopg2"
+
+    def describe_claim(self, connection: Connection) -> str:
+        """Say whether the claim has a round trip of its own, and why."""
+        driver = connection.connection.driver_connection
+        if reason := psycopg_shortcuts.why_unavailable(connection.dialect, driver):
+            return f"sent after BEGIN, because {reason}"
+        if private_api.is_tested("sqlalchemy", sqlalchemy.__version__):
+            return "sent together with BEGIN"
+        return (
+            "sent together with BEGIN, but without other shortcuts, because this "
+            f"package was not tested with SQLAlchemy {sqlalchemy.__version__}"
+        )
+
+    def before_statement(
+        self, guard: Guard, sql: str, parameters: object, context: Any
+    ) -> str:
+        """Reject a lasting set_config(), whose arguments can be bound parameters."""
+        if "set_config" in sql.lower() and re.search(
+            _SESSION_SET_CONFIG, f"{sql} {parameters}"
+        ):
+            guard.reject(
+                "the handler called set_config() with is_local = false, which outlasts "
+                "the transaction. Pass true instead."
+            )
+        return sql
+
+    def after_begin(self, guard: Guard, cursor: Any) -> None:
+        """Set `has_restarted`, as libpq's status is the same in a new transaction."""
+        dialect: Any = guard.connection.dialect
+        if dialect.driver == "psycopg" and not guard.uses_savepoint:
+            guard.has_restarted = private_api.watch_for_begin(guard.driver_connection)
+        elif dialect.driver == "psycopg2":
+            named_cursor = dialect.dbapi.extensions.cursor(cursor.connection, "inbox")
+            guard.has_restarted = partial(_has_expired, named_cursor, dialect.dbapi)
+
+    def claim(
+        self, connection: Connection, guard: Guard, statement: Insert | Update
+    ) -> bool:
+        """Save a round trip, in the way that the driver allows."""
+        if _has_shortcuts(guard):
+            return psycopg_shortcuts.claim(guard, statement) == 1
+        if can_return_id(connection, guard, statement):
+            return claim_returning_id(connection, guard)
+        return super().claim(connection, guard, statement)
+
+    def quick_rollback(self, guard: Guard) -> Callable[[Connection], None] | None:
+        """Keep psycopg's prepared statements, unless a statement has failed."""
+        if _has_shortcuts(guard) and psycopg_shortcuts.can_roll_back(guard):
+            return partial(psycopg_shortcuts.roll_back, guard)
+        return None
+
+    def check_server(self, guard: Guard) -> None:
+        """Read libpq's status, or else ask the server."""
+        if guard.uses_savepoint or guard.transaction_id is not None:
+            super().check_server(guard)
+            return
+        is_unused = not (guard.marker or guard.has_begun)
+        if is_unused and guard.driver.has_left_transaction(guard.connection):
+            return  # there was no claim, and the handler executed nothing
+        driver = guard.driver_connection
+        # psycopg's `info` has the same status, but creates two objects to return it.
+        libpq = driver.pgconn if hasattr(driver, "pgconn") else driver.info
+        if libpq.transaction_status != _PQTRANS_INTRANS or guard.has_restarted():
+            raise AtomicityError(TRANSACTION_ENDED)
+
+    def ask_server(self, guard: Guard) -> None:
+        """Compare the transaction's id, or else release the savepoint."""
+        if guard.transaction_id is None:
+            super().ask_server(guard)
+        else:
+            check_id(guard)
+
+    def confirming_commit(
+        self, session: Session, connection: Connection
+    ) -> AbstractContextManager[None]:
+        """Raise a transient error if the wait for the standby was canceled."""
+        return ConfirmingCommit(session, connection)
+
+
+def _has_shortcuts(guard: Guard) -> bool:
+    dialect = guard.connection.dialect
+    return psycopg_shortcuts.why_unavailable(dialect, guard.driver_connection) is None
+
+
+def _has_expired(named_cursor: Any, psycopg2: Any) -> bool:
+    """Return whether commit() or rollback() has invalidated psycopg2's named cursor."""
+    try:
+        # psycopg2 checks the cursor, then rejects the argument. Nothing is sent.
+        with suppress(TypeError, psycopg2.InterfaceError):
+            named_cursor.execute(object())
+    except psycopg2.ProgrammingError:
+        return True
+    return False

@@ -1,0 +1,1 @@
+"""The dead-letter table, which stores failed messages until they are processed."""

@@ -1,0 +1,50 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Imports the session factory and the session class that the application names."""
+
+from collections.abc import Callable
+from functools import cache, partial
+from typing import Any
+
+from sqlalchemy import Engine
+from sqlalchemy.orm import Session
+
+from ...application.imports import import_setting
+from ...definition import Inbox
+from ...errors import AtomicityError
+from ..sessions import LazyFactory, sessions_for
+
+
+def import_sessions(inbox: Inbox, setting: str, path: str) -> Callable[[], Any]:
+    """Import a session factory, or an engine to create one for."""
+    found: object = import_setting(setting, path)
+    if isinstance(found, Engine):
+        return sessions_for(inbox, found)
+    if not callable(found):
+        raise AtomicityError(
+            f"{setting} {path} is not a session factory. Give the MODULE:NAME of your "
+            "sessionmaker, scoped_session or Engine.",
+            misconfigured=True,
+        )
+    return found
+
+
+def lazy_sessions(inbox: Inbox, path: str) -> LazyFactory[Any]:
+    """Return a factory that imports the spec's `app.sessions` on first use."""
+    return LazyFactory(partial(import_sessions, inbox, "app.sessions", path))
+
+
+def lazy_session_class(path: str) -> Callable[[], type[Any]]:
+    """Return a function that imports the spec's `app.session_class` on first use."""
+
+    @cache
+    def session_class() -> type[Any]:
+        found: type[Any] = import_setting("app.session_class", path)
+        if Session not in getattr(found, "__mro__", ()):
+            raise AtomicityError(
+                f"app.session_class {path} is not a subclass of Session. "
+                "Check the name, and `api` in the spec.",
+                misconfigured=True,
+            )
+        return found
+
+    return session_class

@@ -1,0 +1,102 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Find the mistakes that would fail every message, before any message is received."""
+
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass, field
+from inspect import iscoroutinefunction
+from logging import Logger
+
+from sqlalchemy import exc
+
+from ...application.imports import import_setting
+from ...definition import Inbox
+from ...errors import AtomicityError
+from ...faults import Fault
+from ..flavor import IS_ASYNC, run_like_a_handler
+from ..sessions import Factory, ensure_context
+from ..transactions import transaction
+
+
+@dataclass(frozen=True)
+class Wiring:
+    """The checks of an inbox's sessions and handlers.
+
+    Attributes:
+        handlers: The MODULE:NAME path of each consumer's handler.
+        rejects_skeletons: Whether a handler that is not written yet is a mistake.
+        further_checks: Any other check of a consumer, which takes its name.
+        check_context: Logs a warning about a context that may be a mistake.
+    """
+
+    inbox: Inbox
+    handlers: Mapping[str, str]
+    rejects_skeletons: bool = False
+    further_checks: Mapping[str, Callable[[str], None]] = field(
+        default_factory=dict[str, Callable[[str], None]]
+    )
+    check_context: Callable[[Logger], None] | None = None
+
+    def check(self, sessions: Factory, consumers: Iterable[str]) -> None:
+        """Import the handlers, and begin and roll back a transaction.
+
+        Raises AtomicityError for a mistake, or the driver's error if it cannot connect.
+        """
+        run_like_a_handler(lambda: self._check_sessions(sessions))
+        self.check_handlers(consumers)
+
+    def check_handlers(self, consumers: Iterable[str]) -> None:
+        """Import the consumers' handlers. Raise AtomicityError if one is unusable."""
+        with ensure_context(self.inbox):
+            if self.check_context:
+                self.check_context(self.inbox.log)
+            for consumer in consumers:
+                self._check_handler(consumer)
+                if check := self.further_checks.get(consumer):
+                    check(consumer)
+
+    def _check_sessions(self, sessions: Factory) -> None:
+        try:
+            with transaction(self.inbox, sessions):
+                return
+        except Exception as error:
+            if isinstance(error, (AtomicityError, exc.SQLAlchemyError)):
+                raise
+            if self.inbox.classifier.diagnose(error) is not Fault.OTHER:
+                raise
+            raise session_error(error) from error
+
+    def _check_handler(self, consumer: str) -> None:
+        path = self.handlers[consumer]
+        handler = import_setting("the handler", path)
+        if not IS_ASYNC and iscoroutinefunction(handler):
+            raise AtomicityError(
+                f"the handler {path} is a coroutine function. Make it a plain "
+                "function, or change `api` in the spec.",
+                misconfigured=True,
+            )
+        if not callable(handler):
+            raise AtomicityError(
+                f"the handler {path} is not a function", misconfigured=True
+            )
+        if self.rejects_skeletons and _is_skeleton(consumer, handler):
+            raise AtomicityError(
+                f"the handler {path} is still the generated skeleton. Write it first.",
+                misconfigured=True,
+            )
+
+
+def _is_skeleton(consumer: str, handler: object) -> bool:
+    code = getattr(handler, "__code__", None)
+    placeholder = f"{consumer} does not handle its messages yet"
+    return code is not None and placeholder in code.co_consts
+
+
+def session_error(error: Exception) -> AtomicityError:
+    """Explain an error of the application's session factory or context."""
+    reason = str(error).partition("\n")[0].rstrip(".")
+    return AtomicityError(
+        f"cannot open a session: {type(error).__name__}: {reason}. The factory must "
+        "return an instance of Session. If it needs an application context, name "
+        "that in `app.context` in the spec, or the application in `app.flask`.",
+        misconfigured=True,
+    )

@@ -1,0 +1,128 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Parses the arguments of `python -m <package>`, and runs one of its commands."""
+
+import sys
+from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Any
+
+from sqlalchemy import exc
+
+from ...commands.command import OfflineCommand, TransactionCommand
+from ...commands.disabled import explain_disabled
+from ...commands.output import print_result
+from ...commands.results import (
+    EXIT_INTERRUPTED,
+    EXIT_OK,
+    EXIT_UNHEALTHY,
+    CommandError,
+    CommandResult,
+    UsageError,
+)
+from ...errors import AtomicityError
+from ..maintenance import in_transaction
+from .command import SessionCommand
+from .connector import Connector
+
+_EXIT_CODES = (
+    "Exit codes: 0 success, 1 problem found, 2 usage error, 3 failed or rejected."
+)
+
+_Command = OfflineCommand | TransactionCommand | SessionCommand[Any]
+
+
+class CommandLine:
+    """The command line of one inbox.
+
+    Args:
+        package: The import path of the generated package.
+        connector: Connects the commands to the database.
+        commands: The commands that the spec enables, in the order of `--help`.
+        disabled: The names of the other commands, each with the fix.
+    """
+
+    def __init__(
+        self,
+        package: str,
+        connector: Connector,
+        *,
+        commands: Sequence[_Command],
+        disabled: Mapping[str, str] | None = None,
+    ) -> None:
+        self.commands = {command.name: command for command in commands}
+        self.disabled = disabled or {}
+        self.connector = connector
+        self._package = package
+
+    def main(self) -> int:
+        """Run the command in `sys.argv`, and return its exit code."""
+        if len(sys.argv) > 1 and sys.argv[1] in self.disabled:
+            return explain_disabled(self._package, self.disabled)
+        options = self.parser().parse_args()
+        try:
+            result = self.run(self.commands[options.command], options)
+        except KeyboardInterrupt:
+            self._print_error(
+                "interrupted. Changes that were already committed are kept."
+            )
+            return EXIT_INTERRUPTED
+        except CommandError as error:
+            self._print_error(str(error))
+            return error.code
+        print_result(result, as_json=options.json)
+        return EXIT_OK if result.ok else EXIT_UNHEALTHY
+
+    def parser(self) -> ArgumentParser:
+        """Return the parser for all commands."""
+        parser = ArgumentParser(
+            prog=f"python -m {self._package}",
+            description=f"Inspect and maintain the {self.connector.inbox.name} inbox.",
+            epilog=f"{self.connector.usage}\n{_EXIT_CODES}",
+            formatter_class=RawDescriptionHelpFormatter,
+        )
+        common_options = self.connector.common_options()
+        parsers = parser.add_subparsers(
+            dest="command", metavar="COMMAND", required=True
+        )
+        for command in self.commands.values():
+            command_parser = parsers.add_parser(
+                command.name,
+                help=command.help,
+                description=command.description,
+                parents=[] if isinstance(command, OfflineCommand) else [common_options],
+                formatter_class=RawDescriptionHelpFormatter,
+            )
+            command.add_arguments(command_parser)
+        return parser
+
+    def run(self, command: _Command, options: Namespace) -> CommandResult:
+        """Run a command, and convert database errors to one-line messages."""
+        if isinstance(command, OfflineCommand):
+            return command.run(options)
+        sessions, engine = self.connector.connect(command, options)
+        try:
+            if isinstance(command, SessionCommand):
+                return command.run(sessions, options)
+            command.check_arguments(options)
+            work = partial(command.run, options=options)
+            return in_transaction(self.connector.inbox, sessions, work)
+        except exc.UnboundExecutionError:
+            raise UsageError(
+                "no database URL: pass --url or set DATABASE_URL"
+            ) from None
+        except Exception as error:
+            if isinstance(error, AtomicityError) and error.misconfigured:
+                raise UsageError(str(error)) from None
+            text = (
+                self.connector.explain(error, engine.dialect.name) if engine else None
+            )
+            if text is None:
+                raise
+            raise CommandError(text) from None
+        finally:
+            if engine is not None:
+                engine.dispose()
+
+    def _print_error(self, message: str) -> None:
+        print(f"{self._package}: {message}", file=sys.stderr)

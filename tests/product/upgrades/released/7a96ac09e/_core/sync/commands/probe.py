@@ -1,0 +1,90 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""The `probe` command."""
+
+from argparse import ArgumentParser, Namespace
+from functools import partial
+
+from sqlalchemy import Connection
+from sqlalchemy.exc import DBAPIError
+
+from ...commands.probe.checks import Checks, find_missing
+from ...commands.probe.findings import Findings
+from ...commands.probe.trial import Trial
+from ...commands.results import CommandResult
+from ...guards.guard import GuardedDatabase
+from ..maintenance import in_transaction
+from ..sessions import Factory
+from .command import SessionCommand
+from .live import try_deliveries
+
+_READ_ONLY = "the server is read-only"
+
+
+class Probe(SessionCommand[Factory]):
+    """Runs each check in its own transaction, so that an error affects no other."""
+
+    name = "probe"
+    help = "check the database for problems, and print a fix for each"
+    description = """\
+Check for problems that could lose a message or process it twice.
+
+Run it as the consumers' database user. It changes no data, and exits with 1 if
+it finds a problem. `inboxgen explain probe` lists the checks.
+"""
+
+    def __init__(self, checks: Checks, trial: Trial) -> None:
+        self._inbox = checks.inbox
+        self._checks = checks
+        self._trial = trial
+
+    def add_arguments(self, parser: ArgumentParser) -> None:
+        """Add --live."""
+        parser.add_argument(
+            "--live",
+            action="store_true",
+            help="also deliver a test message twice, then on two connections at once; "
+            "every delivery is rolled back",
+        )
+
+    def run(self, sessions: Factory, options: Namespace) -> CommandResult:
+        """Check the schema, then the catalog, and then a delivery."""
+        findings = Findings()
+        checks = in_transaction(self._inbox, sessions, self._checks.for_server)
+        # Without its table, a privilege check would fail and suggest the wrong fix.
+        self._check_other_tables(sessions, findings)
+        if findings.problems:
+            findings.skipped["anything else"] = "the schema is incomplete"
+            return findings.report()
+        findings.claim = in_transaction(self._inbox, sessions, self._describe_claim)
+        for check in checks:
+            if check.name == "rights" and findings.is_standby:
+                findings.skipped[check.name] = _READ_ONLY
+                continue
+            try:
+                rows = in_transaction(self._inbox, sessions, check.execute)
+            except DBAPIError as error:
+                findings.add_error(check, error)
+            else:
+                findings.add_rows(check, rows)
+        if findings.is_standby:
+            findings.skipped["delivery"] = _READ_ONLY
+        else:
+            try_deliveries(self._trial, sessions, findings, live=options.live)
+        return findings.report()
+
+    def _describe_claim(self, connection: Connection) -> str | None:
+        database = self._inbox.backend(connection.dialect).database
+        assert isinstance(database, GuardedDatabase)
+        return database.describe_claim(connection)
+
+    def _check_other_tables(self, sessions: Factory, findings: Findings) -> None:
+        """Report the inbox's other tables that are missing or lack columns."""
+        for table in self._checks.other_tables():
+            try:
+                missing = in_transaction(
+                    self._inbox, sessions, partial(find_missing, table=table)
+                )
+            except DBAPIError:
+                continue  # The privilege checks report why the table cannot be read.
+            if missing:
+                findings.add("schema", missing, self._checks.migrate)

@@ -1,0 +1,274 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Passes a dead letter to its consumer, for `dead-letters replay`."""
+
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from enum import Enum
+from functools import partial
+from typing import Generic, Protocol, TypeVar
+
+from sqlalchemy import Connection
+
+from ...commands.letters.replay_checks import check_replayable
+from ...commands.letters.replay_steps import (
+    ClaimResolver,
+    delivery_of,
+    load,
+    note_replay,
+    reject_waiting,
+)
+from ...commands.letters.replays import (
+    AMBIGUOUS,
+    ATTEMPTED_SINCE,
+    INCOMPARABLE,
+    NOT_FOUND,
+    OUTCOME_RESULTS,
+    UNVERIFIED,
+    ReplayOptions,
+    ReplayResult,
+)
+from ...commands.status.state import State, Status
+from ...commands.status.with_letters import MessagesWithLetters
+from ...decoding.decoder import Decoder
+from ...decoding.delivery import Delivery
+from ...decoding.errors import Undecodable
+from ...decoding.items import Item
+from ...definition import Key
+from ...letters.failure import MismatchLetter, Noted
+from ...letters.letter import Letter, Row, broke_atomicity
+from ...letters.splitting import split_letter
+from ...letters.status import MISMATCH
+from ...letters.store import DeadLetters
+from ...text import printable
+from ..letters.past_failures import PastFailures
+from ..letters.writes import write_with_retries
+from ..maintenance import in_transaction
+from ..sessions import Factory
+
+_S = TypeVar("_S", bound=Factory)
+_K = TypeVar("_K", bound=Key)
+_T = TypeVar("_T")
+
+
+class Handled(Protocol):
+    """What a generated `consume_*` function returns."""
+
+    @property
+    def outcome(self) -> Enum:
+        """The generated `Outcome`."""
+        ...
+
+
+@dataclass(frozen=True, kw_only=True)
+class Replayer(Generic[_S, _K]):
+    """Replays the dead letters of an inbox. `_S` is the type of its session factory."""
+
+    letters: DeadLetters[_K]
+    messages: MessagesWithLetters
+    decoder: Decoder[_K]
+    # Decodes an item and consumes it, by the consumer's name in the spec.
+    consumers: Mapping[str, Callable[[_S, _K, Item, Noted], Handled]]
+    retention: int | None = None  # in seconds
+    claims: ClaimResolver | None = None
+    # Takes a consumer's stored name.
+    read_fingerprint: Callable[[str, Delivery], str | None] | None = None
+    # Finds the spelling of a CloudEvent's key that has a marker.
+    marked_key: Callable[[_S, str, Item], _K] | None = None
+    has_transport: bool = True  # Without one, only the caller can supply a key.
+    holds_items: bool = False  # Whether items are stored before their first attempt.
+
+    def replay(
+        self, sessions: _S, letter_id: int, options: ReplayOptions
+    ) -> ReplayResult:
+        """Run the consumer, whose transaction also deletes the dead letter."""
+        found = in_transaction(
+            self.letters.inbox,
+            sessions,
+            partial(load, messages=self.messages, letter_id=letter_id),
+        )
+        if found is None:  # With --all, a delivery may have finished it meanwhile.
+            return NOT_FOUND._replace(succeeded=options.all)
+        row, status = found
+        if rejection := check_replayable(row, status, options, self.retention):
+            return rejection
+        return _Replay(self, sessions, row, status, options).run()
+
+
+class _Replay(Generic[_S, _K]):
+    """The replay of one dead letter."""
+
+    def __init__(
+        self,
+        replayer: Replayer[_S, _K],
+        sessions: _S,
+        row: Row,
+        status: Status,
+        options: ReplayOptions,
+    ) -> None:
+        self._replayer = replayer
+        self._letters = replayer.letters
+        self._decoder = replayer.decoder
+        self._sessions = sessions
+        self._row = row
+        self._status = status
+        self._options = options
+        names = {stored: name for name, stored in self._letters.stored_names.items()}
+        self._consumer = names[status.consumer]  # its name in the spec
+
+    def run(self) -> ReplayResult:
+        try:
+            return self._replay_delivery(delivery_of(self._row))
+        except Undecodable as error:
+            self._reject_waiting(error)
+            return ReplayResult(
+                f"failed again: Undecodable: {printable(error)}. "
+                "Replay it with a spec that accepts this body, or export it with "
+                "`show --raw`, publish a corrected message and drop this dead letter."
+            )
+        except Exception as error:
+            # Use the driver's error: SQLAlchemy's text includes the parameters.
+            cause = printable(getattr(error, "orig", error))
+            return ReplayResult(f"failed again: {type(error).__name__}: {cause}")
+
+    def _replay_delivery(self, delivery: Delivery) -> ReplayResult:
+        is_item = self._letters.identities.shares_body(delivery.headers)
+        if self._status.key is not None or is_item:
+            return self._replay_item(self._decoder.item_of(delivery))
+        items = self._decoder.items_of(delivery)  # it may have failed before the split
+        if len(items) == 1:
+            return self._replay_item(items[0])
+        return self._split_and_replay(items)
+
+    def _split_and_replay(self, items: Sequence[Item]) -> ReplayResult:
+        """Give each item a dead letter in place of the original, and replay it."""
+        split = partial(
+            split_letter,
+            letters=self._letters,
+            identity=self._row["identity"],
+            items=[self._letter_of(item) for item in items],
+        )
+        item_ids = write_with_retries(self._letters.inbox, self._sessions, split)
+        if item_ids is None:
+            return NOT_FOUND._replace(succeeded=self._options.all)
+        kept: list[str] = []
+        for item_id in item_ids:
+            result = self._replayer.replay(self._sessions, item_id, self._options)
+            if not result.succeeded:
+                kept.append(f"  new dead letter {item_id}: {result.text}")
+        summary = f"handled {len(items) - len(kept)} of {len(items)} items"
+        return ReplayResult("\n".join([summary, *kept]), succeeded=not kept)
+
+    def _letter_of(self, item: Item) -> Letter:
+        key = None
+        with suppress(Undecodable):
+            key = self._decoder.key_of(item)
+        body, headers, _ = item.delivery
+        return self._letters.build(self._consumer, key, body, headers)
+
+    def _replay_item(self, item: Item) -> ReplayResult:
+        if self._decoder.ignored_types(self._consumer, item):
+            return OUTCOME_RESULTS["ignored"]
+        stored_key = self._letters.keys.stored_key(self._row)
+        try:
+            # Without a stored key, the spec may have been fixed since the failure.
+            key = stored_key or self._decoder.key_of_sample(item)
+        except Undecodable as error:
+            self._reject_waiting(error)
+            advice = "Publish it again with a valid key, then drop it."
+            if self._replayer.has_transport:
+                advice = (
+                    "Fix the spec, or publish it again with a valid key and drop it."
+                )
+            return ReplayResult(f"it has no key: {printable(error)}. {advice}")
+        key = self._marked_key(key, item)
+        outcome = "mismatch"
+        if self._status.state is not State.MISMATCH:
+            outcome = self._deliver(self._row, key, item)
+        if outcome == "mismatch" and self._options.accept_payload:
+            outcome = self._deliver(self._as_mismatch(key), key, item)
+        if outcome == "duplicate":
+            return self._judge_duplicate()
+        if outcome == "parked" and self._options.not_done_at:
+            return ATTEMPTED_SINCE
+        return OUTCOME_RESULTS[outcome]
+
+    def _marked_key(self, key: _K, item: Item) -> _K:
+        marked_key = self._replayer.marked_key
+        if marked_key and self._status.marker is None:
+            with suppress(Undecodable):  # a caller of record_failure() may omit headers
+                if key == self._decoder.key_of(item):
+                    return marked_key(self._sessions, self._consumer, item)
+        return key
+
+    def _as_mismatch(self, key: _K) -> Row:
+        """Fill in what is missing if the row is old, or its message was undecodable."""
+        row = self._row
+        fingerprint = row["fingerprint"]
+        if not fingerprint and (read := self._replayer.read_fingerprint):
+            fingerprint = read(row["consumer"], delivery_of(row))
+        key_columns = self._letters.keys.write_columns(key)
+        return {
+            **row,
+            "reason": MISMATCH,
+            "key_columns": key_columns,
+            "fingerprint": fingerprint,
+        }
+
+    def _deliver(self, row: Row, key: _K, item: Item) -> str:
+        """Run the consumer, and return the value of its Outcome."""
+        noted = self._in_transaction(
+            partial(note_replay, letters=self._letters, row=row)
+        )
+        self._release_claim(key, item, noted)
+        consume = self._replayer.consumers[self._consumer]
+        handled = consume(self._sessions, key, item, noted)
+        outcome: str = handled.outcome.value
+        if outcome == "duplicate" and isinstance(noted, MismatchLetter):
+            return "mismatch"  # The marker belongs to other content.
+        return outcome
+
+    def _release_claim(self, key: _K, item: Item, noted: Noted) -> None:
+        """With --not-done, allow the consumer to repeat an external effect."""
+        claims = self._replayer.claims
+        if claims is None or self._options.not_done_at is None:
+            return
+        consumer = self._status.consumer
+        past = PastFailures(self._letters, self._sessions, consumer, noted)
+        release = partial(
+            claims.release,
+            consumer=consumer,
+            claimant=past.consumer,
+            key=key,
+            # An undecodable body raises here, before the claim is changed.
+            message=self._decoder.readers[self._consumer](item),
+            started_at=self._options.not_done_at,
+        )
+        self._in_transaction(release)
+
+    def _judge_duplicate(self) -> ReplayResult:
+        """Report whether the marker proves that this very message was applied."""
+        if broke_atomicity(self._row):
+            return UNVERIFIED  # The marker was committed after the state was read.
+        was_accepted = self._status.state is State.MISMATCH
+        if not was_accepted and self._letters.keys.removed_fields(self._row):
+            return AMBIGUOUS
+        if self._letters.fingerprints:
+            select = self._replayer.messages.letters.select
+            find_row = partial(select, fields=["id"], ids=[self._row["id"]])
+            if self._in_transaction(find_row):  # The consumer has kept it.
+                return INCOMPARABLE
+        return OUTCOME_RESULTS["duplicate"]
+
+    def _reject_waiting(self, error: Undecodable) -> None:
+        if self._replayer.holds_items:
+            reject = partial(
+                reject_waiting,
+                letters=self._letters,
+                letter_id=self._row["id"],
+                error=error,
+            )
+            self._in_transaction(reject)
+
+    def _in_transaction(self, work: Callable[[Connection], _T]) -> _T:
+        return in_transaction(self._letters.inbox, self._sessions, work)

@@ -1,0 +1,225 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Process each message once, by committing its marker and its effect together.
+
+A marker is a row in the inbox table that records that a consumer has processed a
+message. The claim is the INSERT of that row, and the effect is what the handler writes.
+A unique key lets only one delivery of a message succeed with its claim.
+"""
+
+from collections.abc import Callable
+from typing import Any, Generic, NamedTuple, TypeVar
+
+from sqlalchemy import Connection, Insert, Select, Update
+from sqlalchemy.orm import Session
+
+from ..definition import Aliased, Codec, Inbox, Key, Step
+from ..errors import AtomicityError, RefusedWithoutMarker
+from ..faults import Fault
+from ..guards.guard import Guard
+from ..guards.other_sessions import UNCOMMITTED_WRITES, OtherSessions
+from ..markers import expect_none, read_marker, store_result
+from ..outcomes import Report
+from .flavor import IS_ASYNC
+from .transactions import (
+    Transaction,
+    check_isolation_level,
+    commit,
+    transaction,
+    wait_for_standby,
+)
+
+_M = TypeVar("_M")
+_R = TypeVar("_R")
+_S = TypeVar("_S", bound=Session)
+
+# The errors that a claim can get when another delivery with the same key came first.
+_CONFLICTS = {Fault.UNIQUE_OURS, Fault.UNIQUE_OTHER, Fault.RETRY, Fault.LOCK_WAIT}
+
+
+class _Conflict(NamedTuple):
+    """The reason why a claim wrote no marker."""
+
+    error: Exception
+    timed_out: bool = False  # while it waited for the lock of another delivery
+
+
+class Marking(Generic[_S, _R]):
+    """The transactions on the marker of one message and one consumer.
+
+    `consumer` is stored in the marker, so every message is new to a different name.
+    With an empty name, no marker is written and the handler always runs. Without a
+    `codec`, the handler must return None.
+    """
+
+    def __init__(
+        self,
+        inbox: Inbox,
+        sessions: Callable[[], _S],
+        consumer: str,
+        key: Key,
+        fingerprint: str | None = None,
+        codec: Codec[_R] | None = None,
+    ) -> None:
+        self.inbox = inbox
+        self.sessions = sessions
+        self.consumer = consumer
+        self.key = key
+        self.fingerprint = fingerprint
+        self.codec = codec
+        self._values = inbox.values(consumer, key)
+
+    def consume(
+        self,
+        message: _M,
+        handler: Callable[[_S, _M], _R],
+        step: Step | None = None,
+    ) -> Report[_R]:
+        """Run `handler` unless the consumer has already processed the message.
+
+        Raises AtomicityError, RefusedWithoutMarker, or the error of the handler, a
+        flush or the commit, each after a rollback. Do not acknowledge in that case.
+        """
+        attempt = self._attempt(message, handler, step)
+        if isinstance(attempt, Exception):
+            # The conflicting marker may have been rolled back or purged, so retry once.
+            attempt = self._attempt(message, handler, step)
+        if not isinstance(attempt, Exception):
+            if attempt.status == "parked" and step is None and self.inbox.leases:
+                # The consumer had an external effect. If its claim was released, that
+                # effect did not happen, and this transaction can take its place.
+                step = self.inbox.leases.complete_released(self.inbox)
+                return self.consume(message, handler, step)
+            return attempt
+        if self.inbox.classifier.diagnose(attempt) is Fault.RETRY:
+            raise attempt
+        error = RefusedWithoutMarker(
+            f"{self.consumer}, {self.key}: the claim was rejected, but no marker "
+            "exists. Check the inbox table for a trigger, a rule, a lagging sequence "
+            "or another unique key."
+        )
+        error.__context__ = attempt  # shown in the traceback, but ignored by classify()
+        raise error
+
+    def find(self, *, before_claim: bool = False) -> Report[_R] | None:
+        """Look up the message's committed marker. Return None if there is none.
+
+        `before_claim` is for `fast_path`, where no claim has waited for other writers.
+        """
+        with transaction(self.inbox, self.sessions) as begun:
+            _, connection, guard = begun
+            if before_claim:
+                check_isolation_level(connection)
+            return self._read(begun, guard.backend.find)
+
+    def _attempt(
+        self, message: _M, handler: Callable[[_S, _M], _R], step: Step | None
+    ) -> Report[_R] | Exception:
+        """Claim the message, run `handler` and commit.
+
+        Returns the claim's error if the claim was rejected and no marker was found.
+        """
+        with transaction(self.inbox, self.sessions) as begun:
+            _, connection, guard = begun
+            conflict = self._claim(connection, guard, self._values, step)
+            if conflict is None:
+                if step is None and isinstance(self.key, Aliased):
+                    alias = self.inbox.values(self.consumer, self.key.alias)
+                    if self._claim(connection, guard, alias) is not None:
+                        # Roll back. The redelivery finds the other delivery's marker.
+                        return Report("in progress")
+                return self._process(begun, message, handler)
+            # Unless the claim raised, some databases need no second transaction.
+            lookup = guard.backend.find_after_claim
+            if lookup is not None and not guard.unfinished:
+                existing = self._read(begun, lookup)
+                if existing is not None:
+                    return existing
+        if conflict.timed_out:
+            return Report("in progress")
+        return self._explain(conflict.error)
+
+    def _claim(
+        self,
+        connection: Connection,
+        guard: Guard,
+        values: dict[str, object],
+        step: Step | None = None,
+    ) -> _Conflict | None:
+        """Write the marker. Return None on success, or the conflict that stopped it."""
+        if not self.consumer:
+            return None  # a naturally idempotent consumer needs no marker
+        guard.marker = {**values}
+        if self.inbox.fingerprint:
+            guard.marker[self.inbox.fingerprint] = self.fingerprint
+        statement: Insert | Update = guard.backend.claim
+        if step:
+            statement = step.statement[guard.database]
+            guard.marker |= step.values
+        try:
+            wrote = guard.database.claim(connection, guard, statement)
+        except Exception as error:  # a handle_error listener can replace the DBAPIError
+            fault = self.inbox.classifier.diagnose(error)
+            if fault in _CONFLICTS:
+                return _Conflict(error, timed_out=fault is Fault.LOCK_WAIT)
+            raise
+        return None if wrote else _Conflict(RefusedWithoutMarker())
+
+    def _process(
+        self,
+        begun: Transaction[_S],
+        message: _M,
+        handler: Callable[[_S, _M], _R],
+    ) -> Report[_R]:
+        """Run the handler of a claimed message, and commit."""
+        session, connection, guard = begun
+        if guard.uses_savepoint:
+            guard.database.set_savepoint(connection)
+        author = (self.consumer, self.key)
+        others = OtherSessions(self.inbox, guard.session, author, is_async=IS_ASYNC)
+        with others:
+            result = handler(session, message)
+        if others.have_uncommitted_writes():
+            self._reject_other_writes(session, others)
+        if self.codec is None:
+            expect_none(self.inbox, result)
+        guard.check()
+        if self.codec:
+            text = self.codec.dump(result)
+            connection.execute(store_result(self.inbox, self._values, text))
+        commit(session, guard)
+        return Report("processed", result)
+
+    def _reject_other_writes(self, _session: Session, others: OtherSessions) -> None:
+        if self.inbox.rejects_other_sessions:
+            others.roll_back()
+            raise AtomicityError(UNCOMMITTED_WRITES)
+        self.inbox.log.warning(
+            "%s, %r: %s", self.consumer, self.key, UNCOMMITTED_WRITES
+        )
+
+    def _explain(self, conflict: Exception) -> Report[_R] | Exception:
+        """Return the outcome of a rejected claim, or an error if it has no marker."""
+        # A trigger or another unique key can also reject the claim of a new message, so
+        # only a committed marker proves that the message is a duplicate.
+        try:
+            return self.find() or conflict
+        except Exception as error:
+            if not self.inbox.lookup_takes_locks:
+                raise
+            # A locking read can time out or deadlock, like the claim.
+            fault = self.inbox.classifier.diagnose(error)
+            if fault is Fault.LOCK_WAIT:
+                return Report("in progress")
+            if fault is Fault.RETRY:
+                return error
+            raise
+
+    def _read(self, begun: Transaction[_S], lookup: Select[Any]) -> Report[_R] | None:
+        """Report the marker that `lookup` finds, once any standby has it too."""
+        session, connection, guard = begun
+        rows = connection.execute(lookup, self._values)
+        marker = rows.mappings().first()
+        if marker is None:
+            return None
+        wait_for_standby(session, guard, marker)
+        return read_marker(self.inbox, marker, self.fingerprint, self.codec)

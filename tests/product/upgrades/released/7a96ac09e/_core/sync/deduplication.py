@@ -1,0 +1,63 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""The context manager of `transaction: caller`."""
+
+from typing import Any, NoReturn, cast
+
+from sqlalchemy.orm import Session, scoped_session
+
+from ..caller.block import Block, Deduplicator
+from ..definition import Key
+
+AnySession = Session | scoped_session[Any]
+
+
+class Deduplication:
+    """A context manager that yields True for a new message, and False for a duplicate.
+
+    It never commits. An exception undoes the marker and the block's writes. If the
+    whole transaction is lost, the session cannot commit until it is rolled back.
+    """
+
+    _block: Block
+    _scoped: scoped_session[Any] | None = None
+
+    def __init__(
+        self, deduplicator: Deduplicator, session: AnySession, consumer: str, key: Key
+    ) -> None:
+        current = cast("object", session)
+        # A listener on a scoped session would apply to every session of its factory.
+        if isinstance(session, scoped_session):
+            self._scoped = session
+            current = session()
+        if not isinstance(current, Session):
+            raise TypeError(f"session must be of type Session, got {session!r}")
+        if not isinstance(key, deduplicator.key_class):
+            raise TypeError(f"key must be of type MessageKey, got {key!r}")
+        self._deduplicator = deduplicator
+        self._session = current
+        self._marker = deduplicator.inbox.values(consumer, key)
+
+    def __bool__(self) -> NoReturn:
+        """Reject `if deduplicate_...():`, which would treat every message as new."""
+        raise TypeError("use `with deduplicate_...(session, key) as is_new:`")
+
+    def __enter__(self) -> bool:
+        return self._enter(self._session)
+
+    def __exit__(
+        self, kind: object, error: BaseException | None, traceback: object
+    ) -> None:
+        try:
+            self._exit(self._session, error)
+        finally:
+            # After remove() in the block, the caller's commit would use a new session.
+            if self._scoped is not None and self._scoped() is not self._session:
+                self._scoped.remove()
+                self._scoped.registry.set(self._session)
+
+    def _enter(self, session: Session) -> bool:
+        self._block = Block(self._deduplicator, session, self._marker)
+        return self._block.enter()
+
+    def _exit(self, _session: Session, error: BaseException | None) -> None:
+        self._block.exit(error)

@@ -1,0 +1,164 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""The steps of a pipeline that depend on the spec. The generated code chooses them."""
+
+from collections.abc import Sequence
+from contextlib import AbstractContextManager
+from logging import INFO, Logger
+from typing import Any, Generic, NamedTuple, Protocol, TypeAlias, TypeVar
+
+from ...decoding.decoder import Decoder
+from ...decoding.delivery import Delivery
+from ...decoding.errors import Undecodable
+from ...decoding.items import Item
+from ...definition import Key
+from ...deliveries.counters import REASON_HEADER
+from ...deliveries.decisions import LEFT_TO_OTHER_COPIES, Action, Decision
+from ...deliveries.rules import Ending, Handled
+from ...text import printable
+from ..sessions import Factory
+
+_K = TypeVar("_K", bound=Key)
+
+# The generated `Sessions`: a Factory that may have to return the application's class.
+# A transport's entry point requires it, and the pipeline only passes it on.
+AppSessions: TypeAlias = Any
+
+
+class Observer(Protocol):
+    """Records the outcome of each message. See features/telemetry.py."""
+
+    def record(self, key: object, started: float, outcome: str) -> None:
+        """Record an outcome. `started` is a value of perf_counter()."""
+        ...
+
+    def record_error(self, key: object, started: float, error: BaseException) -> None:
+        """Record a delivery that raised `error`."""
+        ...
+
+    def muted(self) -> AbstractContextManager[None]:
+        """Keep the consumer from recording an outcome, which may not be final."""
+        ...
+
+
+class Call(NamedTuple, Generic[_K]):
+    """One request of a transport, with what every step needs to serve it."""
+
+    sessions: Factory
+    consumer: str  # the name in the spec
+    backfill: bool
+    decoder: Decoder[_K]
+    observer: Observer
+    log: Logger
+    processed_log: Logger
+
+    def lacks_key(self, item: Item) -> bool:
+        """Return whether the item will be dead-lettered without a key."""
+        if self.ignores(item):
+            return False
+        try:
+            self.decoder.key_of(item)
+        except Undecodable:
+            return True
+        return False
+
+    def ignores(self, item: Item) -> bool:
+        """Return whether the item has a type, and the consumer ignores it."""
+        try:
+            return bool(self.decoder.ignored_types(self.consumer, item))
+        except Undecodable:
+            return False
+
+    def acknowledge(self, key: _K | None, reason: str) -> Decision:
+        """Log a message that is finished, and so needs no counters or delay."""
+        self.report(INFO, key, reason, Action.ACKNOWLEDGE)
+        return Decision(Action.ACKNOWLEDGE, 0, {REASON_HEADER: reason})
+
+    def report_refusal(self, key: _K | None, started: float, refusal: Decision) -> None:
+        """Log and record a delivery that gets no attempt. A decoder's has no `key`."""
+        subject = f"{self.consumer}, {printable(key)}"
+        if key is None:
+            subject = f"{self.consumer}: decoding never finished"
+        if refusal is LEFT_TO_OTHER_COPIES:
+            self.observer.record(key, started, "in_progress")
+            self.log.warning(
+                "%s: stored, and left to the copies that are running. If they have "
+                "crashed, `dead-letters check` reports it.",
+                subject,
+            )
+        else:
+            self.observer.record(key, started, "failed")
+            self.log.error("%s: dead letter", subject)
+
+    def report(
+        self,
+        level: int,
+        key: _K | None,
+        reason: str,
+        action: Action,
+        trace: Exception | None = None,
+    ) -> None:
+        """Log what becomes of a message, with the traceback of `trace`."""
+        if not self.log.isEnabledFor(level):
+            return
+        # The record still goes to `log`, so that the application's filters apply.
+        if reason == "processed" and not self.processed_log.isEnabledFor(level):
+            return
+        details = (self.consumer, printable(key), reason, action.value)
+        self.log.log(level, "%s, %s: %s: %s", *details, exc_info=trace, stacklevel=2)
+
+
+class Attempt(Protocol[_K]):
+    """One attempt at one message. It counts the failures, and applies the limits."""
+
+    call: Call[_K]
+    number: int  # 1 for a first delivery
+
+    def admit(self, key: _K) -> Decision | None:
+        """Raise, or return the final decision, if the handler must not run."""
+        ...
+
+    def consume(self, key: _K, item: Item) -> Handled:
+        """Decode the message, and run the consumer."""
+        ...
+
+    def conclude(self, key: _K | None, ending: Ending) -> Decision:
+        """Count and log a failure. `key` is None if it could not be read."""
+        ...
+
+
+class Attempts(Protocol[_K]):
+    """Starts attempts. See header_attempts.py and table_attempts.py."""
+
+    def start(self, call: Call[_K], delivery: Delivery) -> Attempt[_K]:
+        """Return the next attempt at a message."""
+        ...
+
+    def has_recorded_end(
+        self, sessions: Factory, consumer: str, delivery: Delivery
+    ) -> bool:
+        """Return whether the last attempt at a delivery is known to have ended."""
+        ...
+
+
+class Splitter(Protocol[_K]):
+    """Finds a delivery's messages, which can fail or crash before any key is known."""
+
+    def split(self, call: Call[_K], delivery: Delivery) -> Sequence[Item] | Decision:
+        """Return the items, or the final decision if decoding must not be tried."""
+        ...
+
+    def finish(self, call: Call[_K], delivery: Delivery, decision: Decision) -> None:
+        """Clean up after the items have been handled."""
+        ...
+
+
+class Lookup(Protocol[_K]):
+    """A search for markers before the handler runs."""
+
+    def applies_to(self, call: Call[_K], item: Item) -> bool:
+        """Return whether the message needs the search, and so cannot join a batch."""
+        ...
+
+    def run(self, call: Call[_K], item: Item, key: _K) -> _K:
+        """Search if necessary, and return the key under which to claim the message."""
+        ...

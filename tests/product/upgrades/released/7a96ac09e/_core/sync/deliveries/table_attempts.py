@@ -1,0 +1,164 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Counts failures in the dead-letter table, which also keeps the messages.
+
+A failed message is stored in the table, and retried until it is dead.
+"""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from logging import ERROR, INFO
+from typing import Generic, TypeVar
+
+from ...decoding.delivery import Delivery
+from ...decoding.items import Item
+from ...definition import Key
+from ...deliveries.counters import (
+    ATTEMPTS_HEADER,
+    REASON_HEADER,
+    UNREVERTED_HEADER,
+    attempts_of,
+    read_counter,
+)
+from ...deliveries.decisions import LEFT_TO_OTHER_COPIES, Action, Decision
+from ...deliveries.rules import Ending, Handled
+from ...letters.failure import Failure, Noted, Unfinished
+from ...text import describe, printable
+from ..sessions import Factory
+from . import unfinished
+from .failures import Failures
+from .steps import AppSessions, Call
+
+_K = TypeVar("_K", bound=Key)
+
+
+@dataclass(frozen=True)
+class TableAttempts(Generic[_K]):
+    """The consumers of an inbox with a dead-letter table."""
+
+    consumers: Mapping[str, Callable[[AppSessions, _K, Item, Noted | None], Handled]]
+    failures: Failures[_K]
+    # Whether a framework receives the decisions, instead of the `run` command.
+    in_framework: bool = False
+
+    def start(self, call: Call[_K], delivery: Delivery) -> "TableAttempt[_K]":
+        """Return the next attempt at a message."""
+        return TableAttempt(self, call, delivery)
+
+    def has_recorded_end(
+        self, sessions: Factory, consumer: str, delivery: Delivery
+    ) -> bool:
+        """Return whether the table shows that the last attempt has ended."""
+        return unfinished.has_recorded_end(self.failures, sessions, consumer, delivery)
+
+    @property
+    def action_when_stored(self) -> Action:
+        """The action for a message that is dead-lettered in the table."""
+        if self.in_framework:
+            # Reporting it as a success would start any tasks that depend on it.
+            return Action.DEAD_LETTER
+        return Action.ACKNOWLEDGE  # the broker can discard its copy
+
+    def refusal(self, noted: Failure) -> Decision | None:
+        """Return the decision for a message that gets no further attempt."""
+        if isinstance(noted, Unfinished):
+            return LEFT_TO_OTHER_COPIES
+        if noted.exhausted and not self.in_framework:
+            return _leave_to_broker("too many failed deliveries")
+        return Decision(self.action_when_stored, 0, {}) if noted.dead else None
+
+
+class TableAttempt(Generic[_K]):
+    """An attempt that is counted in advance if the previous one may have crashed."""
+
+    def __init__(
+        self, attempts: TableAttempts[_K], call: Call[_K], delivery: Delivery
+    ) -> None:
+        self.call = call
+        self.number = attempts_of(delivery) + 1
+        self._attempts = attempts
+        self._delivery = delivery
+        self._noted: Failure | None = None
+        # A crash since then would have raised the number, and must stay counted.
+        unreverted = read_counter(delivery, UNREVERTED_HEADER)
+        self._is_unreverted = 0 < unreverted == self.number - 1
+
+    def admit(self, key: _K) -> Decision | None:
+        """Count a redelivery, and return the decision if it is past the limit."""
+        if self.number <= 1:
+            return None
+        body, headers, _ = self._delivery
+        self._noted = self._attempts.failures.note_delivery(
+            self.call.sessions,
+            self.call.consumer,
+            key,
+            body,
+            headers,
+            revert_previous=self._is_unreverted,
+        )
+        self._is_unreverted = False
+        return self._attempts.refusal(self._noted)
+
+    def consume(self, key: _K, item: Item) -> Handled:
+        """Decode the message, and run the consumer."""
+        deliver = self._attempts.consumers[self.call.consumer]
+        return deliver(self.call.sessions, key, item, self._noted)
+
+    def conclude(self, key: _K | None, ending: Ending) -> Decision:
+        """Store a message that was not processed, and log the ending."""
+        level = INFO if ending.error is None else ERROR
+        trace = ending.error if ending.action is Action.RETRY else None
+        try:
+            failure = self._record(key, ending)
+        except Exception as error:
+            ending = self._leave_unstored(ending, error)
+            level = ERROR
+        else:
+            if failure.dead:
+                ending = ending._replace(action=self._attempts.action_when_stored)
+            elif failure.exhausted and self._attempts.in_framework:
+                # There is nowhere else to keep it.
+                ending = ending._replace(action=Action.RETRY)
+            elif failure.exhausted:
+                return _leave_to_broker(ending.reason)
+        self.call.report(level, key, ending.reason, ending.action, trace)
+        headers = self._headers(ending)
+        return Decision(ending.action, ending.delay, headers, ending.is_outage)
+
+    def _record(self, key: _K | None, ending: Ending) -> Failure:
+        body, headers, _ = self._delivery
+        return self._attempts.failures.record_failure(
+            self.call.sessions,
+            self.call.consumer,
+            key,
+            body,
+            headers,
+            ending.cause,
+            was_noted=self._noted is not None,
+        )
+
+    def _leave_unstored(self, ending: Ending, error: Exception) -> Ending:
+        """Keep a message with the broker, because `error` prevented storing it."""
+        is_own_failure = (
+            ending.error is not None and ending.action is not Action.BACK_OFF
+        )
+        self._is_unreverted |= self._noted is not None and not is_own_failure
+        return ending._replace(
+            action=Action.BACK_OFF,
+            reason=f"{ending.reason}; {describe(error)}",
+            is_outage=self._attempts.failures.causes.is_transient(error),
+        )
+
+    def _headers(self, ending: Ending) -> dict[str, object]:
+        headers: dict[str, object] = {
+            ATTEMPTS_HEADER: self.number,
+            REASON_HEADER: printable(ending.reason),
+        }
+        if self._is_unreverted:
+            headers[UNREVERTED_HEADER] = self.number
+        return headers
+
+
+def _leave_to_broker(reason: str) -> Decision:
+    """Send a message that the table cannot hold to the broker's dead letters."""
+    reason = printable(f"too large for the dead-letter table: {reason}")
+    return Decision(Action.DEAD_LETTER, 0, {ATTEMPTS_HEADER: 0, REASON_HEADER: reason})

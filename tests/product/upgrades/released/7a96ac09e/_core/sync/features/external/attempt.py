@@ -1,0 +1,90 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Acquires a claim before the handler runs, and releases it if the handler fails."""
+
+from ....features.external.leases import Found
+from ....outcomes import Report
+from ....text import describe
+from .lease import BaseClaim, find_tenant
+
+
+class Attempt:
+    """The lifecycle methods of a claim, which handlers must not call."""
+
+    def __init__(self, claim: BaseClaim) -> None:
+        self._claim = claim
+        self._lease = claim.lease
+        self._policy = claim.lease.policy
+        self._effects = claim.lease.effects
+        self._log = self._effects.inbox.log
+        self._may_be_done = False  # whether an earlier attempt had an unknown result
+
+    def acquire(self) -> Report[None]:
+        """Try to claim the message. The status is "processed" on success."""
+        lease = self._lease
+        if self._effects.tenant_keys:
+            tenant = find_tenant(self._effects.inbox, lease.sessions)
+            self._claim.idempotency_key = lease.idempotency_key(tenant)
+        statement = self._effects.statements.claim
+        report = lease.write(statement, self._policy.lease, self._stored_key())
+        while (found := lease.found(report)) and found.is_expired:
+            report = self._take_over(found)
+        return report
+
+    def release(self, error: Exception) -> None:
+        """End the lease after the handler raised `error`."""
+        # A lease of 0 expires now, with an unknown result. None stores NULL, which
+        # records that no attempt has had an effect.
+        seconds: int | None = 0
+        state = self._policy.on_unknown
+        if isinstance(error, self._effects.not_applied):
+            state = "in progress"
+            if not self._may_be_done:
+                seconds = None
+        change = self._effects.statements.change
+        try:
+            self._lease.write(change, seconds, {"new_state": state})
+        except Exception as release_error:
+            # The lease expires by itself, and the caller needs the handler's error.
+            reason = describe(release_error)
+            self._log.warning("%s: release failed: %s", self._lease.label, reason)
+
+    def _take_over(self, found: Found) -> Report[None]:
+        """Take over an expired or released claim, or park or fail it by the policy."""
+        lease = self._lease
+        state = self._state_after_takeover(found)
+        will_retry = state == "in progress"
+        self._claim.attempt = (found.attempt or 0) + 1
+        if found.idempotency_key:
+            self._claim.idempotency_key = found.idempotency_key
+        elif found.attempt and self._effects.tenant_keys:
+            # Releases that did not store the key computed it without the tenant.
+            self._claim.idempotency_key = lease.idempotency_key()
+        self._may_be_done = found.leased_until is not None
+        if self._may_be_done:
+            self._log.warning(
+                "%s: the previous attempt's result is unknown; setting the state to %r",
+                lease.label,
+                state,
+            )
+        values = {"token": found.token, "new_token": lease.token, "new_state": state}
+        report = lease.write(
+            self._effects.statements.take_over,
+            self._policy.lease if will_retry else 0,
+            values | self._stored_key(),
+        )
+        if report.status == "processed" and not will_retry:
+            return Report("parked")
+        return report
+
+    def _state_after_takeover(self, found: Found) -> str:
+        if found.leased_until is None:  # released, because the effect did not happen
+            return "in progress"
+        state = self._policy.on_unknown
+        window = self._policy.window
+        if state == "in progress" and window and found.now - found.received_at > window:
+            # The service has forgotten the key, so a retry could repeat the effect.
+            return "parked"
+        return state
+
+    def _stored_key(self) -> dict[str, str]:
+        return {self._effects.leases.idempotency_key.name: self._claim.idempotency_key}

@@ -1,0 +1,104 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Deletes the row of a redelivered message once the message is processed."""
+
+from collections.abc import Callable
+from functools import partial
+from typing import Generic, TypeVar
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from ...definition import Key
+from ...letters.failure import AmbiguousLetter, MismatchLetter, Noted
+from ...letters.status import ATOMICITY_ERRORS, MISMATCH
+from ...letters.store import DeadLetters
+from ...outcomes import Report
+from ..maintenance import in_transaction
+from ..sessions import Factory
+from .writes import write_with_retries
+
+_K = TypeVar("_K", bound=Key)
+_S = TypeVar("_S", bound=Session)
+_M = TypeVar("_M")
+_R = TypeVar("_R")
+
+
+class PastFailures(Generic[_K]):
+    """The row that counted a delivery's earlier failures, if it is `noted`.
+
+    `consumer` is the stored name. `content` is the message's key and fingerprint, if
+    its consumer compares content.
+    """
+
+    def __init__(
+        self,
+        letters: DeadLetters[_K],
+        sessions: Factory,
+        consumer: str,
+        noted: Noted | None,
+        content: tuple[_K, str] | None = None,
+    ) -> None:
+        self._letters = letters
+        self._sessions = sessions
+        self._noted = noted
+        self._content = content
+        self._accepted_as: str | None = None
+        if noted is not None and letters.fingerprints:
+            self._accepted_as = letters.fingerprints.accepted_consumer(consumer, noted)
+        self.consumer = self._accepted_as or consumer  # the name to write in the marker
+
+    def delete_with(self, handler: Callable[[_S, _M], _R]) -> Callable[[_S, _M], _R]:
+        """Wrap `handler` so that its transaction also deletes the row."""
+        if self._noted is None:
+            return handler
+        delete = self._letters.delete(self._noted.letter)
+        bind = self._letters.inbox.bind
+
+        def delete_and_handle(session: _S, message: _M) -> _R:
+            connection = session.connection(bind_arguments=dict(bind))
+            connection.execute(delete)
+            return handler(session, message)
+
+        return delete_and_handle
+
+    def delete_if_done(self, report: Report[_R]) -> Report[_R]:
+        """Delete the row if another delivery processed the message."""
+        if self._noted is not None and self._is_done(report):
+            is_proven = self._proven_rows(report)
+            delete = self._letters.delete(self._noted.letter).where(is_proven)
+            write_with_retries(
+                self._letters.inbox,
+                self._sessions,
+                lambda connection: connection.execute(delete),
+            )
+        return report
+
+    def _is_done(self, report: Report[_R]) -> bool:
+        if report.status == "lease lost":
+            # With a `retry_after`, the worker that took over has not finished.
+            return report.retry_after is None
+        is_unproven = isinstance(self._noted, MismatchLetter | AmbiguousLetter)
+        return report.status == "duplicate" and not is_unproven
+
+    def _proven_rows(self, report: Report[_R]) -> sa.ColumnElement[bool]:
+        """Return the condition under which the marker proves the row's effect."""
+        letters = self._letters
+        column = letters.column
+        broke_atomicity = sa.or_(*map(column.error_class.endswith, ATOMICITY_ERRORS))
+        is_proven: sa.ColumnElement[bool] = (
+            column.error_class.is_(None) | ~broke_atomicity
+        )
+        if self._accepted_as:
+            return is_proven
+        is_proven &= column.reason != MISMATCH
+        if letters.fingerprints and self._content and report.status == "duplicate":
+            key, fingerprint = self._content
+            covered_rows = partial(
+                letters.fingerprints.covered_rows,
+                letters=letters,
+                consumer=self.consumer,
+                key=key,
+                fingerprint=fingerprint,
+            )
+            is_proven &= in_transaction(letters.inbox, self._sessions, covered_rows)
+        return is_proven

@@ -1,0 +1,31 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Runs the inbox's own work, which involves no handler, in short transactions."""
+
+from collections.abc import Callable
+from typing import TypeVar
+
+from sqlalchemy import Connection
+
+from ...definition import Inbox
+from ..flavor import core_connection
+from ..sessions import Factory, open_session
+
+_T = TypeVar("_T")
+
+
+def in_transaction(
+    inbox: Inbox, sessions: Factory, work: Callable[[Connection], _T]
+) -> _T:
+    """Run `work` in a new transaction on the inbox's database, and commit."""
+    with open_session(inbox, sessions) as session, session.begin():
+        database = inbox.backend(inbox.bind_of(session).dialect).database
+        options: dict[str, str] = {}
+        if database.has_read_committed:
+            options["isolation_level"] = "READ COMMITTED"
+        connection = session.connection(
+            bind_arguments=dict(inbox.bind), execution_options=options
+        )
+        result = work(connection)
+        with database.confirming_commit(session, core_connection(connection)):
+            session.commit()
+        return result

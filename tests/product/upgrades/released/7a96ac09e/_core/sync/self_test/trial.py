@@ -1,0 +1,114 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""A new message on a test database, and the rows that the checks leave for it."""
+
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from typing import Generic, TypeVar
+from uuid import UUID, uuid4
+
+import sqlalchemy as sa
+from sqlalchemy import Engine, create_engine
+from sqlalchemy.exc import DBAPIError
+from sqlalchemy.orm import Session
+
+from ...definition import Inbox, Key
+from ..sessions import Factory, open_session
+
+_K = TypeVar("_K", bound=Key)
+_T = TypeVar("_T")
+
+# Makes a second delivery give up quickly instead of blocking.
+SHORT_LOCK_TIMEOUT = {
+    "mariadb": "SET innodb_lock_wait_timeout = 1",
+    "mssql": "SET LOCK_TIMEOUT 100",
+    "mysql": "SET innodb_lock_wait_timeout = 1",
+    "postgresql": "SET lock_timeout = '100ms'",
+    "sqlite": "PRAGMA busy_timeout = 100",
+}
+
+
+def new_engine(url: str) -> Engine:
+    """Return an engine that keeps no connection from one step to the next."""
+    return create_engine(url, poolclass=sa.NullPool)
+
+
+class Trial(Generic[_K]):
+    """A message whose key is derived from a UUID, by default a new one."""
+
+    def __init__(
+        self,
+        inbox: Inbox,
+        sessions: Factory,
+        key_of: Callable[[UUID], _K],
+        message: str = "",
+    ) -> None:
+        self.inbox = inbox
+        self.sessions = sessions
+        self.message = UUID(message) if message else uuid4()
+        self.key = key_of(self.message)
+        values = self.key.columns().items()
+        self.matches_key = [inbox.table.c[name] == value for name, value in values]
+
+    def create_table(self) -> None:
+        """Create the inbox table in a temporary database."""
+        self._in_transaction(self.inbox.table.create)
+
+    def table_error(self) -> str | None:
+        """Return the database's error if the inbox table cannot be read."""
+        try:
+            self.stored_rows()
+        except DBAPIError as error:
+            return str(error.orig)
+        return None
+
+    def stored_rows(self) -> list[str]:
+        """List the rows: a marker by its consumer, and an effect as "effect"."""
+        consumer = self.inbox.table.c[self.inbox.consumer]
+        query = sa.select(consumer).where(*self.matches_key)
+        names = self._in_transaction(lambda connection: connection.scalars(query).all())
+        return sorted(name.split()[0] for name in names)
+
+    def expect_rows(self, *rows: str) -> None:
+        """Fail unless `stored_rows()` are these."""
+        expect(self.stored_rows(), list(rows))
+
+    def close(self) -> None:
+        """Delete the message's rows."""
+        self._in_transaction(self._delete_rows)
+
+    def _delete_rows(self, connection: sa.Connection) -> None:
+        # Deleting by id avoids locking the rows of a concurrent test.
+        id_column = self.inbox.table.c[self.inbox.id]
+        ids = connection.scalars(sa.select(id_column).where(*self.matches_key)).all()
+        connection.execute(sa.delete(self.inbox.table).where(id_column.in_(ids)))
+
+    def _in_transaction(self, work: Callable[[sa.Connection], _T]) -> _T:
+        def on_connection(session: Session) -> _T:
+            return work(session.connection())
+
+        def begin() -> _T:
+            with (
+                open_session(self.inbox, self.sessions) as session,
+                session.begin(),
+            ):
+                return on_connection(session)
+
+        return begin()
+
+
+def expect(found: object, expected: object) -> None:
+    """Fail unless the values are equal."""
+    if found != expected:
+        raise AssertionError(f"expected {expected!r}, but found {found!r}")
+
+
+@contextmanager
+def expect_error(expected: type[Exception], text: str = "") -> Generator[None]:
+    """Fail unless the block raises this error, with `text` in its message."""
+    try:
+        yield
+    except expected as error:
+        if text not in str(error):
+            raise
+        return
+    raise AssertionError(f"expected {expected.__name__}, but nothing was raised")

@@ -1,0 +1,119 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Create sessions from a factory, a scoped session or an engine."""
+
+from collections.abc import Callable, Generator
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from functools import cache
+from typing import Any, Generic, TypeVar, cast
+
+from sqlalchemy import Engine, orm
+from sqlalchemy.orm import Session, scoped_session, sessionmaker
+
+from ..definition import Inbox
+from ..errors import AtomicityError
+
+_S = TypeVar("_S", bound=Session)
+_T = TypeVar("_T")
+Factory = Callable[[], Session]
+
+
+class LazyFactory(Generic[_S]):
+    """A session factory that is loaded on first use."""
+
+    def __init__(self, load: Callable[[], Callable[[], _S]]) -> None:
+        self.load = cache(load)
+
+    def __call__(self) -> _S:
+        """Return a session from the loaded factory."""
+        return self.load()()
+
+
+def sessions_for(inbox: Inbox, engine: Engine | None) -> sessionmaker[Any]:
+    """Return a new factory of the inbox's class of sessions."""
+    if inbox.session_class:
+        return sessionmaker(engine, class_=inbox.session_class())
+    return sessionmaker(engine)
+
+
+def as_scoped(sessions: object) -> scoped_session[Any] | None:
+    """Return the scoped session behind `sessions`, if there is one."""
+    if issubclass(type(sessions), LazyFactory):
+        sessions = cast("LazyFactory[Any]", sessions).load()
+    is_scoped = issubclass(type(sessions), scoped_session)
+    return cast("scoped_session[Any]", sessions) if is_scoped else None
+
+
+def unscoped(sessions: Callable[[], _S]) -> Callable[[], _S]:
+    """Return a factory of new sessions, which the application's code does not share."""
+    # A proxy of a scoped session has this attribute too.
+    return getattr(as_scoped(sessions) or sessions, "session_factory", sessions)
+
+
+def ensure_context(inbox: Inbox) -> AbstractContextManager[None]:
+    """Enter the application's context, unless there is none or it has been entered."""
+    return inbox.context.ensure() if inbox.context else nullcontext()
+
+
+@contextmanager
+def never_suppressing(
+    manager: AbstractContextManager[_T],
+) -> Generator[_T]:
+    """Enter one of the application's context managers, which must not hide an error."""
+    failure: BaseException | None = None
+    with manager as entered:
+        try:
+            yield entered
+        except BaseException as error:
+            failure = error
+            raise
+    if failure is not None:
+        raise failure
+
+
+@contextmanager
+def open_session(inbox: Inbox, sessions: Factory) -> Generator[Session]:
+    """Open a new session for work that involves no handler."""
+    with (
+        ensure_context(inbox),
+        never_suppressing(unscoped(sessions)()) as session,
+    ):
+        yield session
+
+
+def engine_of(inbox: Inbox, sessions: Factory) -> Engine:
+    """Return the engine of the inbox's database, without connecting."""
+    with open_session(inbox, sessions) as session:
+        return inbox.bind_of(session).engine
+
+
+def check_binds(inbox: Inbox, sessions: Factory) -> None:
+    """Raise AtomicityError if the sessions have `binds` that omit the inbox."""
+    with open_session(inbox, sessions) as session:
+        inbox.check_binds(session)
+
+
+def warn_of_missing_bind(inbox: Inbox, sessions: object) -> None:
+    """Log a warning if a sessionmaker has `binds` that omit the inbox.
+
+    The application may still be setting itself up. So this raises nothing, and leaves
+    alone a factory that is a function or not yet imported, and a routing `get_bind`.
+    """
+    factory: Any = sessions
+    if issubclass(type(sessions), scoped_session):
+        factory = factory.session_factory
+    if type(factory) is not sessionmaker:
+        return
+    plain = cast("sessionmaker[Session]", factory)
+    if not plain.kw.get("binds"):
+        return
+    with suppress(Exception):  # The application's session class may need a request.
+        session = plain()  # It never connects, so there is nothing to close.
+        if type(session).get_bind is not orm.Session.get_bind:
+            return
+        try:
+            inbox.check_binds(session)
+        except AtomicityError as error:
+            inbox.log.warning(
+                "deliveries will fail unless the sessions are configured later: %s",
+                error,
+            )

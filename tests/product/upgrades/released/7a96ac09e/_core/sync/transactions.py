@@ -1,0 +1,233 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Begins, commits and rolls back a guarded transaction."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Generator
+from contextlib import AbstractContextManager, contextmanager
+from functools import lru_cache
+from logging import Logger
+from typing import Generic, TypeVar, cast
+
+from sqlalchemy import Connection, Engine, RowMapping, exc
+from sqlalchemy.orm import Session
+
+from ..databases import check_driver
+from ..definition import Inbox
+from ..errors import AtomicityError
+from ..faults import Fault
+from ..guards import listeners as listeners  # importing it registers them
+from ..guards.guard import Guard, GuardedDatabase
+from ..text import describe
+from .flavor import core_connection, needs_rollback
+from .sessions import ensure_context, never_suppressing
+
+_S = TypeVar("_S", bound=Session)
+Transaction = tuple[_S, Connection, Guard]
+
+
+class TransactionSource(ABC, Generic[_S]):
+    """A session factory that provides the transactions too. See rebound.py."""
+
+    @abstractmethod
+    def __call__(self) -> _S:
+        """Return a new session."""
+
+    @abstractmethod
+    def transaction(self, inbox: Inbox) -> AbstractContextManager[Transaction[_S]]:
+        """Begin a guarded transaction, and roll it back unless the caller commits."""
+
+
+def transaction(
+    inbox: Inbox, sessions: Callable[[], _S]
+) -> AbstractContextManager[Transaction[_S]]:
+    """Begin a new, guarded transaction, and roll it back unless the caller commits."""
+    if isinstance(sessions, TransactionSource):
+        begin = cast("TransactionSource[_S]", sessions).transaction(inbox)
+    else:
+        begin = new_transaction(inbox, sessions)
+    return _in_context(inbox, begin) if inbox.context else begin
+
+
+@contextmanager
+def _in_context(
+    inbox: Inbox, begin: AbstractContextManager[Transaction[_S]]
+) -> Generator[Transaction[_S]]:
+    with ensure_context(inbox), begin as begun:
+        yield begun
+
+
+@contextmanager
+def new_transaction(
+    inbox: Inbox, sessions: Callable[[], _S]
+) -> Generator[Transaction[_S]]:
+    """Implement transaction() with a new session from `sessions`."""
+    if not callable(sessions):
+        raise TypeError(f"sessions must be of type sessionmaker, got {sessions!r}")
+    provided = sessions()
+    manager = cast("AbstractContextManager[_S]", provided)
+    bind = None
+    # Check before entering: closing a scoped session would discard the caller's work.
+    if isinstance(cast("object", provided), Session):
+        bind = _check_session(inbox, provided)
+    else:
+        manager = never_suppressing(manager)
+    with manager as session:
+        if bind is None or session is not provided:  # it was a context manager
+            bind = _check_session(inbox, session)
+        database = inbox.backend(bind.dialect).database
+        assert isinstance(database, GuardedDatabase)
+        warning = None
+        if database.checks_table and isinstance(bind, Engine):
+            warning = _check_table(session, inbox, database, bind)
+        session.begin()
+        connection = session.connection(bind_arguments=dict(inbox.bind))
+        guard = Guard(inbox, session, core_connection(connection))
+        try:
+            yield session, connection, guard
+            if warning is not None:
+                _warn_once(inbox.log, warning)
+            if not guard.committed and connection.in_transaction():
+                _end_uncommitted(session, connection, guard, bind)
+        except Exception as error:
+            _after_error(session, connection, guard, error)
+            raise
+        finally:
+            try:
+                if needs_rollback(session):
+                    _roll_back(inbox, session)
+            finally:
+                guard.close()
+
+
+def commit(session: Session, guard: Guard) -> None:
+    """Commit the marker and the effect, and verify that the COMMIT succeeded."""
+    guard.may_commit = True
+    with guard.database.confirming_commit(guard.session, guard.connection):
+        session.commit()
+    if guard.unfinished or not guard.committed:
+        raise AtomicityError(
+            "session.commit() did not commit the transaction. Check for a session "
+            "subclass or an event listener that skips the commit or hides its error."
+        )
+    guard.inbox.logged_errors.clear()
+
+
+def wait_for_standby(session: Session, guard: Guard, marker: RowMapping) -> None:
+    """Wait until a synchronous standby, if there is one, has the markers just read."""
+    barrier = guard.database.replication_barrier(marker)
+    if barrier is None:
+        return
+    connection = session.connection(bind_arguments=dict(guard.inbox.bind))
+    connection.execute(barrier)
+    if guard.uses_savepoint:  # the guard releases it before COMMIT
+        guard.database.set_savepoint(connection)
+    commit(session, guard)
+
+
+def check_isolation_level(connection: Connection) -> None:
+    """Raise AtomicityError if SQLite's shared cache can expose uncommitted markers."""
+    if connection.dialect.name != "sqlite":
+        return
+    if connection.get_isolation_level() == "READ UNCOMMITTED":
+        raise AtomicityError(
+            "fast_path and batch are unsafe at isolation level READ UNCOMMITTED. Use "
+            "SERIALIZABLE, or disable them.",
+            misconfigured=True,
+        )
+
+
+def _check_session(inbox: Inbox, session: Session) -> Engine | Connection:
+    """Return the session's bind, or raise if it cannot run a transaction of its own."""
+    bind = inbox.bind_of(session)
+    check_driver(inbox.drivers, bind.dialect)
+    for owner in (session, bind):
+        if not isinstance(owner, Engine) and owner.in_transaction():
+            raise AtomicityError(
+                "the session or its connection is already in a transaction. Pass a "
+                "factory that returns a new session bound to an engine. In a test, "
+                "pass the result of this inbox's own `testing.sessions_in`.",
+                misconfigured=True,
+            )
+    if inbox.session_class and not isinstance(session, inbox.session_class()):
+        raise AtomicityError(
+            "the session is not an instance of `app.session_class`. Create the "
+            f"factory with class_={inbox.session_class().__name__}.",
+            misconfigured=True,
+        )
+    if session.twophase:
+        raise AtomicityError(
+            "twophase=True is not supported. Use sessions without two-phase commit.",
+            misconfigured=True,
+        )
+    return bind
+
+
+def _check_table(
+    _session: Session, inbox: Inbox, database: GuardedDatabase, engine: Engine
+) -> str | None:
+    return database.check_table(engine, inbox.table)
+
+
+@lru_cache(maxsize=64)
+def _warn_once(log: Logger, warning: str) -> None:
+    log.warning("%s", warning)
+
+
+def _after_error(
+    session: Session, connection: Connection, guard: Guard, error: Exception
+) -> None:
+    """Report an incomplete deployment, and discard a connection in an unknown state."""
+    if isinstance(error, exc.DBAPIError):
+        _log_if_undeployed(guard, error)
+    if isinstance(error, guard.database.invalidating_errors):
+        connection.invalidate()
+    elif guard.unfinished and not (
+        guard.saw_error or isinstance(error, exc.DBAPIError)
+    ):
+        # Another listener hid a statement's error from the guard. The driver may have
+        # been interrupted, so do not reuse the connection.
+        session.invalidate()
+
+
+def _log_if_undeployed(guard: Guard, error: exc.DBAPIError) -> None:
+    """Log a missing table, column or privilege once until the next commit succeeds."""
+    inbox = guard.inbox
+    text = str(error.orig)
+    if (
+        inbox.classifier.diagnose(error) is Fault.UNDEPLOYED
+        and text not in inbox.logged_errors
+    ):
+        inbox.logged_errors.add(text)
+        inbox.log.error(
+            "%s. Check that the migrations and grants are applied. %s",
+            text,
+            guard.database.grants,
+        )
+
+
+def _roll_back(inbox: Inbox, session: Session) -> None:
+    """Roll back, and discard the connection if the rollback fails."""
+    try:
+        session.rollback()
+    except Exception as error:  # the server may have ended the transaction
+        inbox.log.warning("rollback failed: %s", describe(error))
+        session.invalidate()
+
+
+def _end_uncommitted(
+    session: Session,
+    connection: Connection,
+    guard: Guard,
+    bind: Engine | Connection,
+) -> None:
+    """Roll back with fewer round trips than session.rollback(), where possible."""
+    if roll_back := guard.database.quick_rollback(guard):
+        roll_back(connection)
+    elif guard.database.rolls_back_by_closing and isinstance(bind, Engine):
+        # After session.rollback(), the pool would send another ROLLBACK. A connection
+        # that the session is bound to belongs to the application, and must stay open.
+        try:
+            connection.close()
+        except Exception as error:
+            guard.inbox.log.warning("rollback failed: %s", describe(error))
+        session.close()

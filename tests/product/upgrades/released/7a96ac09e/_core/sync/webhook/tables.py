@@ -1,0 +1,87 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Reports a missing table at startup, before a provider has to resend an event."""
+
+from functools import partial
+from logging import Logger
+
+import sqlalchemy as sa
+from sqlalchemy import Connection, exc
+
+from ...definition import Inbox
+from ...errors import AtomicityError
+from ...faults import Fault
+from ...text import describe, printable
+from ..sessions import Factory, open_session
+from .flavor import run_within
+
+_TIMEOUT_SECONDS = 5
+
+
+def check_tables(inbox: Inbox, sessions: Factory, log: Logger) -> bool:
+    """Log any problem, and return False if the database did not respond in time.
+
+    Nothing is raised: the application's other routes may work without the inbox.
+    """
+    try:
+        # This imports the factory. Another thread could not, while this one is still
+        # importing the application.
+        if not _has_own_connection(inbox, sessions):
+            return True
+    except AtomicityError as error:
+        log.error("events get status 503: %s", error)
+        return True
+    except Exception as error:  # The application may configure its sessions later.
+        log.info("cannot check the inbox's tables: %s", describe(error))
+        return True
+    try:
+        run_within(_TIMEOUT_SECONDS, partial(_read_tables, inbox, sessions, log))
+    except TimeoutError:
+        log.warning(
+            "skipping the startup checks: the database did not respond in %s seconds",
+            _TIMEOUT_SECONDS,
+        )
+        return False
+    except Exception as error:
+        log.warning("cannot check the inbox's tables: %s", describe(error))
+    return True
+
+
+def _has_own_connection(inbox: Inbox, sessions: Factory) -> bool:
+    """Return False if sessions share a connection, as tests and in-memory SQLite do."""
+    with open_session(inbox, sessions) as session:
+        bind = inbox.bind_of(session)
+    return isinstance(bind, sa.Engine) and isinstance(
+        bind.pool, sa.QueuePool | sa.NullPool
+    )
+
+
+def _read_tables(inbox: Inbox, sessions: Factory, log: Logger) -> None:
+    with open_session(inbox, sessions) as session:
+        try:
+            connection = session.connection(bind_arguments=dict(inbox.bind))
+            _log_missing_table(inbox, connection, log)
+        finally:
+            # uWSGI forks without running Python's hooks, so leave nothing in the pool.
+            session.invalidate()
+
+
+def _log_missing_table(inbox: Inbox, connection: Connection, log: Logger) -> None:
+    for table in inbox.table.metadata.tables.values():
+        no_rows = sa.select(sa.text("1")).select_from(table).where(sa.false())
+        try:
+            connection.execute(no_rows)
+        except exc.DBAPIError as error:
+            if inbox.classifier.diagnose(error) is not Fault.UNDEPLOYED:
+                raise
+            # PostgreSQL's further lines quote the statement.
+            reason = str(error.orig).partition("\n")[0].rstrip(".")
+            log.error(
+                "the table %s is missing or unreadable, so events get status 503: %s. "
+                "If create_all() builds the database, also call the inbox's "
+                "models.Marker.metadata.create_all(engine). Otherwise apply its "
+                "migrations, as with `alembic upgrade head`, and its grants. %s",
+                table.fullname,
+                printable(reason),
+                inbox.backend(connection.dialect).database.grants,
+            )
+            return

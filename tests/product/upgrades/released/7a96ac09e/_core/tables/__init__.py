@@ -1,0 +1,1 @@
+"""What the generated models and the message key build on."""

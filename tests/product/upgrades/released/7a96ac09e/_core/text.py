@@ -1,0 +1,54 @@
+"""Makes text that a message's sender controls safe for logs, headers and terminals."""
+
+from logging import LogRecord
+from traceback import format_exception
+
+_ELLIPSIS = "..."
+
+
+def printable(value: object, limit: int = 1000) -> str:
+    """Return `value` as one line of at most `limit` printable characters.
+
+    Line breaks, terminal control codes and invalid Unicode become Python escapes.
+    """
+    text = as_text(value)[: limit + 1]
+    if not text.isprintable():
+        text = "".join(map(_escape, text))
+    if len(text) <= limit:
+        return text
+    return text[: limit - len(_ELLIPSIS)] + _ELLIPSIS
+
+
+def as_text(value: object) -> str:
+    """Convert a value to a string, escaping bytes that are not valid UTF-8."""
+    if isinstance(value, bytes):
+        return value.decode(errors="backslashreplace")
+    return str(value)
+
+
+def describe(error: BaseException) -> str:
+    """Format an error for a log record or a message header."""
+    # Use the driver's text: SQLAlchemy's includes the statement's parameters.
+    return printable(f"{type(error).__name__}: {getattr(error, 'orig', error)}")
+
+
+def escape_traceback(record: LogRecord) -> bool:
+    """Make the error texts in a record's traceback printable. Use it as a filter."""
+    error = record.exc_info[1] if record.exc_info else None
+    if error is not None:
+        # A formatter prints `exc_text`, if it is set, instead of formatting `exc_info`.
+        record.exc_text = "\n".join(map(_traceback_entry, format_exception(error)))
+    return True
+
+
+def _traceback_entry(entry: str) -> str:
+    entry = entry.strip("\n")
+    is_frame = entry.lstrip(" |").startswith('File "')
+    lines = entry.split("\n") if is_frame else [entry]
+    return "\n".join(map(printable, lines))
+
+
+def _escape(character: str) -> str:
+    if character.isprintable():
+        return character
+    return character.encode("unicode_escape").decode()

@@ -1,0 +1,105 @@
+"""Serves an endpoint with Flask."""
+
+from collections.abc import Callable, Mapping
+from contextlib import suppress
+from functools import partial
+from typing import cast
+
+from flask import Blueprint, Flask, Request, abort, current_app, request
+from flask.blueprints import BlueprintSetupState
+from werkzeug import Response
+
+from ..sync.webhook.endpoint import Endpoint
+from . import requests
+from .replies import Reply, unanswered, unverified
+from .settings import WebhookSettings
+
+Verify = Callable[[Request], bool | Response]
+OnGet = Callable[[Request], Response | None]
+
+
+def build_blueprint(
+    endpoint: Endpoint,
+    routes: Mapping[str, str],
+    verify: Verify | None,
+    on_get: OnGet | None,
+    *,
+    checks_at_startup: bool = False,
+) -> Blueprint:
+    """Return a blueprint for `routes`, which has the consumer of each path."""
+    settings = endpoint.settings
+    blueprint = Blueprint(f"{settings.name}_webhooks", __name__)
+    # This runs before the application's `before_request` hooks can consume the body.
+    blueprint.url_value_preprocessor(partial(_read_body, settings))
+    for path, consumer in routes.items():
+        name = path.removeprefix("/").replace(".", ":")  # Flask reserves the dot.
+        view = _view(endpoint, consumer, verify)
+        blueprint.add_url_rule(path, name, view, methods=settings.methods)
+        if on_get:
+            get_view = _get_view(settings, consumer, on_get)
+            blueprint.add_url_rule(
+                path, f"{name}/get", get_view, provide_automatic_options=False
+            )
+    if checks_at_startup:
+        blueprint.record_once(partial(_check_tables, endpoint))
+    return blueprint
+
+
+def _check_tables(endpoint: Endpoint, registration: BlueprintSetupState) -> None:
+    """Check the tables when the blueprint is registered: Flask has no startup event.
+
+    The wiring cannot be checked yet, because the handlers may import the application.
+    """
+    app = cast("Flask", registration.app)
+    # The application is incomplete, so even its teardown functions may fail.
+    with suppress(Exception), app.app_context():
+        endpoint.check_tables()
+
+
+def _view(
+    endpoint: Endpoint, consumer: str, verify: Verify | None
+) -> Callable[[], Response]:
+    def receive() -> Response:
+        verdict = True if verify is None else current_app.ensure_sync(verify)(request)
+        if isinstance(verdict, Response):
+            return verdict
+        if verdict is not True:
+            return _response(unverified(endpoint.settings.log, consumer, verdict))
+        headers = request.headers.items()
+        body = request.get_data()
+        verified = requests.Request.of(consumer, request.method, headers, body)
+        return _response(endpoint.receive(verified))
+
+    return receive
+
+
+def _get_view(
+    settings: WebhookSettings, consumer: str, on_get: OnGet
+) -> Callable[[], Response]:
+    """Return a view without the endpoint, so that a GET cannot become a delivery."""
+
+    def answer() -> Response:
+        response = current_app.ensure_sync(on_get)(request)
+        if isinstance(response, Response):
+            return response
+        return _response(unanswered(settings.log, consumer))
+
+    return answer
+
+
+def _read_body(
+    settings: WebhookSettings, _endpoint: str | None, _url_values: object
+) -> None:
+    """Cache the body in the request. Abort if it is too large or incomplete."""
+    limit = settings.max_body_bytes
+    # Werkzeug silently truncates a chunked body, so the extra byte reveals an excess.
+    request.max_content_length = limit + 1
+    announced = request.headers.get("content-length", "")
+    if settings.announces_too_much(announced) or len(request.get_data()) > limit:
+        abort(_response(settings.body_too_large(request.path)))
+    if len(request.get_data()) < (request.content_length or 0):
+        abort(Response(status=400))
+
+
+def _response(reply: Reply) -> Response:
+    return Response(reply.body, reply.status, dict(reply.headers))

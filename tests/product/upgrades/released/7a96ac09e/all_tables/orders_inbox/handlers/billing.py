@@ -1,0 +1,26 @@
+"""The handler of the billing consumer."""
+
+from sqlalchemy.orm import Session
+
+from ..messages import Invoice, OrderChanged
+
+
+def handle(session: Session, message: OrderChanged) -> Invoice:
+    """Apply the message through `session`, in the same transaction as its marker.
+
+    Only writes through `session` happen exactly once. An email could be sent twice.
+
+    Do not commit: the caller does. An exception rolls back the whole transaction, and
+    the message is retried. To recover from a failed statement, wrap it in
+    `with session.begin_nested():`.
+
+    Other messages may be processed concurrently. Update totals in SQL
+    (`SET paid = paid + :amount`), or lock the row using `with_for_update()`.
+
+    The result is stored in the marker, and is also returned for duplicates.
+    """
+    CALLS.append(message)
+    return Invoice(number=message.version)
+
+
+CALLS = []

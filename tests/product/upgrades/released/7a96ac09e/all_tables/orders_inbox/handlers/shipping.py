@@ -1,0 +1,23 @@
+"""The handler of the shipping consumer."""
+
+from sqlalchemy.orm import Session
+
+from ..messages import OrderChanged
+
+
+def handle(session: Session, message: OrderChanged) -> None:
+    """Apply the message through `session`, in the same transaction as its marker.
+
+    Only writes through `session` happen exactly once. An email could be sent twice.
+
+    Do not commit: the caller does. An exception rolls back the whole transaction, and
+    the message is retried. To recover from a failed statement, wrap it in
+    `with session.begin_nested():`.
+
+    Outdated messages for the same `order_id` are skipped.
+    Write the entity's whole state, not only what this message changed.
+    """
+    CALLS.append(message)
+
+
+CALLS = []

@@ -1,0 +1,5 @@
+inbox: orders
+dialects: [sqlite]
+broker: {kind: webhook, client: flask}
+consumers: [credit]
+producer: slack
