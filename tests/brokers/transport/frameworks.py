@@ -45,9 +45,6 @@ class FrameworkWorker(Worker):
     def first_arguments(self, place: str) -> list[str]:
         return [place, "--package", self.launcher.package]
 
-    def has_started(self) -> bool:
-        return "acknowledged" in self.output()
-
 
 def dead_letters(engine: Engine, state: str = "dead") -> list[str]:
     """Return the message ids of the dead-letter rows in this state."""

@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import closing, contextmanager
 from importlib import import_module
+from operator import itemgetter
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from types import ModuleType
@@ -52,8 +53,6 @@ class StressResult(NamedTuple):
     effects: Counter[int]  # the number of messages, by their number of effects
     dead: list[str]  # the ids of the dead letters
     left: bool  # whether a message still waits
-    killed: int
-    cut: int
     seconds: float
     outcomes: Counter[str]
 
@@ -66,48 +65,51 @@ def run_stress(
     *,
     messages: int,
     workers: int,
-    every: float,
+    kills: int,
     cuts: int,
     pace: float = 0,
-    of: type[Worker] = Worker,
     restart: Callable[[], None] | None = None,
 ) -> StressResult:
-    """Send each message twice, mixed with poison messages, and kill a worker at intervals of `every` seconds.
+    """Send each message twice, mixed with poison messages, while workers are killed and connections cut.
 
-    With `restart`, the database crashes when half of the messages are processed.
+    Each fault is due after a number of effects, so a slow machine gets no more of them than a fast one. With
+    `restart`, the database crashes when half of the messages are processed.
     """
     sent = [({"id": f"m{number}", "seconds": pace}, "") for number in range(messages)] * 2 + list(POISON)
     random.Random(1).shuffle(sent)
     for content, message_id in sent:
         on.send(content, message_id)
-    started, killed = time.monotonic(), 0
+    started = time.monotonic()
+    killed: list[int] = []
     with fault_proxy(on.url) as line:
 
         def start(number: int) -> Worker:
-            return of(launcher, engine, on.name, line.over(on.url), folder / f"{number}.log", "--concurrency", "2")
+            return Worker(launcher, engine, on.name, line.over(on.url), folder / f"{number}.log", "--concurrency", "2")
 
+        def have_started() -> bool:
+            return all(worker.health.exists() for worker in running)
+
+        def replace_oldest() -> None:
+            killed.append(running.pop(0).end(signal.SIGKILL))
+            running.append(start(workers + len(killed)))
+
+        faults = [
+            (messages * (number + 1) // (times + 1), fault)
+            for fault, times in ((replace_oldest, kills), (line.cut, cuts), (restart, 1 if restart else 0))
+            for number in range(times)
+        ]
+        faults.sort(key=itemgetter(0))
         running = [start(number) for number in range(workers)]
         try:
-            done, next_kill = 0, 0.0
-            while (count := count_credits(engine)) < messages:
-                # Wait until all workers have started, because one that loses its connection during startup exits.
-                if (
-                    done < cuts
-                    and count >= done * messages / cuts
-                    and all(worker.health.exists() for worker in running)
-                ):
-                    line.cut()
-                    done, next_kill = done + 1, time.monotonic() + every
-                if restart and count >= messages / 2:
-                    restart()
-                    restart = None
-                oldest = running[killed % workers]
-                if done and time.monotonic() > next_kill and oldest.has_started():
-                    oldest.end(signal.SIGKILL)
-                    running[killed % workers] = start(workers + killed)
-                    killed, next_kill = killed + 1, time.monotonic() + every
+            while (count := count_credits(engine)) < messages or faults:
+                if faults and count >= faults[0][0]:
+                    _, fault = faults.pop(0)
+                    # A worker that loses a connection during startup exits.
+                    wait_until(have_started, "the workers' start")
+                    fault()
                 time.sleep(0.05)
                 assert time.monotonic() - started < 600, f"{count} of {messages}"
+            wait_until(have_started, "the workers' start")  # SIGTERM would kill one that has no signal handler yet
             wait_until(on.is_empty, "an empty queue")
             time.sleep(1.5)  # let the killed workers' in-flight messages be redelivered
             wait_until(on.is_empty, "an empty queue")
@@ -115,15 +117,13 @@ def run_stress(
             for worker in running:  # signal all first, because some are slow to stop
                 worker.send_signal(signal.SIGTERM)
             codes = [worker.wait() for worker in running]
-    assert codes == [0] * workers and not restart
+    assert codes == [0] * workers and killed == [-signal.SIGKILL] * kills
     with engine.connect() as connection:
         effects = Counter(connection.scalars(select(shop.credits.c.message)))
     output = "".join(log.read_text() for log in folder.glob("*.log"))
     outcomes = Counter({word: output.count(f": {word}: ") for word in ("processed", "duplicate", "in progress")})
     seconds = time.monotonic() - started
-    return StressResult(
-        Counter(effects.values()), sorted(on.dead()), not on.is_empty(), killed, done, seconds, outcomes
-    )
+    return StressResult(Counter(effects.values()), sorted(on.dead()), not on.is_empty(), seconds, outcomes)
 
 
 def count_credits(engine: Engine) -> int:
@@ -147,7 +147,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--messages", type=int, default=2000)
     parser.add_argument("--workers", type=int, default=4)
-    parser.add_argument("--every", type=float, default=2, metavar="SECONDS")
+    parser.add_argument("--kills", type=int, default=10)
     parser.add_argument("--cuts", type=int, default=2)
     parser.add_argument("--on", default="fragile", choices=["fragile", "postgresql", "sqlite"])
     parser.add_argument("--broker", default="rabbitmq", choices=["rabbitmq", "rabbitmq_async", "sqs", "redis"])

@@ -28,7 +28,7 @@ def assert_applied_once(result, count):
 
 def test_database_crash_during_batches(routed_queue, tmp_path):
     generated = package(Change("_core/deliveries/settings", "size: int = 100", "size: int = 10"), spec=BATCHED)
-    options = {"messages": 100, "workers": 1, "every": 0, "cuts": 0, "pace": 0.02}
+    options = {"messages": 100, "workers": 1, "kills": 0, "cuts": 0, "pace": 0.02}
     with closing(WorkerLauncher(generated)) as launcher, fragile_database(generated) as (engine, restart):
         assert_applied_once(run_stress(launcher, engine, routed_queue, tmp_path, restart=restart, **options), 100)
 
@@ -36,7 +36,7 @@ def test_database_crash_during_batches(routed_queue, tmp_path):
 def test_killed_workers_and_lost_connections(engine, routed_queue, tmp_path):
     with closing(WorkerLauncher(package())) as launcher:
         result = run_stress(
-            launcher, engine, routed_queue, tmp_path, messages=80, workers=2, every=1, cuts=1, pace=0.04
+            launcher, engine, routed_queue, tmp_path, messages=80, workers=2, kills=2, cuts=1, pace=0.04
         )
     assert_applied_once(result, 80)
-    assert result.killed and result.cut
+    assert any("; trying again" in log.read_text() for log in tmp_path.glob("*.log"))

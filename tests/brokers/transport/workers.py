@@ -98,10 +98,6 @@ class Worker:
             time.sleep(0.02)
         return exit_code
 
-    def has_started(self) -> bool:
-        """Return whether the worker has logged anything."""
-        return bool(self.output())
-
     def output(self) -> str:
         return self.log.read_text() if self.log.exists() else ""
 
