@@ -1,5 +1,6 @@
 """Install another version of a dependency, next to the one that the tests run on."""
 
+import os
 import subprocess
 import sys
 
@@ -11,7 +12,8 @@ def installed(config, name, requirement):
     folder = config.cache.mkdir(name)
     if not any(folder.glob("*.dist-info")):
         pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(folder)]
-        done = subprocess.run([*pip, requirement], capture_output=True, text=True)
+        unpinned = {key: value for key, value in os.environ.items() if key != "PIP_CONSTRAINT"}
+        done = subprocess.run([*pip, requirement], env=unpinned, capture_output=True, text=True)
         if done.returncode:
             missing(f"cannot install {requirement}: {done.stderr.strip()}")
     return folder
