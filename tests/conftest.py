@@ -14,6 +14,8 @@ import pytest
 from hypothesis import HealthCheck, settings
 from sqlalchemy import URL
 
+from tests.support.bytecode import cache_bytecode
+from tests.support.folder_times import report_folder_times
 from tests.support.golden import Golden, add_option, configure_golden, from_config
 from tests.support.matrix import MARKER, redundant_cases
 from tests.support.servers import (
@@ -76,9 +78,17 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Func
 def pytest_collection_finish() -> None:
     # The modules and tests collected so far live until the end. Scanning them slows every garbage collection.
     gc.freeze()
+    # The default of 700 allocations is soon reached by a parser or by SQLAlchemy's compiler.
+    gc.set_threshold(20_000)
     # Tests regenerate modules within a second and at the same size, so Python would reuse stale bytecode.
     sys.dont_write_bytecode = True
     os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
+    cache_bytecode(shared_root() / ".bytecode")
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:
+    if config.getoption("durations") is not None:
+        report_folder_times(terminalreporter)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -69,6 +69,7 @@ def child(work: Callable[[ExternalInbox], None], package: str, url: str, ledger:
 
 def main(*arguments: str) -> None:
     importlib.import_module(arguments[0])
+    create_engine(arguments[1])  # imports the driver
     dying = [
         child(partial(die_at, step=step, message=f"{policy} {step}"), *arguments)
         for policy in ("retry", "park", "fail")
