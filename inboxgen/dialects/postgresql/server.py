@@ -62,6 +62,6 @@ SERVER_PROBES = (
     Probe(
         "pooler",
         f"SELECT 'connected through a pooler or proxy'\nWHERE pg_backend_pid()::text <> '{ANNOUNCED_PID}'",
-        "Disable named prepared statements, unless the pooler tracks them",
+        "Disable named prepared statements, even if the pooler tracks them",
     ),
 )

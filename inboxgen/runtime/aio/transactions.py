@@ -225,9 +225,7 @@ async def _end_uncommitted(
     bind: Engine | Connection,
 ) -> None:
     """Roll back with fewer round trips than session.rollback(), where possible."""
-    if roll_back := guard.database.quick_rollback(guard):
-        await connection.run_sync(roll_back)
-    elif guard.database.rolls_back_by_closing and isinstance(bind, Engine):
+    if guard.database.rolls_back_by_closing and isinstance(bind, Engine):
         # After session.rollback(), the pool would send another ROLLBACK. A connection
         # that the session is bound to belongs to the application, and must stay open.
         try:

@@ -1,8 +1,10 @@
-"""Keep prepared statements safe behind a transaction pooler such as PgBouncer.
+"""Disables named prepared statements, which can silently change what is stored.
 
-Every client connection numbers its prepared statements in the same way. After the
-pooler moves a client to another server connection, a name can refer to another
-client's statement, which then runs without any error.
+- Every client connection numbers its prepared statements in the same way. After a
+  transaction pooler moves a client to another server connection, a name can refer to
+  another client's statement, which then runs without any error.
+- With or without a pooler, a statement keeps its parameters' types after a migration
+  has changed the columns, so values are still converted to the old types.
 """
 
 from logging import Logger
@@ -55,7 +57,9 @@ class NameErrorReporter:
             "A prepared statement is missing or already exists. Behind a transaction "
             "pooler, a handler can then run the wrong statement. Create the engine "
             "with connect_args=%s.pooling.connect_args_for(url) (for "
-            "psycopg: prepare_threshold=None), or set max_prepared_statements in "
-            "PgBouncer 1.21 or later.",
+            "psycopg: prepare_threshold=None). PgBouncer's max_prepared_statements "
+            "also prevents this, but its statements keep old column types, which can "
+            "truncate values. With it, stop the consumers for each migration, and run "
+            "RECONNECT and WAIT_CLOSE in PgBouncer before you start them.",
             self._log.name,  # that of the generated package `operations`
         )

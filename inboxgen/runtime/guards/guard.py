@@ -189,10 +189,6 @@ class GuardedDatabase(Database):
         """Set a savepoint that disappears if the transaction ends."""
         connection.exec_driver_sql(SET_SAVEPOINT)
 
-    def quick_rollback(self, guard: Guard) -> Callable[[Connection], None] | None:
-        """Return any cheaper way to end a transaction in which no handler has run."""
-        return None
-
     def check_server(self, guard: Guard) -> None:
         """Raise AtomicityError if the transaction failed or ended without an event."""
         try:

@@ -1,7 +1,6 @@
 """Guards a transaction on PostgreSQL."""
 
 import re
-from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
 from functools import partial
 from typing import Any
@@ -76,12 +75,6 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         if can_return_id(connection, guard, statement):
             return claim_returning_id(connection, guard)
         return super().claim(connection, guard, statement)
-
-    def quick_rollback(self, guard: Guard) -> Callable[[Connection], None] | None:
-        """Keep psycopg's prepared statements, unless a statement has failed."""
-        if _has_shortcuts(guard) and psycopg_shortcuts.can_roll_back(guard):
-            return partial(psycopg_shortcuts.roll_back, guard)
-        return None
 
     def check_server(self, guard: Guard) -> None:
         """Read libpq's status, or else ask the server."""

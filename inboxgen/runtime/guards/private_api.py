@@ -4,9 +4,8 @@ An application upgrades these libraries without regenerating this package, and a
 release can change such a name. Callers therefore check first, and otherwise take a
 slower path with documented interfaces:
 
-- pipelining_cursor(), begin_without_cursor() and send_rollback() need a tested psycopg;
-- is_observed(), has_rollback_listener() and raise_like_execute() need a tested
-  SQLAlchemy;
+- pipelining_cursor() and begin_without_cursor() need a tested psycopg;
+- is_observed() and raise_like_execute() need a tested SQLAlchemy;
 - watch_for_begin() needs can_watch_for_begin().
 """
 
@@ -86,11 +85,6 @@ def begin_without_cursor(
         guard.connection_info[key] = query
     result = _wait(guard, _begin_with(driver, query))
     return int(result.command_tuples) if result else None
-
-
-def send_rollback(guard: Guard) -> None:
-    """Send ROLLBACK, and leave psycopg's list of prepared statements as it is."""
-    _wait(guard, guard.driver_connection._exec_command(b"ROLLBACK"))
 
 
 def _is_idle(driver: Any) -> bool:
@@ -208,11 +202,6 @@ def _is_foreign(function: object) -> bool:
     if type(function) is not FunctionType:
         return True
     return not function.__globals__["__name__"].startswith(("sqlalchemy.", "psycopg."))
-
-
-def has_rollback_listener(connection: Any) -> bool:
-    """Return whether a listener is called before the connection rolls back."""
-    return bool(connection.dispatch.rollback)
 
 
 def raise_like_execute(

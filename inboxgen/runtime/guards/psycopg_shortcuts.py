@@ -9,13 +9,12 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from ..text import describe
 from . import private_api
 from .guard import Guard
 
 
 def why_unavailable(dialect: sa.Dialect, driver: Any) -> str | None:
-    """Return why claim() and roll_back() must not be used, or None if they can be."""
+    """Return why claim() must not be used, or None if it can be."""
     if dialect.driver != "psycopg":
         return f"the driver is {dialect.driver}, not psycopg"
     psycopg = private_api.load_psycopg()
@@ -89,30 +88,3 @@ def _plain_sql(claim: sa.Insert, dialect: sa.Dialect, *columns: str) -> str | No
         if is_renamed or column_type.bind_processor(dialect):
             return None
     return str(compiled)
-
-
-def can_roll_back(guard: Guard) -> bool:
-    """Return whether roll_back() can end the transaction ahead of the session."""
-    connection = guard.connection
-    return (
-        guard.has_begun
-        and not (guard.unfinished or connection.invalidated)
-        and private_api.is_tested("sqlalchemy", sa.__version__)
-        # It expects the transaction to be open.
-        and not private_api.has_rollback_listener(connection)
-    )
-
-
-def roll_back(guard: Guard, connection: sa.Connection) -> None:
-    """Roll back a transaction in which nothing failed, and keep prepared statements.
-
-    psycopg's rollback() deallocates them all, in case the transaction changed a table.
-    The session still calls that afterwards, but it then sends nothing.
-    """
-    try:
-        private_api.send_rollback(guard)
-    except BaseException as error:
-        connection.invalidate(error)  # the reply may be unread
-        if not isinstance(error, private_api.load_psycopg().Error):
-            raise
-        guard.inbox.log.warning("rollback failed: %s", describe(error))

@@ -1,33 +1,36 @@
 """Keeps asyncpg's prepared statements on connections that have no pooler.
 
-Without SQLAlchemy's cache of them, every statement takes two round trips.
+Without SQLAlchemy's cache of them, every statement takes two round trips. But a
+statement is kept only if it cannot store another value than on a new connection.
 """
 
 import re
-from time import monotonic
+from contextvars import ContextVar
+from itertools import count
 from typing import Any
 from uuid import uuid4
 
-from sqlalchemy import Engine, ExceptionContext, event
+from sqlalchemy import Engine, event
 
 from ..commands.pooling import announced_pid
+from ..databases import cached_by_sql
 
 _CACHE_SIZE = 100  # SQLAlchemy's default
 # SQLAlchemy casts the parameters of its expressions, but not those of text().
-_UNCAST_PARAMETER = re.compile(r"\$\d+(?!\d|::)")
-_MAX_AGE_SECONDS = 1
-# data_exception (asyncpg cannot encode a value), datatype_mismatch and
-# undefined_function. SQLAlchemy itself handles a changed result type.
-_STALE_PARAMETER_ERRORS = ("22000", "42804", "42883")
+_PARAMETER_OF_BUILT_IN_TYPE = re.compile(r"""(?ix) \$\d+::
+    (?: SMALLINT | INTEGER | BIGINT | NUMERIC | DECIMAL | FLOAT | REAL | BOOLEAN
+      | DOUBLE\ PRECISION | CHAR | VARCHAR | TEXT | BYTEA | UUID | JSONB?
+      | DATE | TIME | TIMESTAMP | INTERVAL ) (?![\w.])""")
+_is_single_use = ContextVar("is_single_use", default=False)
+_numbers = count()
 
 
 def cache_on_direct_connections(engine: Engine) -> None:
     """Make the engine cache prepared statements wherever that is safe."""
     size = engine.url.query.get("prepared_statement_cache_size", _CACHE_SIZE)
     event.listen(engine, "do_connect", _Connector(int(str(size))).connect)
-    types = _ParameterTypes()
-    event.listen(engine, "do_execute", types.execute)
-    event.listen(engine, "handle_error", types.expire_after_error)
+    event.listen(engine, "do_execute", _execute, named=True)
+    event.listen(engine, "do_execute_no_params", _execute, named=True)
 
 
 class _Connector:
@@ -44,7 +47,7 @@ class _Connector:
         # asyncpg can use that one while it connects.
         with_cache = {
             "prepared_statement_cache_size": self._size,
-            "prepared_statement_name_func": lambda: f"inbox_{uuid4().hex}",
+            "prepared_statement_name_func": _statement_name,
         }
         connection = dialect.connect(*args, **(options | with_cache))
         try:
@@ -58,33 +61,35 @@ class _Connector:
         return None
 
 
-class _ParameterTypes:
-    """Prepares a statement again if its parameters' types may have become stale.
+def _statement_name() -> str:
+    """Name a statement, unless it is used once: closing it would take a round trip."""
+    return "" if _is_single_use.get() else f"inbox_{uuid4().hex}"
 
-    PostgreSQL infers the type of a parameter that has no cast when it prepares the
-    statement. After a migration widens the column, asyncpg would go on converting to
-    the old type, which silently turns 19.99 into 19.
+
+@cached_by_sql
+def _can_become_stale(sql: str) -> bool:
+    """Return whether preparing `sql` fixes something that can differ at a later use.
+
+    - A parameter keeps the type that the server found for it, although a migration or
+      the search path can change that. asyncpg would then turn 19.99 into 19.
+    - A string constant keeps its converted value, which can depend on the time zone or,
+      for 'now', on the clock.
     """
+    rest = _PARAMETER_OF_BUILT_IN_TYPE.sub("", sql)
+    return "$" in rest or "'" in rest  # dollar signs also quote strings
 
-    def __init__(self) -> None:
-        self._generation = 0
-        self._expires_at = 0.0
 
-    def execute(self, cursor: Any, sql: str, values: object, _context: object) -> bool:
-        """Execute such a statement with a comment that changes its key in the cache."""
-        if not _UNCAST_PARAMETER.search(sql):
-            return False
-        if monotonic() >= self._expires_at:
-            self._generation += 1
-            self._expires_at = monotonic() + _MAX_AGE_SECONDS
-        cursor.execute(f"{sql}\n-- {self._generation}", values)
-        return True
-
-    def expire_after_error(self, context: ExceptionContext) -> None:
-        """Spare the next messages an error that a stale type may have caused."""
-        sqlstate = getattr(context.original_exception, "sqlstate", None)
-        if sqlstate in _STALE_PARAMETER_ERRORS:
-            self._expires_at = 0.0
+def _execute(cursor: Any, statement: str, parameters: object = (), **_: object) -> bool:
+    """Prepare a statement for one use. Return False to leave it to the cache."""
+    if not _can_become_stale(statement):
+        return False
+    token = _is_single_use.set(True)
+    try:
+        # The text is the key in the cache, so a new comment makes the lookup miss.
+        cursor.execute(f"{statement}\n-- {next(_numbers)}", parameters)
+    finally:
+        _is_single_use.reset(token)
+    return True
 
 
 async def _is_direct(driver: Any) -> bool:

@@ -15,7 +15,6 @@ from .asyncpg_cache import cache_on_direct_connections
 
 CONNECT_SECONDS = 10
 LOCK_SECONDS = 30
-_PREPARE_THRESHOLD = 5  # psycopg's default
 # TCP keepalives detect a server that has vanished without closing the connection.
 _LIBPQ = {
     "connect_timeout": CONNECT_SECONDS,
@@ -77,7 +76,7 @@ class WorkerEngineSetup(EngineSetup):
 
 
 def _configure_postgresql(connection: Any, record: Any) -> None:
-    """Apply the settings that are safe only without a pooler."""
+    """Limit the wait for a lock, which is safe only without a pooler."""
     driver = record.driver_connection
     with closing(connection.cursor()) as cursor:
         cursor.execute("SELECT current_setting('lock_timeout'), pg_backend_pid()")
@@ -87,9 +86,6 @@ def _configure_postgresql(connection: Any, record: Any) -> None:
         if is_direct and timeout == "0":
             cursor.execute(f"SET lock_timeout = {int(1000 * LOCK_SECONDS)}")
     connection.commit()
-    # The connection was opened without prepared statements. See commands/pooling.py.
-    if is_direct and hasattr(driver, "prepare_threshold"):
-        driver.prepare_threshold = _PREPARE_THRESHOLD
 
 
 def _end_pg8000_timeout(connection: Any, _record: object) -> None:

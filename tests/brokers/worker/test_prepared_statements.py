@@ -1,4 +1,4 @@
-"""The worker does not compile or parse the same statements for every message."""
+"""On psycopg, the worker compiles a statement once, but keeps none on the server, where it could become stale."""
 
 import asyncio
 from importlib import import_module
@@ -53,15 +53,22 @@ def deliver(request, admin, monkeypatch):
         finish(engine.dispose())
 
 
-def test_the_claim_is_prepared_on_a_direct_connection(deliver):
-    prepared = set()
+def test_a_widened_column_gets_the_whole_value(admin, deliver):
+    def insert(session):
+        session.execute(text("INSERT INTO invoices VALUES (:due)"), {"due": "2030-01-02 03:04:05"})
+
+    admin.execute(text("CREATE TABLE invoices (due date)"))
     for _ in range(10):
-        deliver(lambda session: prepared.update(session.scalars(text("SELECT statement FROM pg_prepared_statements"))))
-    assert any("ON CONFLICT" in statement for statement in prepared)
+        deliver(insert)
+    admin.execute(text("TRUNCATE invoices; ALTER TABLE invoices ALTER due TYPE timestamp"))
+
+    deliver(insert)
+    assert admin.scalar(text("SELECT due::text FROM invoices")) == "2030-01-02 03:04:05"
 
 
 def test_a_changed_result_type_does_not_count_against_the_message(admin, deliver):
     def read_accounts(session):
+        session.connection().connection.driver_connection.prepare_threshold = 5  # as on the application's own engine
         session.execute(text("SELECT * FROM accounts"))
 
     admin.execute(text("CREATE TABLE accounts (id integer)"))

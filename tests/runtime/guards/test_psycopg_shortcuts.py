@@ -7,7 +7,6 @@ import tomllib
 from contextlib import contextmanager
 from dataclasses import replace
 from functools import wraps
-from unittest.mock import Mock
 from uuid import uuid4
 
 import psycopg
@@ -119,12 +118,13 @@ def test_first_and_later_messages_take_three_round_trips(connect_either_way):
     assert client.query("SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE 'INSERT%%'") == 2
 
 
-def test_duplicate_keeps_the_prepared_statements(connect_either_way):
+def test_duplicate_drops_the_prepared_statements_as_on_the_ordinary_path(connect_either_way):
+    """A statement that outlived the rollback could keep a parameter type that a migration has changed."""
     client = connect_either_way()
     for _ in range(PAST_PREPARING):
         client.deliver()
-    assert (client.deliver(new=False), client.trips) == (DUPLICATE, 3)
-    assert client.query("SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE 'INSERT%%'") == 2
+    assert (client.deliver(new=False), client.trips) == (DUPLICATE, 4)
+    assert client.query("SELECT count(*) FROM pg_prepared_statements") == 0
     assert (client.deliver(), client.trips) == (PROCESSED, 3)
 
 
@@ -236,22 +236,6 @@ def test_rollback_listener_runs_in_the_transaction(connect):
 
     assert client.deliver(new=False) == DUPLICATE
     assert statuses == ["INTRANS"]
-
-
-def test_interrupted_rollback_discards_only_its_connection(connect, monkeypatch):
-    client = connect()
-    assert client.deliver() == PROCESSED
-    spare = client.on_connection(lambda _: _open_another_connection(client.engine))
-    with monkeypatch.context() as patch:
-        patch.setattr(client.counter.package._core.guards.private_api, "send_rollback", Mock(side_effect=TimeoutError))
-        assert client.query("SELECT pg_backend_pid()") == spare  # so the delivery gets the other one
-        assert client.deliver(new=False).status == "TimeoutError"
-    assert spare in {client.query("SELECT pg_backend_pid()") for _ in range(2)}
-
-
-def _open_another_connection(engine):
-    with engine.connect() as connection:
-        return connection.scalar(sa.func.pg_backend_pid())
 
 
 def test_canceled_claim_leaves_the_engine_usable(counter_on):
@@ -385,7 +369,7 @@ def private_functions_used(package):
         return lambda *arguments: used.add(name) or function(*arguments)
 
     with pytest.MonkeyPatch.context() as patch:
-        for name in ("pipelining_cursor", "begin_without_cursor", "send_rollback", "is_observed"):
+        for name in ("pipelining_cursor", "begin_without_cursor", "is_observed"):
             patch.setattr(module, name, recording(name))
         yield used
 
@@ -393,7 +377,7 @@ def private_functions_used(package):
 @pytest.mark.parametrize(
     ("library", "trips", "functions"),
     [
-        (None, 3, {"begin_without_cursor", "send_rollback", "is_observed"}),
+        (None, 3, {"begin_without_cursor", "is_observed"}),
         (sa, 3, {"pipelining_cursor"}),
         (psycopg, 4, set()),
     ],
