@@ -89,7 +89,7 @@ class Block:
                 return
             try:
                 if self._guard.violation:
-                    raise self._guard.violation
+                    raise AtomicityError(self._guard.violation)
                 if self._is_intact():
                     self._session.flush()
             except BaseException as failure:

@@ -43,7 +43,7 @@ class Guard:
         self.connection = connection
         self.backend = inbox.backend(connection.dialect)
         # Raised again at the end of the block, in case the block caught it.
-        self.violation: AtomicityError | None = None
+        self.violation: str | None = None
         # The errors that no rollback to a savepoint has recovered from.
         self.errors: list[exc.DBAPIError] = []
         # The error that the latest such rollback recovered from.
@@ -66,6 +66,8 @@ class Guard:
         if connection.dialect not in _watched_dialects:
             event.listen(connection.dialect, "handle_error", _record_error)
             _watched_dialects.add(connection.dialect)
+        self._register(savepoint.session.info)
+        self._register(connection.info)
         _open_guards.add(ref(self, _open_guards.discard))
 
     def close(self) -> None:
@@ -99,6 +101,12 @@ class Guard:
         """Return whether the rollback to the savepoint has undone the whole block."""
         return True
 
+    def _register(self, info: dict[Any, Any]) -> None:
+        """Let a delivery in the block set `violation`. See guards/other_sessions.py."""
+        guards = info.setdefault(__name__, WeakSet[Guard]())
+        guards.add(self)
+        self._listeners.callback(guards.discard, self)
+
     def _listen(self, target: object, name: str, listener: Callable[..., None]) -> None:
         if not event.contains(target, name, listener):
             event.listen(target, name, listener, named=True)
@@ -110,8 +118,8 @@ class Guard:
             self._listen(connection, "before_cursor_execute", self._before_statement)
 
     def _reject(self, message: str) -> NoReturn:
-        self.violation = AtomicityError(message)
-        raise self.violation
+        self.violation = message
+        raise AtomicityError(message)
 
     def _before_session_commit(self, session: Session) -> None:
         # The block may release the savepoints that it has set itself.

@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from sqlalchemy.orm import Session
 
 # The key of the Guard in Session.info and Connection.info. Each inbox has its own.
+# other_sessions.py finds every inbox's guards by it, and can set their `violation`.
 GUARD_KEY = __name__
 # The guards that are open in any thread. While there is none, listeners need not look
 # for one. The references are weak, because an interruption can skip close().

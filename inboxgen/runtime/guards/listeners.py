@@ -27,7 +27,7 @@ from .guard import (
     Guard,
     active_guard,
 )
-from .other_sessions import note_statement
+from .other_sessions import is_nested_in, note_statement
 
 # Drivers raise these for a parameter that they cannot convert.
 _PARAMETER_ERRORS = (ArithmeticError, TypeError, ValueError)
@@ -46,6 +46,8 @@ def _before_statement(
     if guard is None:
         note_statement(connection, sql)
         return sql, parameters
+    if len(OPEN_GUARDS) > 1 and is_nested_in(guard.session):
+        note_statement(connection, sql)  # to the inner handler, it is another session
     database = guard.database
     if command := database.syntax.forbidden_command(sql):
         guard.reject(

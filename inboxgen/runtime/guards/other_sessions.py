@@ -3,6 +3,9 @@
 The marker would commit without them, so the message would be lost. Only writes by the
 handler's own thread or task count. A session that the handler has committed, rolled
 back or closed has none left.
+
+If the writes wait in an enclosing delivery, that one fails too. It would otherwise
+commit them without their marker, and the redelivery would repeat them.
 """
 
 import asyncio
@@ -24,6 +27,10 @@ UNCOMMITTED_WRITES = (
     "the handler left uncommitted writes in another session or connection, which do "
     "not commit with the marker. Write through the handler's `session`, or name your "
     "scoped session in `app.sessions` in the spec and deliver with it."
+)
+NESTED_WRITES = (
+    "the handler of a nested delivery wrote through the outer delivery's session, "
+    "which does not commit with its marker. Write through each handler's own `session`."
 )
 
 _COMMENT_OR_QUOTED = re.compile(r"""--[^\n]*|/\*.*?\*/|'[^']*'|"[^"]*["]""", re.DOTALL)
@@ -85,6 +92,9 @@ class OtherSessions:
         _watch.reset(self._token)
         if not self.have_uncommitted_writes():
             return
+        if self.own is not None:  # an external effect never commits with its marker
+            for guard in self._enclosing_guards_with_writes():
+                guard.violation = NESTED_WRITES
         for session in self.earlier_changes:
             transaction = session.get_transaction()
             if transaction and (
@@ -103,17 +113,34 @@ class OtherSessions:
 
     def have_uncommitted_writes(self) -> bool:
         """Return whether any of the handler's writes still waits for a commit."""
-        for session in self.earlier_changes:
-            if self._has_changed(session) or self.messages & _authors_of_changes(
-                session
-            ):
-                return True
+        if any(map(self._has_writes, self.earlier_changes)):
+            return True
         return bool(self.written) and any(item.is_active for item in self.written)
+
+    def violation(self) -> str | None:
+        """Return why the handler's writes must fail its delivery, if they must."""
+        if not self.have_uncommitted_writes():
+            return None
+        if self._enclosing_guards_with_writes():
+            return NESTED_WRITES
+        return UNCOMMITTED_WRITES if self.inbox.rejects_other_sessions else None
 
     def roll_back(self) -> None:
         """Undo the transactions that the handler began. A retry would repeat them."""
         for session in self.begun_by_handler:
             session.rollback()
+
+    def _enclosing_guards_with_writes(self) -> list[Any]:
+        """Return the guards, of any inbox, whose transactions have those writes."""
+        sessions = filter(self._has_writes, self.earlier_changes)
+        infos = [session.info for session in sessions]
+        infos += [item.connection.info for item in self.written if item.is_valid]
+        return [guard for info in infos for guard in _open_guards_in(info)]
+
+    def _has_writes(self, session: Session) -> bool:
+        """Return whether this attempt or an earlier one left changes in `session`."""
+        is_author = bool(self.messages & _authors_of_changes(session))
+        return is_author or self._has_changed(session)
 
     def _has_changed(self, session: Session) -> bool:
         """Return whether `session` has unflushed changes that the handler made."""
@@ -135,6 +162,26 @@ def current_watch() -> OtherSessions | None:
         return None
     watch = reference()
     return watch if watch and watch.owns(_current_place()) else None
+
+
+def is_nested_in(session: Session) -> bool:
+    """Return whether a delivery's `session` is older than the running handler's own."""
+    watch = current_watch()
+    if watch is None or session is watch.own:
+        return False
+    return session not in watch.begun_by_handler
+
+
+def _open_guards_in(info: dict[Any, Any]) -> list[Any]:
+    """Return the guards in the `info` of a session or a connection."""
+    guards: list[Any] = []
+    # Each inbox has its own copy of the guard's module, whose name is the key.
+    for key, value in info.items():
+        if str(key).endswith(".guards.guard"):
+            guards.append(value)
+        elif str(key).endswith(".caller.guard"):  # one for each open block
+            guards.extend(value)
+    return [guard for guard in guards if guard.connection.in_transaction()]
 
 
 def _authors_of_changes(session: Session) -> set[object]:

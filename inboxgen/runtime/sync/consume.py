@@ -190,9 +190,9 @@ class Marking(Generic[_S, _R]):
         return Report("processed", result)
 
     def _reject_other_writes(self, _session: Session, others: OtherSessions) -> None:
-        if self.inbox.rejects_other_sessions:
+        if violation := others.violation():
             others.roll_back()
-            raise AtomicityError(UNCOMMITTED_WRITES)
+            raise AtomicityError(violation)
         self.inbox.log.warning(
             "%s, %r: %s", self.consumer, self.key, UNCOMMITTED_WRITES
         )

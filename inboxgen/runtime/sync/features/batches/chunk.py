@@ -13,7 +13,7 @@ from ....faults import Fault
 from ....features.batches import PROCESSED
 from ....features.batches.progress import Outcomes, Progress
 from ....features.batches.statements import STILL_OPEN, BatchStatements
-from ....guards.other_sessions import UNCOMMITTED_WRITES, OtherSessions, current_watch
+from ....guards.other_sessions import OtherSessions, current_watch
 from ....text import describe
 from ...flavor import core_connection
 
@@ -109,9 +109,10 @@ class Chunk(Generic[_M]):
             )
             self.progress.fail(indexes, error)
             raise error
-        others = current_watch() if self.inbox.rejects_other_sessions else None
-        if others and others.have_uncommitted_writes():
-            self._reject_other_writes(session, others, indexes)
+        others = current_watch()
+        if others and (violation := others.violation()):
+            error = AtomicityError(violation)
+            self._reject_other_writes(session, others, indexes, error)
 
     def _claim_others(self, connection: Connection) -> None:
         """Insert the markers after the first, and raise unless all are new."""
@@ -131,10 +132,13 @@ class Chunk(Generic[_M]):
         return driver.has_left_transaction(core_connection(connection))
 
     def _reject_other_writes(
-        self, _session: Session, others: OtherSessions, indexes: list[int]
+        self,
+        _session: Session,
+        others: OtherSessions,
+        indexes: list[int],
+        error: AtomicityError,
     ) -> None:
         others.roll_back()
-        error = AtomicityError(UNCOMMITTED_WRITES)
         if len(indexes) == 1 or others.have_uncommitted_writes():
             self.progress.fail(indexes, error)  # smaller chunks would fail likewise
         raise error
