@@ -12,6 +12,7 @@ from .checkpoints import Checkpoint
 from .retries import is_transient, retry
 from .settings import KafkaSettings
 from .topics import Topic
+from .watchdog import exiting_if_frozen
 
 _Listener = Callable[[list[TopicPartition]], None]
 _LEAVE_SECONDS = 0.1  # usually long enough for a closing client to leave its group
@@ -138,9 +139,10 @@ class Group:
         return offset if offset >= 0 else self.end_offset(number)
 
     def close(self) -> None:
-        """Leave the group."""
+        """Leave the group. If that freezes the interpreter, end the process."""
         self.is_subscribed = False
-        self.consumer.close()
+        with exiting_if_frozen():  # see _notify
+            self.consumer.close()
 
     def _notify(
         self, listener: _Listener, _consumer: object, partitions: list[TopicPartition]
