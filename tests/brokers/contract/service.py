@@ -110,7 +110,7 @@ class Service:
         self.package = package_for(adapter, variant).__name__
         self.environment = dict(adapter.environment)
         self.workers = []
-        self._forks = forks
+        self.forks = forks
         self._folder = folder
         folder.mkdir()
         engine.dispose()  # the reset terminates every other connection
@@ -140,8 +140,8 @@ class Service:
             **self.environment,
         }
         preload = [*PRELOAD, *self.adapter.preload, f"{package}.transport", f"{package}.__main__"]
-        process_id = self._forks.start(module, arguments, log_file, variables=variables, preload=preload)
-        worker = Worker(self._forks, process_id, log_file, launch.health_file)
+        process_id = self.forks.start(module, arguments, log_file, variables=variables, preload=preload)
+        worker = Worker(self.forks, process_id, log_file, launch.health_file)
         self.workers.append(worker)
         return worker
 

@@ -30,6 +30,7 @@ from tests.conftest import missing
 from tests.runtime.races import shop
 from tests.runtime.races.databases import database
 from tests.support.generated import Change
+from tests.support.other_versions import installed
 
 REDIS = os.environ.get("INBOXGEN_TEST_REDIS_URL", "redis://127.0.0.1:6379/0")
 
@@ -95,6 +96,20 @@ def test_task_is_redelivered_when_its_process_dies(
     else:
         wait_until(lambda: not redis.count(), "its loss")
     worker.end(signal.SIGKILL)
+
+
+@pytest.mark.parametrize("version", ["5.4.0", "5.6.3"])
+def test_older_celery_redelivers_an_interrupted_task(version, pytestconfig, engine, rabbitmq, tmp_path):
+    """The worker cannot know at startup that a producer will pass a time limit."""
+    folder = installed(pytestconfig, f"celery-{version}", f"celery=={version}")
+    with closing(WorkerLauncher(package(spec=SPEC), "tests.brokers.transport.celery_worker", folder)) as launcher:
+        rabbitmq.send({"id": "exits", "dies alone": True})
+        rabbitmq.send({"id": "hangs", "seconds": 60}, time_limit=1)
+        worker = FrameworkWorker(launcher, engine, rabbitmq.name, RABBITMQ, tmp_path / "log")
+        wait_until(lambda: worker.output().count("[exits] received") > 1, "the return of the task that exited")
+        wait_until(lambda: worker.output().count("[hangs] received") > 1, "the return of the task that timed out")
+        assert f"v{version}" in worker.output()
+        worker.end(signal.SIGKILL)
 
 
 def take(target: Tasks, engine: Engine, message: dict[str, Any], *changes: Change, **request: Any) -> None:

@@ -24,10 +24,11 @@ TIMEOUT_SECONDS = 60
 class ForkServer:
     """The client of `tests.brokers.transport.fork_server`. Closing it kills the processes that are still running."""
 
-    def __init__(self) -> None:
+    def __init__(self, *libraries: Path) -> None:
+        """The folders in `libraries` take precedence over the installed packages."""
         command = [sys.executable, "-m", "tests.brokers.transport.fork_server"]
         self._process = subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment(), text=True
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment(*libraries), text=True
         )
         self._lock = Lock()
 
@@ -55,9 +56,9 @@ class ForkServer:
 class WorkerLauncher(ForkServer):
     """A fork server for the workers of one package."""
 
-    def __init__(self, package: ModuleType, worker: str = "") -> None:
+    def __init__(self, package: ModuleType, worker: str = "", *libraries: Path) -> None:
         """`worker` names the module whose `main` replaces the package's own."""
-        super().__init__()
+        super().__init__(*libraries)
         self.package = package.__name__
         self.is_async = is_async(package)
         self.module = worker or f"{self.package}.__main__"

@@ -14,6 +14,7 @@ from ...sync.sessions import Factory, engine_of
 from ...text import printable
 from ..suspects import Suspects
 from ..task_content import content_of
+from .interruptions import requeue_when_interrupted
 from .requests import read_request
 
 OPTIONS = {
@@ -31,6 +32,7 @@ OPTIONS = {
 CONFIRMED = {"confirm_publish": True}  # otherwise RabbitMQ can silently lose a retry
 _MIN_DELAY_SECONDS = 1
 exceptions: Any = import_module("celery.exceptions")  # Celery has no type annotations
+signals: Any = import_module("celery.signals")
 
 
 class Tasks:
@@ -55,7 +57,7 @@ class Tasks:
             except AtomicityError as error:  # Celery only logs other exceptions
                 raise SystemExit(f"{self._inbox.log.name}: {error}") from None
 
-        import_module("celery.signals").worker_init.connect(check, weak=False)
+        signals.worker_init.connect(check, weak=False)
 
     def register(self, app: Any, sessions: Factory) -> None:
         """Register a task for each consumer."""
@@ -63,6 +65,14 @@ class Tasks:
         def discard_inherited_connections() -> None:
             engine_of(self._inbox, sessions).dispose(close=False)
 
+        def protect_tasks(sender: Any, **_: object) -> None:
+            if sender.app == app:
+                for name in self._names.values():
+                    requeue_when_interrupted(app.tasks[name])
+
+        if not hasattr(import_module("celery").Task, "acks_on_timeout"):
+            # Until a worker starts, the application can still replace its task class.
+            signals.worker_init.connect(protect_tasks, weak=False)
         if hasattr(os, "register_at_fork"):  # Windows cannot fork
             os.register_at_fork(after_in_child=discard_inherited_connections)
         for consumer, name in self._names.items():

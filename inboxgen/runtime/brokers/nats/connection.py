@@ -13,7 +13,8 @@ from ...decoding.delivery import describe_error
 from ...deliveries.decisions import Unusable
 from ...worker.protocol import Rejected
 from ..tls import CONTEXT_SETTINGS
-from .headers import RawHeaders, RawHeadersClient
+from .headers import RawHeaders
+from .tls import TlsCheckingClient
 
 TIMEOUT_SECONDS = 5
 NANOSECONDS = 10**9  # per second; the unit of JetStream's durations
@@ -38,7 +39,7 @@ class Connection:
     """Sends one request at a time. It does not reconnect, because the worker does."""
 
     def __init__(self) -> None:
-        self.client: Any = RawHeadersClient()
+        self.client: Any = TlsCheckingClient()
         self._last_error: Exception | None = None
         self._subject = ""
         self._denial: asyncio.Future[str] = asyncio.Future()

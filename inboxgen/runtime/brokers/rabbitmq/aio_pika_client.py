@@ -24,7 +24,8 @@ from .amqp import (
     Incoming,
     Unroutable,
 )
-from .codec import content_of, install_decoders, properties_of
+from .codec import can_encode, content_of, install_decoders, properties_of
+from .queues import UNLIMITED
 
 _CLOSE_SECONDS = 2
 _client_log = logging.getLogger("aio_pika")
@@ -110,6 +111,12 @@ class Client:
         passive: bool = False,
     ) -> int:
         """Declare a durable queue and return its length, or raise ChannelError."""
+        if UNLIMITED in (arguments or {}).values() and not can_encode(UNLIMITED):
+            raise Unusable(
+                f"aio-pika {aio_pika.__version__} cannot declare queue {queue} on "
+                "RabbitMQ 4, because it cannot send a negative delivery limit. "
+                'Run: pip install "aio-pika>=10.2"'
+            )
         async with self._temporary_channel() as channel:
             reply = await channel.queue_declare(
                 queue, passive=passive, durable=True, arguments=arguments

@@ -4,7 +4,7 @@ pamqp fails on a short string that is not UTF-8, and on a timestamp in microseco
 That closes the connection before the message can be settled, so it blocks its queue.
 """
 
-from struct import pack
+import struct
 from typing import Any, cast
 
 from pamqp import decode, encode
@@ -58,6 +58,15 @@ def properties_of(content: Content) -> Basic.Properties:
     return _Properties(headers=content.headers, **values)
 
 
+def can_encode(number: int) -> bool:
+    """Return False for -128 to -1 with pamqp 3, which aio-pika 9 requires."""
+    try:
+        encode.encode_table_value(number)
+    except struct.error:
+        return False
+    return True
+
+
 def _decode_short_string(data: bytes) -> tuple[int, str | bytes]:
     try:
         return decode.short_str(data)
@@ -102,7 +111,9 @@ def _encode_value(value: Any) -> bytes:
     if isinstance(value, bytes):  # a long string that is not UTF-8
         return b"S" + _with_length(value)
     if isinstance(value, float):  # pamqp would round it to single precision
-        return b"d" + pack(">d", value)
+        return b"d" + struct.pack(">d", value)
+    if isinstance(value, int) and not can_encode(value):
+        return b"b" + struct.pack(">b", value)
     if isinstance(value, dict):
         return b"F" + _encode_table(cast("dict[str | bytes, object]", value))
     if isinstance(value, list):

@@ -54,6 +54,11 @@ class Client:
         self, url: str, settings: dict[str, Any], *, confirms: bool = False
     ) -> None:
         """Open the connection and its channel."""
+        if not hasattr(pika, "Connection"):
+            raise Unusable(
+                f"pika {pika.__version__} has no thread-safe connection, which the "
+                'worker needs for its heartbeats. Run: pip install "pika>=1.5.1"'
+            )
         parameters = _parameters(url, settings)
         try:
             self._connection = pika.Connection(parameters)
