@@ -114,6 +114,14 @@ class Classifier:
         return fault
 
 
+def is_disconnect(error: BaseException) -> bool:
+    """Detect the loss of an open connection, as opposed to a failure to connect."""
+    return any(
+        isinstance(cause, exc.DBAPIError) and cause.connection_invalidated
+        for cause in _causes(error)
+    )
+
+
 def _statement_start(
     databases: tuple[DatabaseErrors, ...],
     tables: tuple[str, ...],

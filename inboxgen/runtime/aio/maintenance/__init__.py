@@ -7,6 +7,7 @@ from sqlalchemy import Connection
 
 from ...definition import Inbox
 from ..flavor import core_connection
+from ..restart import forbid_restart, run_restartable
 from ..sessions import Factory, open_session
 
 _T = TypeVar("_T")
@@ -16,6 +17,14 @@ async def in_transaction(
     inbox: Inbox, sessions: Factory, work: Callable[[Connection], _T]
 ) -> _T:
     """Run `work` in a new transaction on the inbox's database, and commit."""
+    return await run_restartable(
+        inbox, sessions, _run_and_commit, inbox, sessions, work
+    )
+
+
+async def _run_and_commit(
+    inbox: Inbox, sessions: Factory, work: Callable[[Connection], _T]
+) -> _T:
     async with open_session(inbox, sessions) as session, session.begin():
         database = inbox.backend(inbox.bind_of(session.sync_session).dialect).database
         options: dict[str, str] = {}
@@ -25,6 +34,7 @@ async def in_transaction(
             bind_arguments=dict(inbox.bind), execution_options=options
         )
         result = await connection.run_sync(work)
+        forbid_restart()
         with database.confirming_commit(
             session.sync_session, core_connection(connection)
         ):

@@ -16,6 +16,7 @@ from ...webhook.replies import Reply, reply_for, retry_after, too_large
 from ...webhook.requests import AmbiguousId, Request
 from ...webhook.settings import WebhookSettings
 from ..deliveries.dispatcher import Dispatcher
+from ..restart import allowing_restart
 from ..sessions import Factory
 from .flavor import forget_connections
 from .tables import check_tables
@@ -126,7 +127,8 @@ class Endpoint:
     async def _handle(self, consumer: str, delivery: Delivery) -> Decision:
         if self._outages:
             delivery = self._outages.restore(consumer, delivery)
-        decision = await self._dispatcher.handle(self._sessions, consumer, delivery)
+        with allowing_restart():
+            decision = await self._dispatcher.handle(self._sessions, consumer, delivery)
         if self._outages:
             self._outages.record(consumer, delivery, decision)
         return decision

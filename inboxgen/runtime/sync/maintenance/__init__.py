@@ -8,6 +8,7 @@ from sqlalchemy import Connection
 
 from ...definition import Inbox
 from ..flavor import core_connection
+from ..restart import forbid_restart, run_restartable
 from ..sessions import Factory, open_session
 
 _T = TypeVar("_T")
@@ -17,6 +18,12 @@ def in_transaction(
     inbox: Inbox, sessions: Factory, work: Callable[[Connection], _T]
 ) -> _T:
     """Run `work` in a new transaction on the inbox's database, and commit."""
+    return run_restartable(inbox, sessions, _run_and_commit, inbox, sessions, work)
+
+
+def _run_and_commit(
+    inbox: Inbox, sessions: Factory, work: Callable[[Connection], _T]
+) -> _T:
     with open_session(inbox, sessions) as session, session.begin():
         database = inbox.backend(inbox.bind_of(session).dialect).database
         options: dict[str, str] = {}
@@ -26,6 +33,7 @@ def in_transaction(
             bind_arguments=dict(inbox.bind), execution_options=options
         )
         result = work(connection)
+        forbid_restart()
         with database.confirming_commit(session, core_connection(connection)):
             session.commit()
         return result

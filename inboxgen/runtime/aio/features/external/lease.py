@@ -16,6 +16,7 @@ from ....features.external.leases import Found
 from ....features.external.policies import idempotency_key_of, policy_of
 from ....outcomes import Report
 from ...consume import Marking
+from ...restart import run_restartable
 from ...sessions import Factory, as_scoped, unscoped
 from ...transactions import transaction
 
@@ -123,5 +124,9 @@ class BaseClaim:
 
 async def find_tenant(inbox: Inbox, sessions: Factory) -> str:
     """Return the name of the schema that holds these sessions' inbox table."""
+    return await run_restartable(inbox, sessions, _read_tenant, inbox, sessions)
+
+
+async def _read_tenant(inbox: Inbox, sessions: Factory) -> str:
     async with transaction(inbox, sessions) as (_session, connection, _guard):
         return await connection.run_sync(tenant_of, inbox.table)

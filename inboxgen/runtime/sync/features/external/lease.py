@@ -17,6 +17,7 @@ from ....features.external.leases import Found
 from ....features.external.policies import idempotency_key_of, policy_of
 from ....outcomes import Report
 from ...consume import Marking
+from ...restart import run_restartable
 from ...sessions import Factory, as_scoped, unscoped
 from ...transactions import transaction
 
@@ -124,5 +125,9 @@ class BaseClaim:
 
 def find_tenant(inbox: Inbox, sessions: Factory) -> str:
     """Return the name of the schema that holds these sessions' inbox table."""
+    return run_restartable(inbox, sessions, _read_tenant, inbox, sessions)
+
+
+def _read_tenant(inbox: Inbox, sessions: Factory) -> str:
     with transaction(inbox, sessions) as (_session, connection, _guard):
         return tenant_of(connection, inbox.table)
