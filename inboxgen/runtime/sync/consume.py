@@ -20,6 +20,7 @@ from ..guards.other_sessions import UNCOMMITTED_WRITES, OtherSessions
 from ..markers import expect_none, read_marker, store_result
 from ..outcomes import Report
 from .flavor import IS_ASYNC
+from .restart import forbid_restart, run_restartable
 from .transactions import (
     Transaction,
     check_isolation_level,
@@ -79,7 +80,9 @@ class Marking(Generic[_S, _R]):
         Raises AtomicityError, RefusedWithoutMarker, or the error of the handler, a
         flush or the commit, each after a rollback. Do not acknowledge in that case.
         """
-        attempt = self._attempt(message, handler, step)
+        attempt = run_restartable(
+            self.inbox, self.sessions, self._attempt, message, handler, step
+        )
         if isinstance(attempt, Exception):
             # The conflicting marker may have been rolled back or purged, so retry once.
             attempt = self._attempt(message, handler, step)
@@ -105,6 +108,9 @@ class Marking(Generic[_S, _R]):
 
         `before_claim` is for `fast_path`, where no claim has waited for other writers.
         """
+        return run_restartable(self.inbox, self.sessions, self._find, before_claim)
+
+    def _find(self, before_claim: bool) -> Report[_R] | None:
         with transaction(self.inbox, self.sessions) as begun:
             _, connection, guard = begun
             if before_claim:
@@ -174,6 +180,7 @@ class Marking(Generic[_S, _R]):
         session, connection, guard = begun
         if guard.uses_savepoint:
             guard.database.set_savepoint(connection)
+        forbid_restart()
         author = (self.consumer, self.key)
         others = OtherSessions(self.inbox, guard.session, author, is_async=IS_ASYNC)
         with others:
@@ -221,5 +228,6 @@ class Marking(Generic[_S, _R]):
         marker = rows.mappings().first()
         if marker is None:
             return None
+        forbid_restart()  # waiting for a standby commits
         wait_for_standby(session, guard, marker)
         return read_marker(self.inbox, marker, self.fingerprint, self.codec)
