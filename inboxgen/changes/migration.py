@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from inboxgen.dialects.steps import Steps
 from inboxgen.model import Dialect
@@ -15,7 +15,8 @@ class Migration:
 
     `slug` is part of the file names. `order` holds the deployment notes, as paragraphs. `drops_inbox` lists the
     dialects on which the downgrade drops the marker table. `earlier_dialects` is set if the migration adds a
-    dialect, and lists those that already have the inbox.
+    dialect, and lists those that already have the inbox. `order_by_dialect` replaces `order` in the SQL files, if the
+    notes differ between databases.
     """
 
     slug: str
@@ -24,3 +25,4 @@ class Migration:
     down: Mapping[Dialect, Steps]
     drops_inbox: tuple[Dialect, ...] = ()
     earlier_dialects: tuple[Dialect, ...] = ()
+    order_by_dialect: Mapping[Dialect, str] = field(default_factory=dict)

@@ -25,7 +25,7 @@ The downgrade keeps the table and the key.
 """
 
 SWAP = """\
-Migrate first, then deploy the code. The new unique key is created before the old one is dropped.
+Migrate first, then deploy the code. Uniqueness is enforced throughout.
 
 The previous release keeps working.
 """
@@ -84,10 +84,17 @@ Migrate first, then deploy the code.
 The previous release keeps working and ignores the additions.
 """
 
+REPLACE_OPTIONAL = """\
+Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled` to drop the \
+columns or tables that the spec no longer needs.
+
+The previous release keeps working and ignores the additions.
+"""
+
 STAGE_CLAIMS = """\
 Two releases are needed. Migrate first, then deploy the first release, which recognizes unfinished claims but \
 still runs {names} in the marker's transaction. Once every instance runs it, `inboxgen new ... --settled` generates \
-the second release, which needs no migration.
+the second release, which needs no migration beforehand.
 
 Older instances must not run beside the second release: they would acknowledge an unfinished claim as processed.
 """

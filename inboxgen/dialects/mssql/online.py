@@ -13,8 +13,8 @@ from inboxgen.dialects.mssql.blocks import IndexBuild, refuse_if
 from inboxgen.dialects.steps import OutsideTransaction, Steps
 
 _LOCKS = (
-    "Indexes are built online, between two transactions that block writers. After an error or a lock timeout "
-    "(5 seconds), earlier steps stay committed; run it again."
+    "Indexes are built online, between two transactions that block readers and writers. After an error or a lock "
+    "timeout (5 seconds), earlier steps stay committed; run it again."
 )
 # Engine edition 2 is Standard or Web, and 4 is Express.
 _REQUIRE_EDITION = refuse_if(
