@@ -85,7 +85,7 @@ def render_tree(
     spec = normal_form(replace(inbox, leftover=None))
     return Tree(
         # The package and its test share some of the runtime's modules.
-        tuple(_with_header(file, inbox) for file in dict.fromkeys(files)),
+        tuple(scripts.with_encoding(_with_header(file, inbox), inbox) for file in dict.fromkeys(files)),
         spec,
         revision.id,
         revision.parent,

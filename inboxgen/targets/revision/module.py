@@ -11,6 +11,7 @@ from inboxgen.changes import Migration
 from inboxgen.changes.order import database_names
 from inboxgen.dialects import DATABASES
 from inboxgen.dialects.database import Database
+from inboxgen.dialects.fragments import spelled_out
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
 from inboxgen.names import snake_case
 from inboxgen.targets.rendering.render import render
@@ -65,6 +66,7 @@ def revision_file(
     )
     bodies = {direction: writer.body(branches) for direction, branches in directions.items()}
     functions = writer.functions(directions["upgrade"]) | writer.functions(directions["downgrade"])
+    tsql = [spelled_out(sql) for shared, steps in all_branches if Dialect.MSSQL in shared for sql in steps.statements]
     return render(
         "revision/module.py.j2",
         inbox=inbox,
@@ -79,6 +81,7 @@ def revision_file(
         functions=functions,
         calls=set(re.findall(r"(\w+)\(", "\n".join((bodies | functions).values()))),
         locks_tables=any(sql == "UNLOCK TABLES" for _, steps in all_branches for sql in steps.statements),
+        has_unicode_tsql=not all(sql.isascii() for sql in tsql),
         unlisted=_unlisted_dialect(inbox, migration),
         added_dialects=_added_dialects(migration),
     )
@@ -91,10 +94,10 @@ def _notes(migration: Migration) -> list[str]:
     for dialect, steps in changed.items():
         for note in filter(None, (steps.locks, steps.manual_steps)):
             dialects_by_note.setdefault(note, []).append(dialect)
-    paragraphs = migration.order.split("\n\n")
+    paragraphs = [" ".join(paragraph.split()) for paragraph in migration.order.split("\n\n")]
     for note, dialects in dialects_by_note.items():
         paragraphs.append(note if len(dialects) == len(migration.up) else f"{database_names(dialects)}: {note}")
-    return [" ".join(paragraph.split()) for paragraph in paragraphs]
+    return paragraphs
 
 
 def _unlisted_dialect(inbox: Inbox, migration: Migration) -> Database | None:

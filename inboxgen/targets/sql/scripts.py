@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import textwrap
+from dataclasses import replace
 
 from inboxgen.changes import Migration
 from inboxgen.dialects import DATABASES
@@ -79,6 +80,13 @@ def golden_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
     return tuple(files)
 
 
+def with_encoding(file: RenderedFile, inbox: Inbox) -> RenderedFile:
+    """Add a byte order mark to T-SQL that is not ASCII. Without one, sqlcmd reads it in the current code page."""
+    if file.text.isascii() or not file.path.startswith(f"{inbox.golden_folder}/{Dialect.MSSQL}/"):
+        return file
+    return replace(file, text=f"\N{BYTE ORDER MARK}{file.text}")
+
+
 def _schema_script(inbox: Inbox, dialect: Dialect) -> str:
     header = _paragraphs(
         f"Schema of the inbox {inbox.name} on {DATABASES[dialect].title} {DATABASES[dialect].oldest_version} or later",
@@ -125,7 +133,8 @@ def revision_scripts(
         for dialect, steps in steps_by_dialect.items():
             if not steps.statements:
                 continue
-            header = [notes.strip("\n"), steps.locks, steps.manual_steps]
+            own_notes = migration.order_by_dialect.get(dialect, notes) if name == upgrade else notes
+            header = [own_notes.strip("\n"), steps.locks, steps.manual_steps]
             if migration.drops_inbox and name == upgrade:
                 header += [_table_description(inbox, dialect), _consumer_privileges(inbox, dialect)]
             header.append(_usage(inbox, steps, dialect, stamp))
@@ -148,6 +157,8 @@ def _table_description(inbox: Inbox, dialect: Dialect) -> str:
     """Explain the table to a DBA who is new to the inbox pattern."""
     table = inbox.table
     retention = f" ({inbox.retention.arithmetic})" if inbox.retention else ""
+    if dialect is Dialect.MSSQL:  # An ASCII file needs no byte order mark.
+        retention = retention.replace("\N{MULTIPLICATION SIGN}", "*")
     lines = [
         "Each row is a marker: it records that a consumer has processed a message. Keep it for as long as the message",
         f"can be redelivered{retention}, or the message may be processed twice.",

@@ -47,7 +47,7 @@ def change_online(folder, name):
 
 def upgrade_script(folder, number):
     (path,) = (path for path in folder.rglob(f"mssql/{number}_*.sql") if not path.name.endswith(".down.sql"))
-    return path.read_text(encoding="utf-8")
+    return path.read_text(encoding="utf-8-sig")
 
 
 def script_with(name, text):
