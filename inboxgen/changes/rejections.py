@@ -136,6 +136,11 @@ _MESSAGES = {
         "if the values differ, processed messages are applied again, and new ones can be mistaken for duplicates",
         "restore the old source, or read `inboxgen explain R624` and run `inboxgen new {other} --accept-key-paths`",
     ),
+    "R625": (
+        "`whole_body` would change its meaning in {detail}",
+        "the lock file is from before inboxgen 0.4, when this was the name of a field; now it means the entire body",
+        "{other}; see `inboxgen explain R625`",
+    ),
     "R631": (
         "{detail} is not possible with `table.{other}`",
         "the database can make this change only to an ordinary table",
@@ -155,6 +160,16 @@ SEVERAL_COLUMNS = (
     "`inboxgen explain R610` shows the YAML"
 )
 """The fix for R610 when the change cannot be a one-to-one rename."""
+
+# The fixes for R602 when the spec returns to the schema from before the unsettled change.
+REVERT_REVISION = (
+    "to revert that change, deploy the previous release to every instance, run {downgrade} on each database that has "
+    "the revision, then remove the revision with `inboxgen new {spec} --amend`"
+)
+REVERT_WITHOUT_REVISION = (
+    "that change has no revision yet: to revert it, also restore the lock file and the generated files from before "
+    "it, for example with `git revert`"
+)
 
 
 def rejection(code: str, inbox: Inbox, detail: str = "", other: str = "") -> Diagnostic:

@@ -11,6 +11,7 @@ from shlex import quote
 from inboxgen import __version__
 from inboxgen.changes.key_paths import changed_key_paths
 from inboxgen.changes.rejections import rejection as change_rejection
+from inboxgen.changes.whole_body import reject_whole_body
 from inboxgen.diagnostics import DiagnosticError, RepositoryError
 from inboxgen.model import Inbox
 from inboxgen.model.upgrades import BEHAVIOR_CHANGES, SCHEMA_UPGRADES
@@ -58,6 +59,9 @@ def prepare(
     """
     spec = workspace.spec
     lock = workspace.lock
+    # This run records a version, so it is the last that can tell. An interrupted first run has recorded no spec.
+    if lock and lock.spec and not lock.version:
+        _reject_changed_meaning(workspace)
     inbox, tolerated = load_tolerating(Path(workspace.spec), tolerated_errors(lock))
     spec_notes = tuple(f"{diagnostic.what}: {diagnostic.fix}" for diagnostic in tolerated)
     options = options or DEFAULT_OPTIONS
@@ -147,6 +151,14 @@ def load_deployed(workspace: Workspace) -> Inbox:
         _validate_lock(lock, workspace.repository.shown(workspace.lock_path))
     with _display_paths(workspace.repository):
         return deployed_inbox(inbox, lock)
+
+
+def _reject_changed_meaning(workspace: Workspace) -> None:
+    """Raise RepositoryError if a spec from before release 0.4 would now be read differently."""
+    # E373 would judge a `whole_body` path by its new meaning.
+    inbox, _ = load_tolerating(Path(workspace.spec), {*tolerated_errors(workspace.lock), "E373"})
+    with _display_paths(workspace.repository):
+        reject_whole_body(inbox)
 
 
 def _confirm_key_paths(workspace: Workspace, inbox: Inbox, is_accepted: bool) -> tuple[str, ...]:

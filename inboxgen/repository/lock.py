@@ -89,7 +89,7 @@ class Lock:
         absent: `<dialect> <schema hash>` for each dialect that was removed, with its schema at that time.
         features: The schema upgrades and behavior changes that apply.
         history: The lines that describe what earlier specs have left in the database.
-        version: The version of inboxgen that wrote the file, for its readers. Empty before 0.4.
+        version: The version of inboxgen that wrote the file. Empty before 0.4.
     """
 
     spec: tuple[str, ...] = ()

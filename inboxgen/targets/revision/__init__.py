@@ -22,7 +22,7 @@ from inboxgen.changes import (
 )
 from inboxgen.changes.added_names import avoiding_names_of
 from inboxgen.changes.creation import create_inbox, drop_inbox
-from inboxgen.changes.rejections import rejection
+from inboxgen.changes.rejections import REVERT_REVISION, REVERT_WITHOUT_REVISION, rejection
 from inboxgen.changes.stored_rows import reject_misread_rows, waiting_message_notes
 from inboxgen.changes.upgrade import adopt_and_upgrade, upgrade_schema
 from inboxgen.diagnostics import RepositoryError
@@ -147,6 +147,8 @@ def _change_revision(
         *waiting_message_notes(recorded, inbox),
     )
     target = stage(recorded, with_recorded_columns(recorded, inbox) if lock.unsettled else inbox)
+    if detect(recorded, target):
+        _reject_revert(inbox, lock, parent)
     changes = _new_changes(recorded, target, lock)
     change = changes[-1] if changes else None
     reject_misread_rows(recorded, target)
@@ -163,7 +165,8 @@ def _change_revision(
             change = pending
             target = inbox
             unsettled = schema_of(lock.spec) if pending else ()
-    awaits_contract = pending and pending.contract and not migrations  # a new revision has this reminder in its notes
+    is_announced = len(migrations) == 1 and "--settled" in migrations[0][1].order.partition("\n\n")[0]
+    awaits_contract = pending and pending.contract and not is_announced
     if awaits_contract or awaits_settling(inbox) or any(consumer.staged for consumer in inbox.consumers):
         notes += (f"once every instance runs the new code, run: inboxgen new {inbox.spec_path} --settled",)
     if pending and pending.new.table.own_name:
@@ -197,6 +200,22 @@ def _consecutive_revisions(
     if len(migrations) == 1:
         return replace(last, order=migration.order)
     return replace(last, order=_SEVERAL_REVISIONS, notes=tuple(notes))
+
+
+def _reject_revert(inbox: Inbox, lock: Lock, head: str) -> None:
+    """Raise R602 with the way back if the spec returns to the schema from before the unsettled change."""
+    change = unsettled_change(lock)
+    if not change or not change.contract or detect(change.old, inbox):
+        return
+    if not change.expand:
+        fix = REVERT_WITHOUT_REVISION
+    elif head == lock.head and lock.earlier.spec == lock.unsettled:
+        command = f"`{inbox.migrations.command} downgrade {head}-1`"
+        downgrade = command if inbox.migrations.enabled else f"the .down.sql script of {head}"
+        fix = REVERT_REVISION.format(downgrade=downgrade, spec=inbox.spec_path)
+    else:  # A downgrade would also undo later revisions.
+        return
+    raise RepositoryError([replace(rejection("R602", inbox), fix=fix)])
 
 
 def _new_changes(recorded: Inbox, inbox: Inbox, lock: Lock) -> list[Change]:
