@@ -43,7 +43,8 @@ def format_warnings(plan: Plan, color: bool = False) -> str:
     """Format the warnings about unused or incompatible handlers, and the plan's notes."""
     shown = [plan.repository.shown(path) for path in plan.unused_handlers]
     lines = [f"{path} is no longer called; you can delete it\n" for path in shown]
-    return text(plan.mismatches, color) + "".join((*lines, *(f"{note}\n" for note in plan.notes)))
+    lines += [f"{note}\n" for note in (*plan.notes, *plan.fork_warnings)]
+    return text(plan.mismatches, color) + "".join(lines)
 
 
 def dead_letters_note(inbox: Inbox) -> str:

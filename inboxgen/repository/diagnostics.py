@@ -21,7 +21,8 @@ _REJECTIONS = {
     "R405": (
         "an immutable migration file was edited",
         "databases may have applied the original version",
-        "git restore {path}, or keep the edit: `inboxgen new {spec} --accept {path}`",
+        "git restore {path}, or keep the edit: `inboxgen new {spec} --accept {path}`. To move an unapplied last "
+        "revision to a new `down_revision`, restore it and run `inboxgen new {spec} --amend`",
     ),
     "R406": (
         "the code or comments of a generated file were edited",

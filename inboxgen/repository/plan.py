@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
+from shlex import quote
 from types import MappingProxyType
 
 from inboxgen.diagnostics import Diagnostic, Location
@@ -99,6 +100,25 @@ class Plan:
         """The paths of handlers that are no longer called."""
         unused = (step.path for step in self.steps if step.action is Action.REPORT and is_handler(step.path))
         return tuple(map(self.repository.module, unused))
+
+    @property
+    def fork_warnings(self) -> tuple[str, ...]:
+        """A warning for each generated revision that a merge or rebase has left beside another Alembic head."""
+        environment = self.environment
+        if environment is None:
+            return ()
+        amendable = (*self.after.earlier.between, self.after.head)[0] if self.after.head in environment.heads else ""
+        warnings = []
+        for revision in environment.revisions.values():
+            if self.after.entry(revision.path) and (heads := environment.heads_bypassing(revision)):
+                fix = f"run `{environment.command} merge heads`"
+                if revision.id == amendable:
+                    fix += f", or `inboxgen new {quote(self.spec)} --amend` if no database has applied {revision.id}"
+                warnings.append(
+                    f"warning: Alembic has several heads, because {', '.join(heads)} and revision {revision.id} are "
+                    f"on different branches: {fix}"
+                )
+        return tuple(warnings)
 
     @property
     def stale(self) -> tuple[Diagnostic, ...]:

@@ -16,6 +16,8 @@ from inboxgen.repository.metadata import ENV, missing_metadata
 from inboxgen.repository.tree import Presence, Repository, read_file
 from inboxgen.spec.paths import parent_package
 
+_DOWN_REVISION = re.compile(r"""^down_revision\b[^=\n]*=\s*["']([^"']+)""", re.MULTILINE)
+
 
 def is_fresh(lock: Lock, source: str, repository: Repository) -> bool:
     """Return True if the spec, the generator and all recorded files are unchanged and the handlers are compatible.
@@ -30,7 +32,7 @@ def is_fresh(lock: Lock, source: str, repository: Repository) -> bool:
         return False
     expected = signatures(lock.spec)
     return all(_unchanged(entry, expected.get(entry.path), repository) for entry in lock.entries) and not (
-        _has_unrecorded_revision(lock, repository) or _may_lack_metadata(lock, repository)
+        _may_have_forked(lock, repository) or _may_lack_metadata(lock, repository)
     )
 
 
@@ -56,15 +58,19 @@ def _unchanged(entry: Entry, signature: Signature | None, repository: Repository
     return found.text is not None and same_code(entry.fingerprint, entry.path, found.text)
 
 
-def _has_unrecorded_revision(lock: Lock, repository: Repository) -> bool:
-    """Return whether an unlisted file looks like a revision of this inbox. A merge may have forked the history."""
+def _may_have_forked(lock: Lock, repository: Repository) -> bool:
+    """Return whether an unlisted file looks like a revision of this inbox, or has the same parent as one."""
     inbox_name = _settings(lock).get("name", "")
     file_name = re.compile(rf"[0-9a-f]{{12}}_{re.escape(snake_case(inbox_name))}_")
     frozen = {PurePosixPath(entry.path) for entry in lock.entries if entry.kind == "frozen"}
     folders = {path.parent for path in frozen if path.suffix == ".py"}
     neighbors = {folder / name for folder in folders for name in repository.names(str(folder)) if name.endswith(".py")}
+    texts = {path: read_file(repository.locate(str(path))).text or "" for path in neighbors}
+    parents = {parent for path in neighbors & frozen for parent in _DOWN_REVISION.findall(texts[path])}
     return any(
-        file_name.match(path.name) or generated_change(read_file(repository.locate(str(path))).text or "", inbox_name)
+        file_name.match(path.name)
+        or generated_change(texts[path], inbox_name)
+        or parents.intersection(_DOWN_REVISION.findall(texts[path]))
         for path in neighbors - frozen
     )
 

@@ -58,6 +58,16 @@ class AlembicEnvironment:
         wanted = frozenset(ancestors)
         return tuple(head for head in self.heads if wanted & self._ancestry(head))
 
+    def heads_bypassing(self, revision: Revision) -> tuple[str, ...]:
+        """Return the heads that follow the parent of `revision` but not itself, except on a labelled branch."""
+        shared = self._ancestry(revision.id)
+        return tuple(
+            head
+            for head in self.heads_above(revision.parents)
+            if revision.id not in (ancestry := self._ancestry(head))
+            and not any(self.revisions[ancestor].labels for ancestor in ancestry - shared)
+        )
+
     def first_parent(self, *, after: str = "", branch: str = "") -> str | None:
         """Return the parent for the inbox's first revision: `after`, the head of `branch`, the only head, or None.
 

@@ -1,0 +1,51 @@
+"""A rebase leaves the inbox's last revision and one of the application's with the same parent."""
+
+import pytest
+
+from inboxgen.repository.lock import parse_lock
+from tests.generator.changes.cases import CASES
+from tests.generator.changes.repositories import Repository
+
+CASE = CASES["widen_key"]
+VERSIONS = "migrations/versions"
+
+
+@pytest.fixture
+def rebased(tmp_path):
+    repository = Repository(tmp_path)
+    repository.begin(CASE)
+    parent = head(repository)
+    repository.change(CASE)
+    (tmp_path / VERSIONS / "app.py").write_text(f"revision = 'app'\ndown_revision: str | None = '{parent}'\n")
+    return repository
+
+
+def head(repository):
+    return parse_lock((repository.root / "orders.lock").read_text(), "orders.lock").head
+
+
+def test_the_warning_lasts_until_the_revision_is_amended(rebased):
+    for command in ("check", "new"):
+        answer = rebased.inboxgen(command, "orders.yaml")
+        assert answer.code == 0
+        assert "several heads" in answer.output
+        assert "inboxgen new orders.yaml --amend" in answer.output
+
+    assert "several heads" not in rebased.new(CASE.specs[1], "--amend").output
+    assert rebased.inboxgen("check").output == "orders.yaml: up to date\n"
+
+
+def test_merged_and_labelled_branches_get_no_warning(rebased):
+    for lines in (f"down_revision = ('app', '{head(rebased)}')", "down_revision = 'app'\nbranch_labels = 'shop'"):
+        (rebased.root / VERSIONS / "later.py").write_text(f"revision = 'later'\n{lines}\n")
+        assert rebased.inboxgen("check").output == "orders.yaml: up to date\n"
+
+
+def test_editing_the_parent_suggests_amend(rebased):
+    (path,) = (rebased.root / VERSIONS).glob(f"{head(rebased)}*")
+    path.write_text(path.read_text().replace("down_revision = ", "down_revision = 'app'  # "))
+
+    output = rebased.inboxgen("check").output
+
+    assert "R405" in output
+    assert "--amend" in output
