@@ -16,6 +16,9 @@ _LEGACY_PATTERNS = {
     "dramatiq": "{inbox}.{consumer}",
 }
 
+_UNKNOWN_NAME = "a worker that does not know a name discards its messages"
+_DRAIN = "drain the queued and delayed messages"
+
 
 def legacy_names(recorded: Inbox) -> tuple[KeptName, ...]:
     """Return the names that earlier releases generated for `recorded`, where they differ from the default."""
@@ -51,7 +54,9 @@ def changed_name_notes(old: Inbox, new: Inbox) -> tuple[str, ...]:
     if rule is None or rule != old.name_rule:
         return ()
     if rule.is_address:
-        consequence = "messages sent to the old name are not processed, so update the producers and drain the queue"
+        consequence = (
+            f"{_UNKNOWN_NAME}. Stop its producers, {_DRAIN}, deploy to every worker, then send to the new name"
+        )
     else:
         consequence = "unless it already exists, it starts at the oldest message, whose marker may have been purged"
     before = {consumer.stored_name: old.broker_name(consumer) for consumer in old.consumers}
@@ -65,3 +70,29 @@ def changed_name_notes(old: Inbox, new: Inbox) -> tuple[str, ...]:
                 f"To keep the old name, set `broker_name` to {previous!r}"
             )
     return tuple(notes)
+
+
+def task_order_notes(old: Inbox | None, new: Inbox) -> list[str]:
+    """Return the deployment order for added and removed Celery tasks or Dramatiq actors."""
+    notes = []
+    if added := _tasks_only_in(new, old):
+        notes.append(
+            f"adding {added}: {_UNKNOWN_NAME}. Deploy to every worker on the queue before any producer sends them. "
+            "Before a rollback, stop those producers and drain the queue"
+        )
+    if old and (removed := _tasks_only_in(old, new)):
+        notes.append(
+            f"removing {removed}: {_UNKNOWN_NAME}. Stop the producers and {_DRAIN} before you deploy to any worker"
+        )
+    return notes
+
+
+def _tasks_only_in(one: Inbox, other: Inbox | None) -> str:
+    """Name the tasks or actors whose consumers `other` does not run on the same broker, or return ""."""
+    rule = one.name_rule
+    if rule is None or not rule.is_address:
+        return ""
+    shared = {consumer.stored_name for consumer in other.consumers} if other and other.name_rule == rule else set()
+    names = [repr(one.broker_name(consumer)) for consumer in one.consumers if consumer.stored_name not in shared]
+    plural = "s" if len(names) > 1 else ""
+    return f"the {rule.term}{plural} {', '.join(names)}" if names else ""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from inboxgen.changes.broker_names import changed_name_notes
+from inboxgen.changes.broker_names import changed_name_notes, task_order_notes
 from inboxgen.model import Inbox
 from inboxgen.repository.lock import Lock
 from inboxgen.spec import from_normal_form
@@ -12,10 +12,10 @@ from inboxgen.spec.formats import format_duration
 
 
 def broker_notes(inbox: Inbox, lock: Lock | None) -> tuple[str, ...]:
-    """Return notes about changed broker-side names, and about a retention that may be too short."""
-    notes: list[str] = []
-    if lock and lock.spec:
-        recorded = replace(from_normal_form(lock.spec), history=inbox.history)
+    """Return notes about added, removed and changed broker-side names, and about a retention that may be too short."""
+    recorded = replace(from_normal_form(lock.spec), history=inbox.history) if lock and lock.spec else None
+    notes = task_order_notes(recorded, inbox)
+    if recorded:
         notes += changed_name_notes(recorded, inbox)
     if inbox.retention and inbox.retention.recommended:
         notes.append(
