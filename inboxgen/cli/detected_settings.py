@@ -18,6 +18,8 @@ def detected_settings(application: Application, name: str) -> dict[str, str]:
         settings["api"] = "async"
     if application.package:
         settings["package"] = f"{application.package}/{name}_inbox"
+    if application.import_name:
+        settings["import_name"] = f"{application.import_name}.{name}_inbox"
     if application.tests not in ("", "tests"):
         settings["tests"] = _yaml_string(application.tests)
     if len(application.alembic_folders) == 1:

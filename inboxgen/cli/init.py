@@ -56,8 +56,14 @@ def init(spec: str, producer: str | None) -> None:
     print_result(f"create {spec}\n")
     for key, value in settings.items():
         print_message(f"detected {key}: {value}\n")
+    if application.unnamed_module:
+        print_message(
+            f"could not find the import name of {application.unnamed_module}: set `package` in the spec to the "
+            f"inbox's directory, and `import_name` to its dotted name, such as shop.{name}_inbox\n"
+        )
     if candidates := ", ".join(application.app_candidates):
-        print_message(f"found several candidates for `app` ({candidates}): set it in the spec to use your sessions\n")
+        amount = "several candidates" if len(application.app_candidates) > 1 else "a candidate"
+        print_message(f"found {amount} for `app` ({candidates}): set it in the spec to use your sessions\n")
     if len(application.alembic_folders) > 1:
         print_message("found several Alembic environments: choose one at the end of the spec\n")
     option = " --configure" if application.alembic_folders else ""

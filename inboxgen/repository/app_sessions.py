@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import NamedTuple
 
 from inboxgen.repository.syntax import parse_or_empty
-from inboxgen.spec.paths import parent_package
 
 # In order of preference: each one wraps the next.
 _SYNC_FACTORIES = ("scoped_session", "sessionmaker", "create_engine")
@@ -26,14 +25,22 @@ class DetectedApp(NamedTuple):
     candidates: tuple[str, ...] = ()
 
 
-def detect_app(sources: Mapping[Path, str], root: Path, *, is_async: bool) -> DetectedApp:
-    """Return the settings, or none if there are several candidates: a wrong guess could name another database."""
+def detect_app(sources: Mapping[Path, str], names: Mapping[Path, str], *, is_async: bool) -> DetectedApp:
+    """Return the settings, or none if there are several candidates: a wrong guess could name another database.
+
+    `names` has each module's import name, or its path if that is unknown. An object there is only a candidate.
+    """
     found: dict[str, list[str]] = defaultdict(list)
     for path, text in sources.items():
-        module = f"{parent_package(path, root)}.{path.stem}".removeprefix(".").removesuffix(".__init__")
-        if _CANDIDATE.search(text) and all(part.isidentifier() for part in module.split(".")):
+        if _CANDIDATE.search(text) and path.stem.isidentifier():
             for variable, function in _assigned_calls(text):
-                found[function].append(f"{module}:{variable}")
+                found[function].append(f"{names[path]}:{variable}")
+    detected = _choose(found, sources, is_async=is_async)
+    unnamed = tuple(value for value in detected.settings.values() if ".py:" in value)
+    return DetectedApp({}, unnamed) if unnamed else detected
+
+
+def _choose(found: Mapping[str, list[str]], sources: Mapping[Path, str], *, is_async: bool) -> DetectedApp:
     if found["SQLAlchemy"] and not is_async:
         return _flask_settings(found["SQLAlchemy"], [name for factory in _FLASK_FACTORIES for name in found[factory]])
     factories = _ASYNC_FACTORIES if is_async else _SYNC_FACTORIES

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field
+from os.path import commonpath
 from pathlib import Path
 
 from inboxgen.model import Dialect
 from inboxgen.repository.app_sessions import detect_app
+from inboxgen.repository.import_names import dotted_name, top_levels
 from inboxgen.repository.project import (
     dependencies,
     is_project,
@@ -45,11 +47,18 @@ _SYNC_NAMES = re.compile(r"\b(?:Session|sessionmaker|create_engine)\b")
 
 @dataclass(frozen=True, slots=True)
 class Application:
-    """What was detected. An empty value is unknown. Paths are relative to the spec's directory."""
+    """What was detected. An empty value is unknown. Paths are relative to the spec's directory.
+
+    Attributes:
+        import_name: The dotted name of `package`, if its `__init__.py` files do not give it.
+        unnamed_module: A module whose import name is unknown, if that is why there is no `package`.
+    """
 
     dialects: tuple[Dialect, ...] = ()
     is_async: bool = False
     package: str = ""
+    import_name: str = ""
+    unnamed_module: str = ""
     tests: str = ""
     alembic_folders: tuple[str, ...] = ()
     app: dict[str, str] = field(default_factory=dict)
@@ -67,28 +76,35 @@ def read_application(spec_folder: Path) -> Application:
     (project,) = projects
     if not (environments or is_project(project)):
         return Application()
-    sources = _own_sources(project, environments)
+    sources = own_sources(project, environments)
     orm_sources = {path: text for path, text in sources.items() if _IMPORTS_ORM.search(text)}
     is_async = _is_async(orm_sources.values())
-    app, app_candidates = detect_app(sources, root, is_async=is_async)
+    scripts = [read_file(folder / "env.py").text or "" for folder in environments]
+    tops = top_levels(sources, [*sources.values(), *scripts], project, root)
+    names = {path: dotted_name(path, tops[path]) if path in tops else relative(root, path) for path in sources}
+    app, app_candidates = detect_app(sources, names, is_async=is_async)
+    package, import_name = _main_package(root, orm_sources or sources, tops)
+    unnamed = [names[path] for path in orm_sources or sources if path not in tops]
     return Application(
         dialects=_dialects(project, sources.values()),
         is_async=is_async,
-        package=next(iter(_spec_paths(root, _packages(root, orm_sources or sources))), ""),
-        tests=next(iter(_spec_paths(root, _test_folders(project))), ""),
+        package=package,
+        import_name=import_name,
+        unnamed_module=unnamed[0] if unnamed and not package else "",
+        tests=next(iter(_spec_paths(root, pytest_folders(project))), ""),
         alembic_folders=alembic_folders,
         app=app,
         app_candidates=app_candidates,
     )
 
 
-def _own_sources(project: Path, environments: list[Path]) -> dict[Path, str]:
-    """Read the project's modules, except for migrations and the packages of other inboxes."""
+def own_sources(project: Path, excluded: list[Path]) -> dict[Path, str]:
+    """Read the project's modules, except for those in the `excluded` directories and in the packages of inboxes."""
     sources = {path: read_file(path).text or "" for path in source_files(project)}
     inboxes = [
         path.parent for path, text in sources.items() if path.name == "models.py" and text.startswith(_GENERATED_HEADER)
     ]
-    skipped = {*environments, *inboxes}
+    skipped = {*excluded, *inboxes}
     return {path: text for path, text in sources.items() if skipped.isdisjoint(path.parents)}
 
 
@@ -112,13 +128,19 @@ def _is_async(texts: Collection[str]) -> bool:
     return async_modules > sync_modules
 
 
-def _packages(root: Path, modules: Iterable[Path]) -> list[Path]:
-    """Return the top-level packages of `modules`, starting with the one that has the most."""
-    counts = Counter(path.parents[name.count(".")] for path in modules if (name := parent_package(path, root)))
-    return [folder for folder, _ in counts.most_common()]
+def _main_package(root: Path, modules: Iterable[Path], tops: Mapping[Path, Path]) -> tuple[str, str]:
+    """Return the path of the package that has the most of `modules`, and its import name if a spec must state it."""
+    counts = Counter(tops[module] for module in modules if module in tops and tops[module].is_dir())
+    for top, _ in counts.most_common():
+        # Skip a namespace that only holds the package, such as acme in acme.shop. Other projects may share it.
+        folder = Path(commonpath([module.parent for module in tops if tops[module] == top]))
+        name = dotted_name(folder, top)
+        if paths := _spec_paths(root, [folder]):
+            return paths[0], "" if name == parent_package(folder / "__init__.py", root) else name
+    return "", ""
 
 
-def _test_folders(project: Path) -> list[Path]:
+def pytest_folders(project: Path) -> list[Path]:
     """Return the existing directories that pytest collects."""
     names = []
     for file, section in _PYTEST_SECTIONS:

@@ -80,3 +80,32 @@ def test_several_candidates_for_app_are_listed(tmp_path, source, candidates):
     files |= dict.fromkeys(["wsgi.py", "admin.py"], "app = create_app()")
     answer = repository(tmp_path, files).inboxgen("init", "billing.yaml")
     assert f"found several candidates for `app` ({candidates})" in answer.output
+
+
+SESSIONS = "from sqlalchemy.orm import sessionmaker\nLocal = sessionmaker(engine)\n"
+
+
+@pytest.mark.parametrize(
+    ("folder", "files", "name"),
+    [
+        ("src/shop", {}, "shop"),
+        ("shop", {"shop/__init__.py": ""}, "shop"),
+        ("lib/my_shop", {"pyproject.toml": "project.name = 'My-Shop'"}, "my_shop"),
+        ("lib/shop", {"db/env.py": f"{ENV}from shop import (\n    models,\n)\n"}, "shop"),
+        ("src/acme/shop", {"src/acme/shop/__init__.py": ""}, "acme.shop"),
+        ("src/shop", {"src/shop/__init__.py": "", "main.py": "import src.shop.models"}, "src.shop"),
+    ],
+)
+def test_import_names_in_namespace_packages(tmp_path, folder, files, name):
+    modules = {f"{folder}/models.py": "", f"{folder}/database/repo/__init__.py": SESSIONS}
+    inbox = init(repository(tmp_path, {"requirements.txt": ""} | modules | files))
+    assert (str(inbox.package), inbox.module) == (f"{folder}/billing_inbox", f"{name}.billing_inbox")
+    assert inbox.app.sessions == f"{name}.database.repo:Local"
+
+
+@pytest.mark.parametrize("path", ["lib/shop/repo/__init__.py", "lib/shop/db.py"])
+def test_an_unknown_import_name_is_asked_for(tmp_path, path):
+    output = repository(tmp_path, {"requirements.txt": "", path: SESSIONS}).inboxgen("init", "billing.yaml").output
+    assert "detected" not in output
+    assert f"could not find the import name of {path}: set `package`" in output
+    assert f"found a candidate for `app` ({path}:Local)" in output
