@@ -12,6 +12,29 @@ from inboxgen.runtime.commands.probe.texts import CONSEQUENCES, ESSENTIAL, WARNI
 from inboxgen.verification.drift import Difference, Drift, find_drift
 from inboxgen.verification.probing import run_probes
 
+_NOT_OURS = (
+    "The definition is not the inbox's, so a revision may have mistaken somebody else's object for its own. "
+    "Do not downgrade or generate further migrations: they can drop the object and its data"
+)
+_REPAIRS = {
+    Drift.OTHER_TABLE: (
+        "Rename that table, also in the code that uses it. "
+        "If the revision has already run, create the inbox's table as in {script}"
+    ),
+    Drift.OTHER_COLUMN: (
+        "If the column is somebody else's, rename it, and if the revision has already run, add the inbox's as in "
+        "{script}. Otherwise restore its definition. See `inboxgen explain V702`"
+    ),
+    Drift.OTHER_KEY_COLUMN: (
+        "Stop the consumers, which can process old messages again. If the column is somebody else's, copy its values "
+        "to a new column, and set it to the `backfill` value in older markers. Then restore the definition in "
+        "{script}. See `inboxgen explain V702`"
+    ),
+    Drift.OTHER_INDEX: (
+        "Give that index another name. If the revision has already run, create the inbox's index as in {script}"
+    ),
+}
+
 
 def verify_database(
     connection: sa.Connection, inbox: Inbox, database: Database, schema: str | None, spec: Location
@@ -19,11 +42,14 @@ def verify_database(
     """Return the diagnostics for the inbox in `schema`, which are all located at `spec`."""
     differences = find_drift(connection, inbox, database.dialect, schema)
     diagnostics = [_describe(difference, inbox, database, spec) for difference in differences]
-    is_incomplete = any(difference.kind is Drift.MISSING for difference in differences)
+    is_incomplete = any(difference.kind in (Drift.MISSING, Drift.OTHER_TABLE) for difference in differences)
     if is_incomplete:
         # These checks would fail on the missing objects, and suggest the wrong fixes.
         diagnostics.append(Diagnostic(spec, "U701", "could not run the checks of the tables: the schema is incomplete"))
     probes = database.server_probes if is_incomplete else all_probes(inbox, database)
+    if any(difference.kind is Drift.OTHER_COLUMN for difference in differences):
+        # This check's fix would alter a `state` column that may be somebody else's.
+        probes = [probe for probe in probes if probe.name != "default"]
     results = run_probes(connection, probes, schema or "")
     for failure in results.failures:
         code = "W701" if failure.check in WARNINGS else "V701"
@@ -39,5 +65,10 @@ def _describe(difference: Difference, inbox: Inbox, database: Database, spec: Lo
     if difference.kind is Drift.EXTRA:
         return Diagnostic(spec, "W702", difference.description, "Migrations and autogenerate may not preserve it")
     script = f"{inbox.golden_folder}/{database.dialect}/schema.sql"
-    fix = f"Run `inboxgen new` and apply the pending migrations, or restore the definition in {script}"
+    if repair := _REPAIRS.get(difference.kind):
+        return Diagnostic(spec, "V702", difference.description, _NOT_OURS, repair.format(script=script))
+    fix = (
+        "If a migration for this is pending, run `inboxgen new` and apply it. Otherwise do not downgrade: check that "
+        f"the object is the inbox's (`inboxgen explain V702`), and restore the definition in {script}"
+    )
     return Diagnostic(spec, "V702", difference.description, "The generated code depends on the spec's schema", fix)

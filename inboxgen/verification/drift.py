@@ -11,7 +11,7 @@ from typing import Any
 
 import sqlalchemy as sa
 from sqlalchemy import exc
-from sqlalchemy.engine.interfaces import ReflectedColumn
+from sqlalchemy.engine.interfaces import ReflectedColumn, ReflectedIndex
 from sqlalchemy.types import NullType, TypeEngine
 
 from inboxgen.dialects.adopted import may_be_adopted
@@ -20,6 +20,8 @@ from inboxgen.schema import build_side_table, build_table
 
 # Parts of a type that servers add or omit when they report it. Collations are compared separately.
 _TYPE_NOISE = re.compile(r" (CHARACTER SET|COLLATE) .*|(?<=INT)\(\d+\)|(?<=INTEGER)\(\d+\)|(?<=DATETIME2)\(7\)")
+# A string literal that every server reports as it was written.
+_PLAIN_LITERAL = re.compile(r"(?:N|_\w+ ?)?('[A-Za-z0-9_./-]+')")
 
 
 class Drift(Enum):
@@ -28,6 +30,11 @@ class Drift(Enum):
     MISSING = auto()  # A table or column that statements refer to.
     CHANGED = auto()
     EXTRA = auto()  # A column that the inbox can ignore.
+    # These have one of the inbox's names, and a definition that no pending migration explains.
+    OTHER_TABLE = auto()
+    OTHER_COLUMN = auto()
+    OTHER_KEY_COLUMN = auto()
+    OTHER_INDEX = auto()
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +62,9 @@ def find_drift(connection: sa.Connection, inbox: Inbox, dialect: Dialect, schema
             source = sa.table(table.name, schema=schema)
             connection.execute(sa.select(sa.text("*")).select_from(source).where(sa.false())).close()
             comparison = _Comparison(inspector, inbox, table, schema)
+            if other_table := comparison.other_table():
+                differences.append(other_table)
+                continue
             differences += comparison.columns()
             differences += comparison.keys_and_indexes()
     return differences
@@ -74,9 +84,41 @@ class _Comparison:
         """Whether another application may have created the table, with its own types, columns and primary key."""
         return self.table.name == self.inbox.table.name and may_be_adopted(self.inbox)
 
+    @property
+    def found_columns(self) -> dict[str, ReflectedColumn]:
+        """The table's columns in the database, by name."""
+        return {column["name"]: column for column in self.inspector.get_columns(self.table.name, self.schema)}
+
+    @property
+    def later_columns(self) -> set[str]:
+        """The columns outside the key that a migration can add to the existing table."""
+        for names in self.inbox.side_tables:
+            if names.name == self.table.name:
+                return {column.column for column in self.inbox.added_columns(names)}
+        return {column.column for column in self.inbox.optional_columns}
+
+    def other_table(self) -> Difference | None:
+        """Return a difference if the table has columns of its own instead of those that it was to be created with."""
+        found = self.found_columns
+        original = {column.name for column in self.table.columns} - self.later_columns
+        missing = sorted(original - found.keys())
+        extra = [name for name in found if name not in self.table.columns]
+        if not missing or not extra or self._may_await_migration():
+            return None
+        detail = f"it has the columns ({', '.join(extra)}) and lacks ({', '.join(missing)})"
+        return Difference(Drift.OTHER_TABLE, f"the definition of table {self.table.name} differs: {detail}")
+
+    def _may_await_migration(self) -> bool:
+        """Return whether this can be the inbox's marker table, whose columns migrations replace and rename."""
+        if self.table.name != self.inbox.table.name:
+            return False
+        if self.is_adopted or not self.inspector.dialect.supports_comments:
+            return True
+        return self.inspector.get_table_comment(self.table.name, self.schema)["text"] == self.table.comment
+
     def columns(self) -> Iterator[Difference]:
         """Yield the missing, changed and extra columns."""
-        found = {column["name"]: column for column in self.inspector.get_columns(self.table.name, self.schema)}
+        found = self.found_columns
         for expected in self.table.columns:
             label = f"column {self.table.name}.{expected.name}"
             actual = found.pop(expected.name, None)
@@ -84,13 +126,24 @@ class _Comparison:
                 yield Difference(Drift.MISSING, f"{label} is missing")
                 continue
             for change in (*self._type_changes(expected, actual), *self._constraint_changes(expected, actual)):
-                yield Difference(Drift.CHANGED, f"{label} {change}")
+                yield Difference(self._kind_of_change(expected, actual), f"{label} {change}")
         for name, extra in found.items():
             description = f"column {self.table.name}.{name} is not in the spec"
             if not extra["nullable"] and not _is_filled_by_server(extra):
                 yield Difference(Drift.CHANGED, f"{description}, and is NOT NULL without a default")
             elif not self.is_adopted:
                 yield Difference(Drift.EXTRA, description)
+
+    def _kind_of_change(self, expected: sa.Column[Any], actual: ReflectedColumn) -> Drift:
+        if expected.name in self.later_columns:
+            return Drift.OTHER_COLUMN
+        # A pending migration can change a key column's type, unless it is the one that adds the column with a default.
+        if self._is_in_key(expected) and (actual["nullable"] or expected.server_default is not None):
+            return Drift.OTHER_KEY_COLUMN
+        return Drift.CHANGED
+
+    def _is_in_key(self, column: sa.Column[Any]) -> bool:
+        return self.table.name == self.inbox.table.name and any(part.column == column.name for part in self.inbox.key)
 
     def _type_changes(self, expected: sa.Column[Any], actual: ReflectedColumn) -> Iterator[str]:
         names = self.inbox.table
@@ -145,9 +198,13 @@ class _Comparison:
             yield "does not allow NULL"
         if expected.server_default is not None and not _is_filled_by_server(actual):
             yield "has no default"
+        elif self._is_in_key(expected) and isinstance(expected.server_default, sa.DefaultClause):
+            backfill = _PLAIN_LITERAL.fullmatch(str(expected.server_default.arg))
+            if backfill and isinstance(actual["type"], sa.String) and backfill[1] not in str(actual["default"]):
+                yield f"does not default to {backfill[1]}"
 
     def keys_and_indexes(self) -> Iterator[Difference]:
-        """Yield the missing primary key and indexes. They are compared by their columns, not by name.
+        """Yield the missing primary key and indexes, which may have any name, and other indexes with their names.
 
         Each table's unique key has a stricter check, `key`. In the version table, that is the primary key.
         """
@@ -160,10 +217,32 @@ class _Comparison:
         if has_id and set(primary_key) != set(self.table.primary_key.columns.keys()) and not self.is_adopted:
             missing.append(("primary key", self.table.primary_key.columns.keys()))
         for index in self.table.indexes:
-            if not index.unique and index.columns.keys() not in indexed:
+            if index.unique:
+                continue
+            if detail := self._other_index(index, indexes):
+                yield Difference(Drift.OTHER_INDEX, f"the definition of index {index.name} differs: {detail}")
+            elif index.columns.keys() not in indexed:
                 missing.append(("index", index.columns.keys()))
         for kind, columns in missing:
             yield Difference(Drift.CHANGED, f"table {name} has no {kind} on ({', '.join(columns)})")
+
+    def _other_index(self, expected: sa.Index, indexes: list[ReflectedIndex]) -> str:
+        """Describe the index that has the name of `expected` and another definition, or return ""."""
+        columns = expected.columns.keys()
+        if not self.found_columns.keys() >= set(columns):
+            return ""  # A pending migration adds or renames the columns.
+        for index in indexes:
+            if index["name"] != expected.name:
+                continue
+            if index["column_names"] != columns:
+                return f"it is not on ({', '.join(columns)})"
+            return "it is unique" if index["unique"] else ""
+        # These databases share index names between the tables of a schema.
+        if self.inspector.dialect.name in (Dialect.POSTGRESQL, Dialect.SQLITE):
+            for (_, table), others in self.inspector.get_multi_indexes(self.schema).items():
+                if any(index["name"] == expected.name for index in others):
+                    return f"it is on table {table} instead of {self.table.name}"
+        return ""
 
 
 def _is_filled_by_server(column: ReflectedColumn) -> bool:

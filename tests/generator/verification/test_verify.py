@@ -232,3 +232,74 @@ def test_invalid_spec_is_reported_in_the_chosen_format(deployment):
     result = deployment.verify("--format", "json")
     assert result.code == 2
     assert [entry["code"] for entry in json.loads(result.output)] == ["E201"]
+
+
+def other_objects(deployment):
+    """Return the fix for each difference, all of which must warn against a downgrade."""
+    entries = [entry for entry in json.loads(deployment.verify("--format", "json").output) if entry["code"] == "V702"]
+    for entry in entries:
+        assert "Do not downgrade" in entry["why"] and "pending" not in entry["fix"]
+    return {entry["what"]: entry["fix"] for entry in entries}
+
+
+@pytest.mark.parametrize(
+    ("on", "table"), [*((on, "orders_dead_letters") for on in DRIVERS), ("postgresql", "inbox"), ("mysql", "inbox")]
+)
+def test_somebody_elses_table(deployment, on, table):
+    deployment.create(FULL)
+    deployment.sql(f"DROP TABLE {table}", f"CREATE TABLE {table} (id integer PRIMARY KEY, snapshot text)")
+    ((what, fix),) = other_objects(deployment).items()
+    assert what.startswith(f"the definition of table {table} differs: it has the columns (snapshot) and lacks (")
+    assert fix.startswith("Rename that table")
+    assert [line[:4] for line in deployment.diagnostics()] == ["U701", "V702"]
+    statements = [sql for sql in create_statements(load(deployment.spec), Dialect(on)) if table in sql]
+    deployment.sql(f"ALTER TABLE {table} RENAME TO history", *statements)
+    assert deployment.diagnostics() == []
+
+
+@pytest.mark.parametrize("on", DRIVERS)
+def test_somebody_elses_column_and_index(deployment, on):
+    deployment.create(FULL)
+    is_mysql = on in ("mysql", "mariadb")
+    deployment.sql(
+        "ALTER TABLE inbox DROP COLUMN reason",
+        "ALTER TABLE inbox ADD reason integer",
+        "CREATE TABLE orders (id integer)",
+        f"DROP INDEX ix_orders_unfinished {'ON inbox' if is_mysql else ''}",
+        f"CREATE INDEX ix_orders_unfinished ON {'inbox' if is_mysql else 'orders'} (id)",
+    )
+    column, index = other_objects(deployment)
+    assert column.startswith("column inbox.reason has type INTEGER")
+    detail = "not on (state, id)" if is_mysql else "on table orders instead of inbox"
+    assert index == f"the definition of index ix_orders_unfinished differs: it is {detail}"
+
+
+@pytest.mark.parametrize("on", ["postgresql", "mariadb", "mysql"])
+def test_somebody_elses_key_column(deployment, on):
+    deployment.repository.new(SMALLEST, "--init-alembic")
+    deployment.repository.new(SMALLEST + "key: {message_id: uuid, source: {type: ascii(40), backfill: shop}}\n")
+    deployment.repository.alembic(deployment.url, "upgrade head")
+    assert deployment.diagnostics() == []
+    deployment.sql("ALTER TABLE inbox ALTER source SET DEFAULT 'web'")
+    assert list(other_objects(deployment)) == ["column inbox.source does not default to 'shop'"]
+    deployment.repository.inboxgen("new", "orders.yaml", "--settled")
+    change = "ALTER source DROP NOT NULL" if on == "postgresql" else "MODIFY source varchar(40)"
+    deployment.sql(f"ALTER TABLE inbox {change}")
+    assert "set it to the `backfill` value" in other_objects(deployment)["column inbox.source allows NULL"]
+
+
+@pytest.mark.parametrize("on", DRIVERS)
+@pytest.mark.parametrize("key", ["message_id: string(200)", "event_id: string(100)"])
+def test_a_pending_change_is_not_mistaken_for_somebody_elses_object(deployment, key):
+    deployment.create(FULL)
+    deployment.spec.write_text(FULL.replace("message_id: string(100)", key))
+    output = deployment.verify().output
+    assert "is pending" in output and "somebody else" not in output
+
+
+@pytest.mark.parametrize("on", ["postgresql"])
+def test_no_fix_alters_somebody_elses_state_column(deployment):
+    deployment.create(FULL)
+    deployment.sql("ALTER TABLE inbox ALTER state TYPE text, ALTER state SET DEFAULT 'new'")
+    (difference,) = other_objects(deployment)
+    assert deployment.diagnostics() == [f"V702 {difference}"]
