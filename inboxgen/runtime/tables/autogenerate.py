@@ -12,9 +12,12 @@ class _TargetMetadata(list[sa.MetaData]):
 
 def target_metadata(
     yours: sa.MetaData | Sequence[sa.MetaData] | None, inbox: sa.MetaData
-) -> list[sa.MetaData]:
-    """Combine the application's metadata with that of the inbox."""
-    listed = [yours] if isinstance(yours, sa.MetaData) else list(yours or ())
+) -> list[sa.MetaData] | None:
+    """Combine the application's metadata, if it has any, with that of the inbox."""
+    if yours is None:
+        # Given only the inbox, autogenerate would drop all of the application's tables.
+        return None
+    listed = [yours] if isinstance(yours, sa.MetaData) else list(yours)
     combined = _TargetMetadata([*listed, inbox])
     # With a plain list, your migrations would ignore your naming convention.
     combined.naming_convention = getattr(yours, "naming_convention", None)

@@ -1,6 +1,8 @@
 """Creates and drops the inbox's tables together with those of an application."""
 
-from sqlalchemy import Connection, MetaData, event
+from collections.abc import Collection
+
+from sqlalchemy import Connection, MetaData, Table, event, inspect
 
 
 class Tables:
@@ -11,6 +13,8 @@ class Tables:
 
     def include_in(self, other: MetaData) -> None:
         """Make `other.create_all()` and `other.drop_all()` include the tables."""
+        if other is self._metadata:
+            return
         if not event.contains(other, "before_create", self._create):
             event.listen(other, "before_create", self._create)
             event.listen(other, "after_drop", self._drop)
@@ -18,5 +22,16 @@ class Tables:
     def _create(self, _other: MetaData, connection: Connection, **_: object) -> None:
         self._metadata.create_all(connection)
 
-    def _drop(self, _other: MetaData, connection: Connection, **_: object) -> None:
+    def _drop(
+        self,
+        other: MetaData,
+        connection: Connection,
+        tables: Collection[Table],
+        **_: object,
+    ) -> None:
+        # After drop_all(tables=...), the remaining effects still need their markers.
+        for table in set(other.tables.values()).difference(tables):
+            schema = connection.schema_for_object(table)
+            if inspect(connection).has_table(table.name, schema):
+                return
         self._metadata.drop_all(connection)

@@ -32,7 +32,7 @@ def test_missing_table_is_logged_and_the_routes_recover(deploy, framework, tmp_p
     site.mount().start()
     (error,) = logged(caplog, "ERROR")
     assert f"the table {table.name} is missing" in error
-    assert "Marker.metadata.create_all(engine)" in error
+    assert "models.include_in_create_all(metadata)" in error
     assert f"503: no such table: {table.name}. If" in error
     assert "`alembic upgrade head`" in error
     assert site.post({}, ID) == 503

@@ -125,3 +125,16 @@ def test_no_warning_for_a_schema_that_alembic_ignores(tmp_path: Path) -> None:
 
 def test_no_warning_without_a_script_directory(tmp_path: Path) -> None:
     assert missing_metadata(Tree(tmp_path), "migrations", "orders_inbox") is None
+
+
+def test_configure_leaves_autogenerate_off_without_metadata(shop: Repository, sqlite_url: URL) -> None:
+    env = shop.root / "migrations/env.py"
+    env.write_text(env.read_text().replace("target_metadata = Base.metadata", "target_metadata = None"))
+    assert shop.new(SPEC, "--configure").code == 0
+    assert IMPORT in env.read_text()
+    completed = shop.alembic(sqlite_url, "upgrade head", "revision --autogenerate")
+    assert completed.status != 0
+    assert "does not provide a MetaData" in completed.stderr
+
+    env.write_text(env.read_text().replace("target_metadata = None", "target_metadata = []"))
+    assert "op." not in autogenerate(shop, sqlite_url, "only")

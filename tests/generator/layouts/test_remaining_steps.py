@@ -97,3 +97,24 @@ def test_formatting_for_python_3_14_is_not_an_edit(tmp_path):
     assert any(re.search(r"except \w+, ", path.read_text()) for path in tmp_path.glob("orders_inbox/**/*.py"))
     answer = tree.inboxgen("check")
     assert answer.code == 0, answer.output
+
+
+CREATE_ALL = "Base.metadata.create_all(engine)\n"
+INCLUDE = "from orders_inbox.models import include_in_create_all\ninclude_in_create_all(Base.metadata)\n"
+
+
+@pytest.mark.parametrize(
+    ("files", "expected"),
+    [
+        ({"db.py": "async def build():\n    await connection.run_sync(metadata.create_all)"}, ["db.py:2"]),
+        ({"db.py": "stamp_database(alembic_config)"}, ["db.py:1"]),
+        ({"tests/conftest.py": CREATE_ALL}, ["tests/conftest.py:1"]),
+        ({"db.py": CREATE_ALL, "tests/conftest.py": INCLUDE}, ["db.py:1"]),
+        ({"db.py": INCLUDE.replace("orders", "billing") + CREATE_ALL}, ["db.py:3"]),
+        ({"db.py": INCLUDE, "tests/conftest.py": CREATE_ALL}, []),
+        ({"db.py": f"# {CREATE_ALL}letter.stamp()"}, []),
+    ],
+)
+def test_create_all_without_the_inbox_gets_a_step(tmp_path, files, expected):
+    output = repository(tmp_path, files).generate(spec=f"{SPEC}migrations: none\ntransaction: caller\n")
+    assert re.findall(r"(\S+) builds a database .* include_in_create_all.*orders_inbox.models", output) == expected

@@ -77,8 +77,8 @@ def _log_missing_table(inbox: Inbox, connection: Connection, log: Logger) -> Non
             reason = str(error.orig).partition("\n")[0].rstrip(".")
             log.error(
                 "the table %s is missing or unreadable, so events get status 503: %s. "
-                "If create_all() builds the database, also call the inbox's "
-                "models.Marker.metadata.create_all(engine). Otherwise apply its "
+                "If create_all() builds the database, first call the inbox's "
+                "models.include_in_create_all(metadata). Otherwise apply its "
                 "migrations, as with `alembic upgrade head`, and its grants. %s",
                 table.fullname,
                 printable(reason),

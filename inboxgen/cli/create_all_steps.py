@@ -1,0 +1,68 @@
+"""The manual step for an application that builds its databases without running the migrations."""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterator
+
+from inboxgen.diagnostics.report import printable
+from inboxgen.model import Inbox
+from inboxgen.repository.application import own_sources, pytest_folders
+from inboxgen.repository.plan import Plan
+from inboxgen.repository.project import project_folders
+from inboxgen.repository.revisions.discovery import environment_folders
+from inboxgen.repository.syntax import parse_or_empty
+from inboxgen.spec.paths import absolute, relative
+
+_INCLUDES_INBOX = re.compile(r"\binclude_in_create_all\b|\bMarker\.metadata\.create_all\b")
+_USES_ALEMBIC = re.compile("alembic|flask_migrate", re.IGNORECASE)
+# A library can call create_all() for the application, which then only stamps the database.
+_STAMP = re.compile(r"\bstamp(_database\w*)?\b")
+
+
+def create_all_steps(inbox: Inbox, plan: Plan) -> list[str]:
+    """Describe how to add new or changed models to `create_all()`, unless the application already does that."""
+    if not any(step.path == f"{inbox.package}/models.py" for step in plan.changes):
+        return []
+    location = next(_builders_without_inbox(inbox, plan), None)
+    if location is None:
+        return []
+    step = (
+        f"{printable(location)} builds a database without the migrations: call include_in_create_all(your_metadata) "
+        f"(from {inbox.module}.models) before create_all(), or that database lacks the inbox"
+    )
+    if inbox.table.hash_column:
+        step += "\n     create_all() does not partition or distribute the table, so in production run schema.sql first"
+    return [step]
+
+
+def _builders_without_inbox(inbox: Inbox, plan: Plan) -> Iterator[str]:
+    """Yield the locations that create or stamp a database, those in the application before those in its tests."""
+    root = absolute(plan.repository.root)
+    project = project_folders(root / inbox.package, root)[-1]
+    environments = environment_folders(root)
+    package_name = re.compile(rf"\b{re.escape(inbox.package.name)}\b")
+    tests = pytest_folders(project)
+    # A call in the application also serves its tests, but one in the tests does not serve production.
+    for sources in (
+        own_sources(project, [*environments, *tests]),
+        {path: text for folder in tests for path, text in own_sources(folder, environments).items()},
+    ):
+        if any(package_name.search(text) and _INCLUDES_INBOX.search(text) for text in sources.values()):
+            return
+        for path, text in sources.items():
+            for line in sorted(_building_lines(text)):
+                yield f"{plan.repository.shown(relative(root, path))}:{line}"
+
+
+def _building_lines(text: str) -> Iterator[int]:
+    may_stamp = _STAMP.search(text) and _USES_ALEMBIC.search(text)
+    if "create_all" not in text and not may_stamp:
+        return
+    for node in ast.walk(parse_or_empty(text)):
+        match node:
+            case ast.Attribute(attr="create_all"):  # Async code does not call it, but passes it to run_sync().
+                yield node.lineno
+            case ast.Call(func=ast.Name(id=name) | ast.Attribute(attr=name)) if may_stamp and _STAMP.fullmatch(name):
+                yield node.lineno
