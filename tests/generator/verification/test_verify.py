@@ -6,11 +6,13 @@ from pathlib import Path
 from uuid import uuid4
 
 import pytest
+from sqlalchemy import MetaData
 
 from inboxgen.model import Dialect
 from inboxgen.schema import create_statements
 from inboxgen.spec import load
 from tests.generator.changes.repositories import Repository
+from tests.support.generated import generated
 from tests.support.servers import autocommit_engine
 
 SMALLEST = "inbox: orders\ndialects: [postgresql, sqlite, mysql, mariadb]\nconsumers: [credit]\n"
@@ -303,3 +305,12 @@ def test_no_fix_alters_somebody_elses_state_column(deployment):
     deployment.sql("ALTER TABLE inbox ALTER state TYPE text, ALTER state SET DEFAULT 'new'")
     (difference,) = other_objects(deployment)
     assert deployment.diagnostics() == [f"V702 {difference}"]
+
+
+@pytest.mark.parametrize("on", DRIVERS)
+def test_a_database_from_create_all_has_no_diagnostics(deployment):
+    deployment.spec.write_text(FULL)
+    metadata = MetaData()
+    generated(FULL).models.include_in_create_all(metadata)
+    metadata.create_all(autocommit_engine(deployment.url))
+    assert deployment.diagnostics() == []
