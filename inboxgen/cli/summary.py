@@ -8,6 +8,7 @@ from shlex import quote
 
 from inboxgen.brokers import client_of
 from inboxgen.cli.caller_steps import caller_steps
+from inboxgen.cli.create_all_steps import create_all_steps
 from inboxgen.cli.dependency_steps import dependency_steps
 from inboxgen.diagnostics.report import paint, printable, text, up_to_date
 from inboxgen.model import FileKind, Inbox
@@ -77,6 +78,7 @@ def next_steps(inbox: Inbox, plan: Plan) -> str:
         steps.append(_migration_step(inbox, plan))
     steps += _purge_script_steps(plan)
     steps += _seed_steps(inbox, plan)
+    steps += create_all_steps(inbox, plan)
     steps += caller_steps(inbox, plan)
     if handlers:
         files = ", ".join(handlers)
