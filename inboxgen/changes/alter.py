@@ -18,8 +18,12 @@ def alter(
     build: Callable[[AltersInPlace], list[str]],
     check: Callable[[Database], tuple[Check, ...]] | None = None,
     locks: Callable[[AltersInPlace], str] | None = None,
+    conflicts: Callable[[AltersInPlace], list[str]] | None = None,
 ) -> dict[Dialect, Steps]:
-    """Return the steps for each dialect that both specs have. `build` returns the in-place statements."""
+    """Return the steps for each dialect that both specs have.
+
+    `build` returns the in-place statements, and `conflicts` the conflict queries for the objects that they add.
+    """
     steps = {}
     for dialect in after.dialects:
         if dialect not in before.dialects:
@@ -29,7 +33,10 @@ def alter(
         if isinstance(database, AltersInPlace):
             statements = build(database)
             lock_note = locks(database) if locks else database.locks
-            steps[dialect] = database.steps(database.guarded(checks, statements), lock_note) if statements else Steps()
+            checked = database.unless_taken(
+                conflicts(database) if conflicts else (), database.guarded(checks, statements)
+            )
+            steps[dialect] = database.steps(checked, lock_note) if statements else Steps()
         else:
             steps[dialect] = rebuild.change(database, before, after, checks)
     return steps

@@ -4,19 +4,52 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from sqlalchemy.schema import CreateTable
+
 from inboxgen.changes.checks import no_rows, overridable
+from inboxgen.changes.conflicts import table_conflict
 from inboxgen.changes.dead_letters import no_letters_before_table_drop
 from inboxgen.dialects import DATABASES
+from inboxgen.dialects.alter import AltersInPlace
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.steps import Check, Steps
 from inboxgen.model import Dialect, Inbox
-from inboxgen.schema import create_statements
+from inboxgen.model.indexes import added_indexes
+from inboxgen.schema import build_side_table, build_table, compile_ddl, create_statements
 
 
 def create_inbox(inbox: Inbox, dialect: Dialect) -> Steps:
-    """Return the steps that create the tables."""
+    """Return the steps that create the tables.
+
+    Plain statements are used where they are rolled back together. They also fail for another inbox's marker table,
+    which can have the same name and definition.
+    """
     database = DATABASES[dialect]
+    if not isinstance(database, AltersInPlace):  # A file with a lock note makes sqlite3 stop at the first error.
+        return database.steps(create_statements(inbox, dialect), database.locks)
+    if database.ddl_commits:
+        return Steps(tuple(_create_missing(inbox, database)))
     return Steps(tuple(database.guarded(database.layout_checks(inbox), create_statements(inbox, dialect))))
+
+
+def _create_missing(inbox: Inbox, database: AltersInPlace) -> list[str]:
+    """Create what an interrupted run has not. Such a run leaves no markers, unlike another inbox that is in use."""
+    dialect = database.dialect
+    markers = build_table(inbox, dialect)
+    side_tables = [build_side_table(inbox, table, dialect) for table in inbox.side_tables]
+    conflicts = [table_conflict(inbox, table, database) for table in (markers, *side_tables)]
+    message = (
+        f"{markers.name} already holds markers. If they are this inbox's, record this revision as applied. "
+        "Otherwise change table.name."
+    )
+    statements = database.create_once(inbox, markers.name, compile_ddl(CreateTable(markers), dialect))
+    statements += database.guarded([no_rows(inbox, database, "markers", "", message)], [])
+    for table in side_tables:
+        statements += database.create_once(inbox, table.name, compile_ddl(CreateTable(table), dialect))
+    for index in added_indexes(inbox):
+        conflicts.append(database.index_conflict(inbox, index))
+        statements += database.add_index(inbox, index)
+    return database.unless_taken(conflicts, statements)
 
 
 def drop_inbox(inbox: Inbox, dialect: Dialect) -> Steps:

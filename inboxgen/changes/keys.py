@@ -12,6 +12,7 @@ from inboxgen.changes import order
 from inboxgen.changes.alter import alter
 from inboxgen.changes.checks import no_rows, overridable
 from inboxgen.changes.columns import added, removed
+from inboxgen.changes.conflicts import key_column_conflicts
 from inboxgen.changes.dead_letters import no_letters_before_drop, no_letters_before_removal
 from inboxgen.changes.kind import ChangeKind
 from inboxgen.changes.migration import Migration
@@ -69,6 +70,7 @@ def _expand_added(old: Inbox, new: Inbox) -> Migration:
             ],
             lambda database: _idempotency_keys_stored(old, database),
             locks=_column_locks,
+            conflicts=lambda database: _longer_key_conflicts(expanded, columns, new.dedup, database),
         ),
         alter(
             expanded,
@@ -99,6 +101,7 @@ def _contract_added(old: Inbox, new: Inbox) -> Migration:
                 *(sql for column in columns for sql in database.set_default(expanded, column)),
             ],
             lambda database: (_no_duplicates(new, old.dedup, database),),
+            conflicts=lambda database: _shorter_key_conflicts(expanded, columns, old.dedup, database),
         ),
     )
 
@@ -125,6 +128,7 @@ def _expand_removed(old: Inbox, new: Inbox) -> Migration:
                 *_idempotency_keys_stored(old, database),
                 *no_letters_before_removal(old, columns, database),
             ),
+            conflicts=lambda database: _shorter_key_conflicts(expanded, columns, new.dedup, database),
         ),
         alter(
             expanded,
@@ -155,8 +159,25 @@ def _contract_removed(old: Inbox, new: Inbox) -> Migration:
                 *database.add_key(expanded, old.dedup),
             ],
             locks=_column_locks,
+            conflicts=lambda database: _longer_key_conflicts(expanded, columns, old.dedup, database),
         ),
     )
+
+
+def _longer_key_conflicts(
+    inbox: Inbox, columns: tuple[KeyColumn, ...], key: DedupKey, database: AltersInPlace
+) -> list[str]:
+    """Return the conflict queries for adding `columns`, and a key that has them."""
+    conflicts = [query for column in columns for query in key_column_conflicts(inbox, column, database)]
+    return [*conflicts, *database.key_conflicts(inbox, key)]
+
+
+def _shorter_key_conflicts(
+    inbox: Inbox, columns: tuple[KeyColumn, ...], key: DedupKey, database: AltersInPlace
+) -> list[str]:
+    """Return the conflict queries for adding a key without `columns`, and their defaults."""
+    conflicts = [query for column in columns for query in database.default_conflicts(inbox, column)]
+    return [*conflicts, *database.key_conflicts(inbox, key)]
 
 
 def _column_locks(database: AltersInPlace) -> str:

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from inboxgen.changes import order, rebuild
 from inboxgen.changes.checks import no_rows
+from inboxgen.changes.conflicts import option_conflicts, table_conflict
 from inboxgen.changes.dead_letters import no_letters_before_table_drop
 from inboxgen.changes.kind import ChangeKind
 from inboxgen.changes.migration import Migration
@@ -13,10 +14,11 @@ from inboxgen.dialects import DATABASES
 from inboxgen.dialects.alter import AltersInPlace
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.literals import text
+from inboxgen.dialects.ownership import ChecksOwnership
 from inboxgen.dialects.steps import Check, Steps
 from inboxgen.model import CLAIM_FIELDS, Dialect, Inbox, Leftover, LetterTable, OptionalColumn, SideTable, VersionTable
 from inboxgen.model.indexes import indexes_only_in
-from inboxgen.schema import create_side_table
+from inboxgen.schema import build_side_table, create_side_table
 
 _SLUGS = {"state": "claims"}
 
@@ -49,25 +51,36 @@ def _steps(old: Inbox, new: Inbox, dialect: Dialect) -> Steps:
         locks = database.column_locks if _only_in(old, new) or _only_in(new, old) else database.locks
         return database.steps(statements, locks, _new_privileges(old, new, database))
     added_tables = _tables_only_in(new, old)
-    statements = [create_side_table(new, table, dialect) for table in added_tables]
+    statements = []
+    for table in added_tables:
+        statements += database.create_once(new, table.name, create_side_table(new, table, dialect))
     # Rebuilding the marker table takes care of its own indexes.
     for index in indexes_only_in(new, old):
         if any(index.table == table.name for table in added_tables):
             statements += database.add_index(new, index)
     statements += database.drop_tables([database.quoted(table.name) for table in _tables_only_in(old, new)])
-    return rebuild.change(database, old, new, _removal_checks(old, new, database), then=statements)
+    checks = _removal_checks(old, new, database)
+    return rebuild.change(database, old, new, checks, then=statements, conflicts=_table_conflicts(old, new, database))
+
+
+def _table_conflicts(old: Inbox, new: Inbox, database: ChecksOwnership) -> list[str]:
+    tables = (build_side_table(new, table, database.dialect) for table in _tables_only_in(new, old))
+    return [table_conflict(new, table, database) for table in tables]
 
 
 def _additions(old: Inbox, new: Inbox, database: AltersInPlace) -> list[str]:
     statements = []
+    conflicts = _table_conflicts(old, new, database)
     if columns := _only_in(new, old):
+        conflicts += option_conflicts(new, columns, database)
         statements += database.add_optional(new, columns)
     for table in _tables_only_in(new, old):
         statements += database.create_once(new, table.name, create_side_table(new, table, database.dialect))
         statements += database.apply_side_table_layout(new, table)
     for index in indexes_only_in(new, old):
+        conflicts.append(database.index_conflict(new, index))
         statements += database.add_index(new, index)
-    return statements
+    return database.unless_taken(conflicts, statements)
 
 
 def _removals(old: Inbox, new: Inbox, database: AltersInPlace) -> list[str]:

@@ -15,19 +15,30 @@ from inboxgen.dialects.alter import RebuildsTable
 from inboxgen.dialects.steps import Check, Steps
 from inboxgen.model import Inbox
 from inboxgen.names import shorten
-from inboxgen.schema import build_table, compile_ddl, index_statements
+from inboxgen.schema import build_table, column_types, compile_ddl, index_statements
 
 
 def change(
-    database: RebuildsTable, before: Inbox, after: Inbox, checks: Sequence[Check] = (), then: Sequence[str] = ()
+    database: RebuildsTable,
+    before: Inbox,
+    after: Inbox,
+    checks: Sequence[Check] = (),
+    then: Sequence[str] = (),
+    conflicts: Sequence[str] = (),
 ) -> Steps:
-    """Return the steps from one table definition to the other, with `checks` first and the statements `then` last."""
+    """Return the steps from one table definition to the other, with `checks` first and the statements `then` last.
+
+    `conflicts` are the conflict queries for the objects that `then` adds.
+    """
     statements = (*_statements(database, before, after), *then)
     if not statements:
         return Steps()
     if _is_rebuilt(database, before, after):
         checks = (_no_unknown_objects(database, before), *checks)
-    return database.steps(database.guarded(checks, statements), database.locks)
+    known = {name.casefold() for name in column_types(before, database.dialect)}
+    if added := [name for name in column_types(after, database.dialect) if name.casefold() not in known]:
+        conflicts = (database.existing_column(before.table.name, added), *conflicts)
+    return database.steps(database.unless_taken(conflicts, database.guarded(checks, statements)), database.locks)
 
 
 def ensure_key(database: RebuildsTable, inbox: Inbox) -> list[str]:

@@ -80,6 +80,7 @@ def _move_steps(dialect: Dialect, old: Inbox, new: Inbox, before: Inbox | None =
         *database.move(old, new, renamed(old, new)),
         *database.keep_old_name(old, new, names(old, new)),
     ]
+    statements = database.unless_taken(database.move_conflicts(old, new, renamed(old, new)), statements)
     # The database user already has privileges on a name that it used before.
     manual_steps = "" if before and not moved(before, new) else database.manual_steps(old, new)
     return database.steps(statements, database.locks, manual_steps)
@@ -95,6 +96,7 @@ def _undo_move_steps(dialect: Dialect, old: Inbox, new: Inbox, before: Inbox | N
         *database.move(new, target, renamed(new, target)),
         *(database.keep_old_name(before, old, names(before, old)) if before else ()),
     ]
+    statements = database.unless_taken(database.move_conflicts(new, target, renamed(new, target)), statements)
     return database.steps(statements, database.locks)
 
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 from inboxgen.changes import order
 from inboxgen.changes.adoption import adopt_table, was_adopted
 from inboxgen.changes.columns import names, renamed
+from inboxgen.changes.conflicts import optional_column_conflict
 from inboxgen.changes.detect import Change
 from inboxgen.changes.migration import Migration
 from inboxgen.changes.staging import moved
@@ -26,7 +27,11 @@ def upgrade_schema(inbox: Inbox, missing: tuple[str, ...], pending: Change | Non
     """
     new = replace(inbox, leftover=pending.between.leftover) if pending else inbox
     old = replace(new, missing_upgrades=missing)
-    up = {dialect: _add(DATABASES[dialect], old, new) for dialect in inbox.dialects}
+    up = {}
+    for dialect in inbox.dialects:
+        database = DATABASES[dialect]
+        statements = database.unless_taken(_conflicts(database, old, new), _additions(database, old, new))
+        up[dialect] = _steps(database, statements, alters_columns=bool(_new_columns(old, new)))
     if not any(steps.statements for steps in up.values()):
         return None
     down = {dialect: _remove(DATABASES[dialect], old, new, pending) for dialect in inbox.dialects}
@@ -36,18 +41,33 @@ def upgrade_schema(inbox: Inbox, missing: tuple[str, ...], pending: Change | Non
 def adopt_and_upgrade(inbox: Inbox) -> Migration:
     """Return the first migration of an adopted table, which starts without any of the upgrades."""
     missing = tuple(SCHEMA_UPGRADES)
-    adoption = adopt_table(replace(inbox, missing_upgrades=missing))
+    old = replace(inbox, missing_upgrades=missing)
+    adoption = adopt_table(old)
+    up = {}
+    for dialect, steps in adoption.up.items():
+        database = DATABASES[dialect]
+        conflicts = _conflicts(database, old, inbox)
+        if isinstance(database, AltersInPlace):
+            conflicts += database.adopted_key_conflicts(inbox)
+        statements = database.unless_taken(conflicts, [*steps.statements, *_additions(database, old, inbox)])
+        up[dialect] = replace(steps, statements=tuple(statements))
     upgrade = upgrade_schema(inbox, missing)
     if upgrade is None:
-        return adoption
-    up = {
-        dialect: replace(steps, statements=steps.statements + upgrade.up[dialect].statements)
-        for dialect, steps in adoption.up.items()
-    }
+        return replace(adoption, up=up)
     return replace(adoption, order=adoption.order + order.UPGRADE_ADOPTED_TABLE, up=up, down=upgrade.down)
 
 
-def _add(database: AltersInPlace | RebuildsTable, old: Inbox, new: Inbox) -> Steps:
+def _conflicts(database: AltersInPlace | RebuildsTable, old: Inbox, new: Inbox) -> list[str]:
+    if not isinstance(database, AltersInPlace):  # Its statements fail by themselves.
+        return []
+    conflicts = [
+        optional_column_conflict(new.with_table_name(table), columns, database)
+        for table, columns in _new_columns(old, new).items()
+    ]
+    return [*conflicts, *(database.index_conflict(new, index) for index in indexes_only_in(new, old))]
+
+
+def _additions(database: AltersInPlace | RebuildsTable, old: Inbox, new: Inbox) -> list[str]:
     statements = []
     new_columns = _new_columns(old, new)
     for table, columns in new_columns.items():
@@ -63,11 +83,11 @@ def _add(database: AltersInPlace | RebuildsTable, old: Inbox, new: Inbox) -> Ste
     if any(SCHEMA_UPGRADES[name].table_comment for name in old.missing_upgrades) and not was_adopted(new):
         # Only trees from 0.2 or earlier lack this upgrade, and they keep the legacy comment.
         statements += database.ensure_comment(new, LEGACY_COMMENT)
-    return _steps(database, statements, alters_columns=bool(new_columns))
+    return statements
 
 
 def _remove(database: AltersInPlace | RebuildsTable, old: Inbox, new: Inbox, pending: Change | None) -> Steps:
-    """Undo `_add`, except for the table comment, which may have been there before."""
+    """Undo `_additions`, except for the table comment, which may have been there before."""
     statements = []
     new_columns = _new_columns(old, new)
     if pending and moved(pending.old, new) and new.table.name in new_columns and isinstance(database, AltersInPlace):

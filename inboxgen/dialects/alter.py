@@ -5,8 +5,9 @@ from __future__ import annotations
 from abc import abstractmethod
 from collections.abc import Iterable, Sequence
 
-from inboxgen.dialects.database import Database
+from inboxgen.dialects.ownership import ChecksOwnership, ColumnDefinition
 from inboxgen.model import DedupKey, Inbox, KeyColumn
+from inboxgen.model.indexes import TableIndex
 
 Names = Sequence[tuple[str, str]]
 """Pairs of old and new column names."""
@@ -15,10 +16,11 @@ TABLE_PRIVILEGES = ("SELECT", "INSERT", "UPDATE", "DELETE")
 """The privileges that are copied from a renamed table to its compatibility view or synonym."""
 
 
-class AltersInPlace(Database):
+class AltersInPlace(ChecksOwnership):
     """A database that can alter the table while consumers use it.
 
-    Every step is safe to rerun after an interrupted revision.
+    Every step is safe to rerun after an interrupted revision. A step that adds an object can be skipped by its name,
+    so pass it to `unless_taken` with the conflict queries for that object.
     """
 
     may_ignore_table_case = True
@@ -65,9 +67,29 @@ class AltersInPlace(Database):
         """Return a query for the markers with the highest ids."""
         return f"SELECT * FROM {self.table_name(inbox)} ORDER BY {self.quoted(inbox.table.id)} DESC LIMIT {count}"
 
-    def create_once(self, inbox: Inbox, name: str, ddl: str) -> list[str]:
-        """Create the table `name` in the inbox's schema unless it exists."""
-        return [ddl.replace("CREATE TABLE ", "CREATE TABLE IF NOT EXISTS ", 1)]
+    @abstractmethod
+    def column_conflict(self, inbox: Inbox, columns: Sequence[ColumnDefinition]) -> str:
+        """Return the conflict query for columns that one statement adds. Either all or none of them must exist."""
+
+    @abstractmethod
+    def index_conflict(self, inbox: Inbox, index: TableIndex) -> str:
+        """Return the conflict query for `add_index`."""
+
+    @abstractmethod
+    def key_conflicts(self, inbox: Inbox, key: DedupKey) -> list[str]:
+        """Return the conflict queries for `add_key`."""
+
+    def adopted_key_conflicts(self, inbox: Inbox) -> list[str]:
+        """Return the conflict queries for `ensure_key`, if `Queries.other_key` does not cover every object."""
+        return []
+
+    def default_conflicts(self, inbox: Inbox, column: KeyColumn) -> list[str]:
+        """Return the conflict queries for `set_default`, if defaults have names."""
+        return []
+
+    def move_conflicts(self, old: Inbox, new: Inbox, renamed: Names) -> list[str]:
+        """Return the conflict queries for `move`, unless its statements fail by themselves and are rolled back."""
+        return []
 
     @abstractmethod
     def set_default(self, inbox: Inbox, column: KeyColumn) -> list[str]:
@@ -109,7 +131,7 @@ class AltersInPlace(Database):
         return f"SELECT {', '.join(selected)} FROM {self.table_name(new)}"
 
 
-class RebuildsTable(Database):
+class RebuildsTable(ChecksOwnership):
     """A database with a limited ALTER TABLE, where a migration rebuilds the table in one transaction."""
 
     @property
@@ -120,6 +142,10 @@ class RebuildsTable(Database):
     @abstractmethod
     def unknown_objects(self, table: str, indexes: Iterable[str], columns: Iterable[str]) -> str:
         """Return a query for the objects, other than those listed, that dropping `table` would destroy or affect."""
+
+    @abstractmethod
+    def existing_column(self, table: str, names: Sequence[str]) -> str:
+        """Return the conflict query for any column that has one of the `names`."""
 
     @abstractmethod
     def keep_sequence(self, old: str, new: str) -> str:

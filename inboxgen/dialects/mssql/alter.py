@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from inboxgen.dialects.alter import AltersInPlace
 from inboxgen.dialects.layout import exists
 from inboxgen.dialects.mssql.blocks import block_when, build_if, dynamic, refuse_if, sequence, when
 from inboxgen.dialects.mssql.catalog import Catalog, object_id, unicode
+from inboxgen.dialects.mssql.ownership import Ownership
 from inboxgen.model import DedupKey, Inbox, KeyColumn, OptionalColumn, Uniqueness
 from inboxgen.model.indexes import TableIndex
 from inboxgen.names import default_name, shorten
 
 
-class Alter(Catalog, AltersInPlace):
+class Alter(Catalog, Ownership):
     """Alters the table on SQL Server."""
 
     locks = "Writers are blocked until the commit. After a lock timeout (5 seconds), run it again."

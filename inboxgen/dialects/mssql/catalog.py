@@ -16,7 +16,7 @@ EXCLUSIVE_LOCK = " WITH (TABLOCKX, HOLDLOCK)"
 
 # For a row of sys.indexes: whether it rejects every duplicate, and the names of its key columns.
 _IS_ENFORCED = fragment("IS_ENFORCED", "is_unique = 1 AND is_disabled = 0\nAND has_filter = 0 AND ignore_dup_key = 0")
-_INDEX_COLUMNS = fragment(
+INDEX_COLUMNS = fragment(
     "INDEX_COLUMNS",
     "SELECT STRING_AGG(COL_NAME(object_id, column_id), N', ')\n"
     "    WITHIN GROUP (ORDER BY key_ordinal)\n"
@@ -126,7 +126,7 @@ class Catalog(Database):
         """Return the condition that a sys.indexes row is an enforced, unfiltered unique index matching `key`."""
         is_constraint = int(key.uniqueness is Uniqueness.CONSTRAINT)
         columns = self.comparable(unicode(", ".join(key.columns)))
-        has_columns = f"(\n{indented(_INDEX_COLUMNS)}\n) = {columns}"
+        has_columns = f"(\n{indented(INDEX_COLUMNS)}\n) = {columns}"
         return indented(f"is_unique_constraint = {is_constraint} AND {_IS_ENFORCED}\nAND {has_columns}").lstrip()
 
     def _lacks_key(self, inbox: Inbox, key: DedupKey) -> str:

@@ -5,11 +5,15 @@ from __future__ import annotations
 from dataclasses import replace
 
 from inboxgen.dialects.alter import TABLE_PRIVILEGES, Names
+from inboxgen.dialects.layout import exists
 from inboxgen.dialects.literals import text
 from inboxgen.dialects.mssql.alter import Alter
 from inboxgen.dialects.mssql.blocks import block_when, dynamic, when
 from inboxgen.dialects.mssql.catalog import object_id, unicode
 from inboxgen.model import Inbox
+
+# SQL Server stores a view's text with its comments. CREATE VIEW fails if a view without this one has the name.
+_VIEW_MARK = "/*inboxgen*/"
 
 
 class Relocate(Alter):
@@ -36,13 +40,17 @@ class Relocate(Alter):
         table = self.table_name(new)
         if any(old_name != new_name for old_name, new_name in columns):
             # CREATE VIEW must be the only statement in its batch.
-            view = f"CREATE VIEW {alias} AS {self.compatibility_view_query(new, columns)}"
-            kind = "V"
+            view = f"CREATE VIEW {alias} AS {_VIEW_MARK} {self.compatibility_view_query(new, columns)}"
+            definition = f"OBJECT_DEFINITION({object_id(alias, 'V')})"
+            is_missing = f"ISNULL(CHARINDEX({unicode(_VIEW_MARK)}, {definition}), 0) = 0"
             create = dynamic(view)
         else:
-            kind = "SN"
+            is_missing = "NOT " + exists(
+                f"SELECT 1 FROM sys.synonyms WHERE object_id = {object_id(alias, 'SN')}\n"
+                f"AND OBJECT_ID(base_object_name) = {object_id(table, 'U')}"
+            )
             create = f"CREATE SYNONYM {alias} FOR {table}"
-        statements = [when(f"{object_id(alias, kind)} IS NULL", create), self._copy_grants(alias, table)]
+        statements = [when(is_missing, create), self._copy_grants(alias, table)]
         if not self.may_be_one_table(old, new):
             return statements
         names_differ = f"ISNULL(OBJECT_ID({unicode(alias)}), 0) <> OBJECT_ID({unicode(table)})"

@@ -8,10 +8,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
-from inboxgen.dialects.alter import AltersInPlace
 from inboxgen.dialects.literals import text
 from inboxgen.dialects.mysql.catalog import Catalog, negated
 from inboxgen.dialects.mysql.choice import NOTHING, choose, refusal
+from inboxgen.dialects.mysql.ownership import Ownership
 from inboxgen.model import DedupKey, Inbox, KeyColumn, OptionalColumn
 from inboxgen.model.indexes import TableIndex
 
@@ -30,7 +30,7 @@ def unless(done: str, ddl: str) -> list[str]:
     return [choose([(done, NOTHING)], ddl)]
 
 
-class Alter(Catalog, AltersInPlace):
+class Alter(Catalog, Ownership):
     """Alters the table on MySQL and MariaDB."""
 
     locks = "Writers wait only for short locks. After a lock timeout (5 seconds), run it again."

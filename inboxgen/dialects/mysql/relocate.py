@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from inboxgen.dialects.alter import Names
 from inboxgen.dialects.fragments import fragment
+from inboxgen.dialects.layout import continued_literal
 from inboxgen.dialects.literals import text
 from inboxgen.dialects.mysql.alter import ONLINE, Alter, unless
 from inboxgen.dialects.mysql.catalog import negated
@@ -35,9 +36,17 @@ class Relocate(Alter):
         # Privileges are attached to names, so the old grants apply to the view. The view accesses the table with its
         # definer's privileges.
         view = f"VIEW {self.table_name(old)} AS\n{self.compatibility_view_query(new, columns)}"
-        create = f"CREATE OR REPLACE SQL SECURITY DEFINER {view}"
-        branches = self._skip_if_one_table(old, new)
-        return [choose(branches, create) if branches else create]
+        branches = [*self._skip_if_one_table(old, new), (self._has_own_view(old, new, columns), NOTHING)]
+        return [choose(branches, f"CREATE SQL SECURITY DEFINER {view}")]
+
+    def _has_own_view(self, old: Inbox, new: Inbox, columns: Names) -> str:
+        """Return the condition that the old name is a view of the whole table, with exactly the old columns."""
+        source = self._list(old, "VIEW_SOURCE", "LOWER(SUBSTRING_INDEX(view_definition, '`.', -1))", "views")
+        names = self._list(
+            old, "VIEW_COLUMNS", "GROUP_CONCAT(column_name ORDER BY ordinal_position SEPARATOR ', ')", "columns"
+        )
+        expected = continued_literal(", ".join(old_name for old_name, _ in columns))
+        return f"LOWER({text(self.quoted(new.table.name))}) IN {source} AND {names} =\n{expected}"
 
     def drop_old_name(self, old: Inbox, new: Inbox, renamed: Names) -> list[str]:
         # DROP VIEW IF EXISTS is not guaranteed to ignore a table of that name, although MySQL 9.7 and MariaDB 10.11 do.

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 
-from inboxgen.dialects.alter import AltersInPlace
 from inboxgen.dialects.fragments import fragment
 from inboxgen.dialects.layout import exists
 from inboxgen.dialects.literals import text
 from inboxgen.dialects.postgresql.blocks import block, inside_block, refuse_if, when
 from inboxgen.dialects.postgresql.catalog import Catalog
+from inboxgen.dialects.postgresql.ownership import Ownership
 from inboxgen.dialects.steps import OutsideTransaction, Steps
 from inboxgen.model import DedupKey, Inbox, KeyColumn, OptionalColumn, Uniqueness
 from inboxgen.model.indexes import TableIndex
@@ -19,7 +19,7 @@ _BUILD_LOCKS = "The index build waits for older transactions, but does not block
 _RETRY_BUILD = "is missing or invalid. Run this again, or rename the object that has its name."
 
 
-class Alter(Catalog, AltersInPlace):
+class Alter(Catalog, Ownership):
     """Alters the table on PostgreSQL."""
 
     uses_partial_indexes = True
@@ -92,7 +92,8 @@ class Alter(Catalog, AltersInPlace):
         *statements, last = self._add_key(inbox, new, require_new)
         if last != require_new:
             statements.append(last)
-        return [*statements, block(inside_block(require_new), self._drop_key(inbox, old))]
+        statements.append(block(inside_block(require_new), self._drop_key(inbox, old)))
+        return self.unless_taken(self.key_conflicts(inbox, new), statements)
 
     def rename_key(self, inbox: Inbox, key: DedupKey, name: str) -> list[str]:
         """Rename a unique index or constraint."""

@@ -5,8 +5,8 @@ from __future__ import annotations
 import glob
 from collections.abc import Iterable, Sequence
 
-from inboxgen.dialects.alter import RebuildsTable
 from inboxgen.dialects.literals import text
+from inboxgen.dialects.sqlite.ownership import Ownership
 from inboxgen.model import Inbox, OptionalColumn
 from inboxgen.model.indexes import TableIndex
 
@@ -25,7 +25,7 @@ WHERE "table" = {table} COLLATE NOCASE
     AND (SELECT foreign_keys FROM pragma_foreign_keys)"""
 
 
-class Alter(RebuildsTable):
+class Alter(Ownership):
     """Alters or rebuilds the table on SQLite."""
 
     uses_partial_indexes = True

@@ -1,0 +1,49 @@
+"""Conflict queries for SQLite. A revision is one transaction, so only `create_all()` can have done one of its steps."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from inboxgen.dialects.alter import RebuildsTable
+from inboxgen.dialects.layout import message_lines
+from inboxgen.dialects.literals import text
+from inboxgen.dialects.ownership import NAME_IS_TAKEN, ColumnDefinition, TableDefinition
+from inboxgen.dialects.sqlite.script import CHECK_TABLE
+from inboxgen.model import Inbox
+
+
+class Ownership(RebuildsTable):
+    """Finds other objects that have the names of a migration's on SQLite."""
+
+    def abort_if_taken(self, description: str) -> list[str]:
+        """Create a table to take the write lock first. After a read, SQLite would not wait for that lock."""
+        message = "\n    || ".join(map(text, (" ", *message_lines(NAME_IS_TAKEN))))
+        return [
+            "-- Fails with the message as an invalid JSON path, unless that is NULL.\n"
+            f"CREATE TABLE {CHECK_TABLE} AS SELECT json_type('0', {description} || {message}) AS taken",
+            f"DROP TABLE {CHECK_TABLE}",
+        ]
+
+    def table_conflict(self, inbox: Inbox, table: TableDefinition) -> str:
+        actual = (
+            "SELECT name || ' ' || lower(type) || IIF(\"notnull\", ' not null', '') AS definition\n"
+            f"FROM pragma_table_xinfo({text(table.name)})\n"
+            "UNION ALL SELECT (\n"
+            "    SELECT group_concat(name) FROM pragma_index_xinfo(keys.name)\n"
+            "    WHERE key AND coll = 'BINARY'\n"
+            f') FROM pragma_index_list({text(table.name)}) AS keys WHERE "unique"'
+        )
+        keys = [columns for _, columns in table.unique_keys]
+        if len(table.primary_key) > 1:  # An id is the rowid, which has no index.
+            keys.append(table.primary_key)
+        return self._other_table(table, actual, [",".join(key) for key in keys])
+
+    def existing_column(self, table: str, names: Sequence[str]) -> str:
+        return (
+            f"SELECT {text(f'Column {table}.')} || MIN(name) FROM pragma_table_xinfo({text(table)})\n"
+            f"WHERE name COLLATE NOCASE IN ({', '.join(map(text, names))})"
+        )
+
+    def _type_in_catalog(self, column: ColumnDefinition) -> str:
+        """Leave out the collation, which the catalog reports only for indexes."""
+        return column.type
