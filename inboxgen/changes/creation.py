@@ -39,7 +39,7 @@ def _create_missing(inbox: Inbox, database: AltersInPlace) -> list[str]:
     side_tables = [build_side_table(inbox, table, dialect) for table in inbox.side_tables]
     conflicts = [table_conflict(inbox, table, database) for table in (markers, *side_tables)]
     message = (
-        f"{markers.name} already holds markers. If they are this inbox's, record this revision as applied. "
+        f"{markers.name} already exists and holds markers. If they are this inbox's, stamp this revision. "
         "Otherwise change table.name."
     )
     statements = database.create_once(inbox, markers.name, compile_ddl(CreateTable(markers), dialect))

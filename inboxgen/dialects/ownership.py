@@ -76,7 +76,8 @@ class ChecksOwnership(Database):
         """Return `statements` after a check that none of the conflict queries finds an object."""
         if not conflicts:
             return list(statements)
-        subqueries = ", ".join(f"(\n{indented(query)}\n)" for query in conflicts)
+        queries = [f"-- Find other objects with the names that are needed.\n{conflicts[0]}", *conflicts[1:]]
+        subqueries = ", ".join(f"(\n{indented(query)}\n)" for query in queries)
         description = f"COALESCE({subqueries})" if len(conflicts) > 1 else subqueries
         return [*self.abort_if_taken(description), *statements]
 
@@ -112,7 +113,8 @@ class ChecksOwnership(Database):
 
     def _lacks_any(self, definitions: Sequence[str]) -> str:
         listed = indented(",\n".join(map(self._definition_literal, definitions)))
-        return f"COUNT(CASE WHEN definition IN (\n{listed}\n) THEN 1 END) < {len(definitions)}"
+        # Without ELSE, SQL Server would send a warning about NULL ahead of the error.
+        return f"SUM(CASE WHEN definition IN (\n{listed}\n) THEN 1 ELSE 0 END) < {len(definitions)}"
 
     def _definition_literal(self, definition: str) -> str:
         return self.name_literal(definition)

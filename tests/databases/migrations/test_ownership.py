@@ -187,7 +187,7 @@ def test_first_revision_stops_at_another_table_or_inbox(where: Database) -> None
     where.run("DROP TABLE orders_versions")
     add_markers(where, release)
     before = state_of(where)
-    assert "already" in run_steps(where, steps)
+    assert "already exists" in run_steps(where, steps)
     assert state_of(where) == before
 
 

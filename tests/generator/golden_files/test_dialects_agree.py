@@ -335,7 +335,17 @@ def test_schema_matches_the_spec(example: str, dialect: Dialect) -> None:
     # An adopted table already exists, so only its key is created.
     if inbox(example).table.was:
         return
-    assert read_tables(script(example, dialect, "0001_*_create_inbox.sql"), dialect) == expected
+    assert read_tables(ddl_of(script(example, dialect, "0001_*_create_inbox.sql"), dialect), dialect) == expected
+
+
+def ddl_of(creation: str, dialect: Dialect) -> str:
+    """Remove what sqlglot cannot parse: sqlite3's dot command, and MySQL's checks and prepared statements."""
+    if dialect not in MYSQL_DIALECTS:
+        return creation.replace(".bail on\n", "")
+    statements = re.findall(r"^CREATE TABLE .*?;$", creation, re.MULTILINE | re.DOTALL)
+    for table, name, columns in re.findall(r"'ALTER TABLE\s+(\S+)\s+ADD\s+INDEX\s+(\S+)\s+(\([^)]*\))", creation):
+        statements.append(f"CREATE INDEX {name} ON {table} {columns};")
+    return "\n\n".join(statements)
 
 
 @pytest.mark.parametrize(("example", "dialect"), CASES)
