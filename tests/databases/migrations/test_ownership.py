@@ -101,6 +101,7 @@ def start(case: str, where: Database) -> str:
     return releases.new.sql_file(where.engine)
 
 
+@pytest.mark.reduced_matrix("*-postgresql", "*-mysql", "*-sqlite")
 @pytest.mark.parametrize(("name", "where"), PAIRS, indirect=["where"], ids=str)
 def test_other_object_stops_the_file_before_any_change(name: str, where: Database) -> None:
     conflict = CONFLICTS[name]

@@ -8,7 +8,6 @@ from threading import Event
 import pytest
 from psycopg.errors import LockNotAvailable, RaiseException
 from sqlalchemy import NullPool, create_engine
-from sqlalchemy.exc import IntegrityError
 
 from tests.conftest import _or_skip
 from tests.databases.scaling.citus import citus_database, sql, workers
@@ -87,11 +86,14 @@ def test_table_change(plain_url, old, new):
 def test_an_interrupted_index_build_can_be_rerun(plain_url):
     create(plain_url, spec(PARTITION))
     add_markers(plain_url, 50)
-    with pytest.raises(IntegrityError):
-        name = "ix_inbox_tenant_message_id_region_consumer_p1"
-        sql(plain_url, f"CREATE UNIQUE INDEX CONCURRENTLY {name} ON orders_markers_p1 (consumer)")
+    steps = change(spec(PARTITION), spec(PARTITION, WITH_REGION)).expand.up[POSTGRESQL]
+    with create_engine(plain_url, isolation_level="REPEATABLE READ", poolclass=NullPool).connect() as report:
+        report.exec_driver_sql("SELECT 1")  # The build waits for this snapshot.
+        with pytest.raises(LockNotAvailable):
+            migrate(plain_url.update_query_dict({"options": "-c lock_timeout=200ms"}), steps)
+    assert count(plain_url, "pg_index WHERE NOT indisvalid") == 1
     for _ in range(2):
-        migrate(plain_url, change(spec(PARTITION), spec(PARTITION, WITH_REGION)).expand.up[POSTGRESQL])
+        migrate(plain_url, steps)
     assert count(plain_url, "pg_index WHERE NOT indisvalid") == 0
 
 
