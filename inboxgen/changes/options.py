@@ -124,12 +124,9 @@ def _new_privileges(old: Inbox, new: Inbox, database: Database) -> str:
     """Return the manual step that grants what the additions need, if they need anything."""
     if not (_only_in(new, old) or _tables_only_in(new, old)):
         return ""
-    grants = [
-        f"{grant} TO ..." for grant in database.consumer_grants(new) if grant not in database.consumer_grants(old)
-    ]
-    return (
-        f"Before deploying the code, grant its database user the new privileges: {'; '.join(grants)}" if grants else ""
-    )
+    granted = database.consumer_grants(old)
+    grants = "\n".join(f"{grant} TO consumer_user;" for grant in database.consumer_grants(new) if grant not in granted)
+    return f"Before deploying the code, grant its database user the new privileges:\n{grants}" if grants else ""
 
 
 def _migration(old: Inbox, new: Inbox, notes: str) -> Migration:
@@ -161,8 +158,9 @@ def _leftover(old: Inbox, new: Inbox) -> Leftover | None:
 def _expand(old: Inbox, new: Inbox) -> Migration | None:
     if not (_only_in(new, old) or _tables_only_in(new, old)):
         return None
-    staged = " and ".join(consumer.name for consumer in new.consumers if consumer.staged)
-    notes = order.STAGE_CLAIMS.format(names=staged) if staged else order.ADD_OPTIONAL
+    notes = order.REPLACE_OPTIONAL if _leftover(old, new) else order.ADD_OPTIONAL
+    if staged := " and ".join(consumer.name for consumer in new.consumers if consumer.staged):
+        notes = order.STAGE_CLAIMS.format(names=staged)
     return _migration(old, _expanded(old, new), notes)
 
 

@@ -57,17 +57,21 @@ def _describe_schema(table: Table) -> str:
 def _expand(old: Inbox, new: Inbox) -> Migration:
     up = {dialect: _move_steps(dialect, old, new) for dialect in new.dialects}
     down = {dialect: _undo_move_steps(dialect, old, new) for dialect in new.dialects}
+    slug = "rename_columns" if new.table.own_name else "rename_table"
+    notes = {dialect: _move_notes(old, replace(new, dialects=(dialect,))) for dialect in new.dialects}
+    return Migration(slug, _move_notes(old, new), up, down, order_by_dialect=notes)
+
+
+def _move_notes(old: Inbox, new: Inbox) -> str:
     if new.table.own_name:
-        slug = "rename_columns"
         notes = order.rename_columns(new.dialects, old.table.name, new.table.name)
     else:
-        slug = "rename_table"
         notes = order.rename_table(new.dialects, old.table.name, renames_columns=bool(renamed(old, new)))
     if may_be_one_table(old, new):
         notes += order.ONE_TABLE
     if old.table.schema != new.table.schema:
         notes += order.OTHER_SCHEMA
-    return Migration(slug, notes, up, down)
+    return notes
 
 
 def _move_steps(dialect: Dialect, old: Inbox, new: Inbox, before: Inbox | None = None) -> Steps:
@@ -108,6 +112,10 @@ def _contract(old: Inbox, new: Inbox) -> Migration:
             order.restore_table_name(new.dialects, restored.table.name, new.table.name),
             {dialect: _move_steps(dialect, new, restored, before=old) for dialect in new.dialects},
             {dialect: _undo_move_steps(dialect, new, restored, before=old) for dialect in new.dialects},
+            order_by_dialect={
+                dialect: order.restore_table_name([dialect], restored.table.name, new.table.name)
+                for dialect in new.dialects
+            },
         )
     up = dict.fromkeys(new.dialects, Steps())
     down = dict.fromkeys(new.dialects, Steps())

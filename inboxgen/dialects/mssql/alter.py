@@ -17,7 +17,7 @@ from inboxgen.names import default_name, shorten
 class Alter(Catalog, Ownership):
     """Alters the table on SQL Server."""
 
-    locks = "Writers are blocked until the commit. After a lock timeout (5 seconds), run it again."
+    locks = "Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again."
 
     def retype_locks(self, pairs: Iterable[tuple[KeyColumn, KeyColumn]], *, fits: bool) -> str:
         return self.locks

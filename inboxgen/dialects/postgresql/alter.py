@@ -23,7 +23,7 @@ class Alter(Catalog, Ownership):
     """Alters the table on PostgreSQL."""
 
     uses_partial_indexes = True
-    locks = "Writers are blocked until the commit. After a lock timeout (2 seconds), run it again."
+    locks = "Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again."
 
     def retype_locks(self, pairs: Iterable[tuple[KeyColumn, KeyColumn]], *, fits: bool) -> str:
         return self.locks if fits else f"The server scans the whole table. {self.locks}"

@@ -45,8 +45,8 @@ class Relocate(Alter):
         # Table privileges move with the table, but the new schema needs its own USAGE grant.
         if not new.table.schema or old.table.schema == new.table.schema:
             return ""
-        grant = f"GRANT USAGE ON SCHEMA {self.quoted(new.table.schema)} TO ..."
-        return f"Before migrating, grant the application's role access to the schema: {grant}"
+        grant = f"GRANT USAGE ON SCHEMA {self.quoted(new.table.schema)} TO consumer_user;"
+        return f"Before migrating, grant the application's role access to the schema:\n{grant}"
 
     def _unless_one_table(self, old: Inbox, new: Inbox, *statements: str) -> list[str]:
         """Skip the statements if the table's new schema is the default one. SET SCHEMA then does nothing by itself."""
