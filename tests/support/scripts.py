@@ -32,4 +32,4 @@ def body(script: str, dialect: Dialect) -> str:
         return _COMPOUND.sub(r"\1", script.replace("SET NAMES utf8mb4;\n", ""))
     boundaries = [line.split()[0] for line in _TRANSACTION.findall(script)]
     assert boundaries == ["BEGIN", "COMMIT"] * (len(boundaries) // 2), script
-    return _TRANSACTION.sub("", script)
+    return _TRANSACTION.sub("", script).replace("SET client_encoding = 'UTF8';\n", "")

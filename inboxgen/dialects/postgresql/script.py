@@ -37,7 +37,8 @@ class ClientScript(Script):
 
     def script_paragraphs(self, steps: Steps) -> list[str]:
         begin = ["BEGIN", _SET_LOCK_TIMEOUT] if steps.locks else ["BEGIN"]
-        statements: list[str] = []
+        # On a terminal, psql takes the encoding from the locale.
+        statements = [] if all(sql.isascii() for sql in steps.statements) else ["SET client_encoding = 'UTF8'"]
         for is_outside, group in groupby(steps.statements, lambda sql: isinstance(sql, OutsideTransaction)):
             consecutive = list(group)
             statements += consecutive if is_outside else [*begin, *consecutive, "COMMIT"]

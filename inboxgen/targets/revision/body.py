@@ -101,8 +101,11 @@ class BodyWriter:
             lines.append(f"require_untranslated_schema({argument})")
         if any(isinstance(sql, OutsideTransaction) for sql in steps.statements):
             lines.append("require_own_transaction()")
-        if dialect in MYSQL_DIALECTS and not all(sql.isascii() for sql in steps.statements):
-            lines.append("declare_character_set()")
+        if not all(sql.isascii() for sql in steps.statements):
+            if dialect in MYSQL_DIALECTS:
+                lines.append("declare_character_set()")
+            elif dialect is Dialect.POSTGRESQL:
+                lines.append("declare_client_encoding()")
         for is_outside, group in groupby(steps.statements, lambda sql: isinstance(sql, OutsideTransaction)):
             if manager := _context_manager(dialect, steps, is_outside=is_outside):
                 lines += _suite(f"with {manager}():", self._calls(dialect, list(group), depth + 1))

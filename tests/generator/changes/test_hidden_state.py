@@ -68,7 +68,7 @@ def test_a_second_run_leaves_the_key_of_another_schema(postgresql, tmp_path):
     assert value(postgresql, "SELECT to_regclass('acme.ix_inbox_message_id_consumer')") is None
 
 
-@pytest.mark.parametrize("engine", ["mysql", "mariadb"])
+@pytest.mark.parametrize("engine", ["mysql", "mariadb", "postgresql"])
 @pytest.mark.parametrize("offline", [False, True], ids=["file", "printed"])
 def test_a_script_states_its_character_set(engine, offline, request, tmp_path):
     url = url_of(request, engine)
@@ -82,11 +82,17 @@ def test_a_script_states_its_character_set(engine, offline, request, tmp_path):
         tree.alembic(url, f"upgrade {first}:head --sql").stdout if offline else scripts(tree, engine)[1].read_text()
     )
 
+    subprocess.run(latin1_client(url), input=script.encode(), check=True)
+    assert value(url, "SELECT source FROM inbox") == "münchen"
+
+
+def latin1_client(url):
+    if url.get_backend_name() == "postgresql":
+        address = url.set(drivername="postgresql", query={"client_encoding": "LATIN1"})
+        return ["psql", "-v", "ON_ERROR_STOP=1", address.render_as_string(hide_password=False)]
     login = f"--password={url.password}" if url.password else "--loose-skip-ssl"
     server = [f"--host={url.host}", f"--port={url.port or 3306}", f"--user={url.username}", login]
-    client = ["mysql", "--default-character-set=latin1", *server, url.database]
-    subprocess.run(client, input=script.encode(), check=True)
-    assert value(url, "SELECT source FROM inbox") == "münchen"
+    return ["mysql", "--default-character-set=latin1", *server, url.database]
 
 
 @pytest.mark.parametrize(("table", "is_stated"), [("inbox", False), ("posteingänge", True)])

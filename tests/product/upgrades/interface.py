@@ -27,7 +27,7 @@ SUBMODULE_NAMES = {
     "errors.postgresql": ["read"],
     "external": ["Claim", "LeaseLost", "NotApplied"],
     "faults": ["Fault"],
-    "models": ["AppliedVersion", "Base", "DeadLetter", "Marker", "with_inbox"],
+    "models": ["AppliedVersion", "Base", "DeadLetter", "Marker", "include_in_create_all", "with_inbox"],
     "payloads": ["load"],
     "testing": ["include_in_create_all", "sessions_in"],
     "transport": ["add_actors", "add_tasks", "sqs_handler", "webhooks"],
