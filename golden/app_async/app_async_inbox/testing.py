@@ -3,22 +3,13 @@
 
 from typing import Any, cast
 
-from sqlalchemy import MetaData
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 
 from ._core.aio.testing import savepoints_in
-from ._core.tables.create_all import Tables
+from .models import include_in_create_all
 from .runtime import INBOX, Sessions, app_sessions
 
-_TABLES = Tables(INBOX.table.metadata)
-
-
-def include_in_create_all(metadata: MetaData) -> None:
-    """Make `metadata.create_all()` and `drop_all()` include the inbox's tables.
-
-    The tables are not copied into `metadata`, where Alembic would find them twice.
-    """
-    _TABLES.include_in(metadata)
+__all__ = ["include_in_create_all", "sessions_in"]
 
 
 async def sessions_in(

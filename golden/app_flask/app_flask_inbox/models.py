@@ -7,12 +7,14 @@ database's clock. Identifiers are always quoted, so case and reserved words are 
 
 from collections.abc import Sequence
 from datetime import datetime
+from typing import overload
 from uuid import UUID
 
 import sqlalchemy as sa
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
 from ._core.tables import autogenerate
+from ._core.tables.create_all import Tables
 
 
 class Base(DeclarativeBase):
@@ -57,8 +59,26 @@ class Marker(Base):
     processed_at: Mapped[datetime | None] = mapped_column("processed_at", quote=True)
 
 
+_TABLES = Tables(Base.metadata)
+
+
+def include_in_create_all(metadata: sa.MetaData) -> None:
+    """Make `metadata.create_all()` and `drop_all()` include the inbox's tables.
+
+    The tables are not copied into `metadata`, where Alembic would find them twice.
+    """
+    _TABLES.include_in(metadata)
+
+
+@overload
+def with_inbox(metadata: None) -> None: ...
+@overload
+def with_inbox(metadata: sa.MetaData | Sequence[sa.MetaData]) -> list[sa.MetaData]: ...
 def with_inbox(
     metadata: sa.MetaData | Sequence[sa.MetaData] | None,
-) -> list[sa.MetaData]:
-    """Return Alembic's `target_metadata` for your tables and those of the inbox."""
+) -> list[sa.MetaData] | None:
+    """Return Alembic's `target_metadata` for your tables and those of the inbox.
+
+    `None` leaves autogenerate off. Pass `[]` if the database has no other tables.
+    """
     return autogenerate.target_metadata(metadata, Base.metadata)

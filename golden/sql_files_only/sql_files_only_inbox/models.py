@@ -13,6 +13,7 @@ from sqlalchemy.dialects import mssql, mysql
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
 from ._core.tables import autogenerate
+from ._core.tables.create_all import Tables
 from .column_types import BinaryText, BinaryUuid
 
 # Stored in the database. Alembic reports any change to this text as a schema change.
@@ -84,3 +85,14 @@ class Marker(Base):
 
 # Keep Alembic's autogenerate from reporting differences that are not changes.
 autogenerate.ignore_id_generation([("inbox", "id")], identity=True)
+
+
+_TABLES = Tables(Base.metadata)
+
+
+def include_in_create_all(metadata: sa.MetaData) -> None:
+    """Make `metadata.create_all()` and `drop_all()` include the inbox's tables.
+
+    The tables are not copied into `metadata`, where Alembic would find them twice.
+    """
+    _TABLES.include_in(metadata)

@@ -4,10 +4,11 @@ Migrate first, then deploy the code. This revision adopts an existing table as t
 inbox, and keeps its rows.
 Existing writers keep working, but get a unique violation if they insert the same key
 twice. The downgrade keeps the table and the key.
-PostgreSQL: Writers are blocked until the commit. After a lock timeout (2 seconds), run
-it again. The index build waits for older transactions, but does not block writers.
-SQL Server: Writers are blocked until the commit. After a lock timeout (5 seconds), run
-it again.
+PostgreSQL: Readers and writers can be blocked until the commit. After a lock timeout (2
+seconds), run it again. The index build waits for older transactions, but does not block
+writers.
+SQL Server: Readers and writers can be blocked until the commit. After a lock timeout (5
+seconds), run it again.
 SQLite: Writers are blocked until the commit.
 MySQL and MariaDB: Writers wait only for short locks. After a lock timeout (5 seconds),
 run it again.
@@ -22,6 +23,30 @@ from alembic.util import CommandError
 
 revision = "a7ca4c2194db"
 down_revision = None
+
+CHECK_NAMES = """
+    DO $$ DECLARE
+        _taken text := (
+            -- Find other objects with the names that are needed.
+            SELECT 'Relation ' || min(relname::text)
+            FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+            WHERE relname = 'ix_processed_messages_message_id_handler'
+                AND relnamespace = (
+                SELECT relnamespace FROM pg_class
+                    WHERE oid = to_regclass('"processed_messages"')
+            ) AND (
+                indrelid = to_regclass('"processed_messages"') AND indisunique
+                AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2),
+                    '"()', '') = 'btree message_id, handler'
+            ) IS NOT TRUE AND indisvalid IS NOT TRUE
+        );
+    BEGIN
+        IF _taken IS NOT NULL THEN
+            RAISE USING MESSAGE = _taken || ' ' ||
+                'already exists, and this migration did not create '
+                'it. Rename it, and run the migration again.';
+        END IF;
+    END $$"""
 
 POSTGRESQL_COLUMN_PROBLEMS = """
     SELECT CONCAT('Column ', spec_name, ' is ', COALESCE(type, 'missing'), '. Make it ',
@@ -304,6 +329,7 @@ def upgrade() -> None:
     if dialect == "postgresql":
         require_own_transaction()
         with short_lock_timeout():
+            op.execute(CHECK_NAMES)
             check_postgresql_table()
             op.execute("""
                 DO $$ BEGIN
@@ -324,6 +350,7 @@ def upgrade() -> None:
                     "ix_processed_messages_message_id_handler"
                     ON "processed_messages" ("message_id", "handler")""")
         with short_lock_timeout():
+            op.execute(CHECK_NAMES)
             check_postgresql_table()
             op.execute("""
                 -- Fails unless a valid unique key has these columns.

@@ -72,7 +72,7 @@ WHERE current_setting('lc_messages') !~* '^(C|POSIX|en|English)([^a-z]|$)|^$'
             """
 SELECT 'connected through a pooler or proxy'
 WHERE pg_backend_pid()::text <> '<announced pid>'""",
-            "Disable named prepared statements, unless the pooler tracks them",
+            "Disable named prepared statements, even if the pooler tracks them",
         ),
         Check(
             "rights",

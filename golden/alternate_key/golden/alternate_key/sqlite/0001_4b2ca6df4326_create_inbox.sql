@@ -2,6 +2,8 @@
 --
 -- Stop the consumers before a downgrade.
 --
+-- Writers are blocked until the commit.
+--
 -- Each row is a marker: it records that a consumer has processed a message. Keep it for as long as the message
 -- can be redelivered, or the message may be processed twice.
 -- id: a surrogate key that keeps inserts sequential. The unique key rejects duplicates.
@@ -13,6 +15,11 @@
 -- Run with `sqlite3 DATABASE < FILE`. Do not paste it into a prompt, which continues after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 4b2ca6df4326`.
 
+-- Delete the next line for a client other than sqlite3.
+.bail on
+
+BEGIN IMMEDIATE;
+
 CREATE TABLE "inbox" (
     "id" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT,
     "message_id" CHAR(32) NOT NULL,
@@ -21,3 +28,5 @@ CREATE TABLE "inbox" (
     "processed_at" DATETIME,
     CONSTRAINT "uq_inbox_message_id_consumer" UNIQUE ("message_id", "consumer")
 );
+
+COMMIT;

@@ -7,6 +7,7 @@ database's clock. Identifiers are always quoted, so case and reserved words are 
 
 from collections.abc import Sequence
 from datetime import datetime
+from typing import overload
 
 import sqlalchemy as sa
 from sqlalchemy.dialects import mssql, mysql
@@ -14,6 +15,7 @@ from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
 from ._core.tables import autogenerate
 from ._core.tables.adopted import keep_existing_comment, keep_existing_objects
+from ._core.tables.create_all import Tables
 from .column_types import BinaryText
 
 # Stored in the database. Alembic reports any change to this text as a schema change.
@@ -103,8 +105,26 @@ keep_existing_objects(
 )
 
 
+_TABLES = Tables(Base.metadata)
+
+
+def include_in_create_all(metadata: sa.MetaData) -> None:
+    """Make `metadata.create_all()` and `drop_all()` include the inbox's tables.
+
+    The tables are not copied into `metadata`, where Alembic would find them twice.
+    """
+    _TABLES.include_in(metadata)
+
+
+@overload
+def with_inbox(metadata: None) -> None: ...
+@overload
+def with_inbox(metadata: sa.MetaData | Sequence[sa.MetaData]) -> list[sa.MetaData]: ...
 def with_inbox(
     metadata: sa.MetaData | Sequence[sa.MetaData] | None,
-) -> list[sa.MetaData]:
-    """Return Alembic's `target_metadata` for your tables and those of the inbox."""
+) -> list[sa.MetaData] | None:
+    """Return Alembic's `target_metadata` for your tables and those of the inbox.
+
+    `None` leaves autogenerate off. Pass `[]` if the database has no other tables.
+    """
     return autogenerate.target_metadata(metadata, Base.metadata)

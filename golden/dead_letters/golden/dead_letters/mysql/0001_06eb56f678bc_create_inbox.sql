@@ -17,7 +17,95 @@
 
 SET NAMES utf8mb4;
 
-CREATE TABLE `inbox` (
+SELECT COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT CASE WHEN COUNT(*) > 0
+    AND (COUNT(*) <> 15 OR SUM(CASE WHEN definition IN (
+        'id bigint not null',
+        'message_id binary(16) not null',
+        'consumer varchar(200) utf8mb4_0900_bin not null',
+        'received_at datetime(6) not null',
+        'processed_at datetime(6)',
+        'fingerprint varchar(80)',
+        'state varchar(12) not null',
+        'token varchar(32)',
+        'leased_until datetime(6)',
+        'attempt bigint',
+        'reason varchar(400) utf8mb4_0900_bin',
+        'claim_idempotency_key varchar(32)',
+        'PRIMARY id',
+        'ix_inbox_message_id_consumer message_id,consumer',
+        'Processed messages. Deleting a row lets its message '
+        'be processed again.'
+    ) THEN 1 ELSE 0 END) < 15) THEN 'Table inbox' END
+    FROM (
+        SELECT CAST(CONCAT_WS(' ',
+            column_name, REPLACE(column_type, 'int(20)', 'int'),
+            IF(column_name IN ('consumer', 'reason'), collation_name, NULL),
+            IF(is_nullable = 'NO', 'not null', NULL)
+        ) AS BINARY) AS definition
+        FROM information_schema.columns
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+        UNION ALL SELECT CAST(CONCAT(index_name, ' ',
+            GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part) ORDER BY seq_in_index)) AS BINARY)
+        FROM information_schema.statistics
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+        AND NOT non_unique GROUP BY index_name
+        UNION ALL SELECT table_comment FROM information_schema.tables
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    ) AS actual
+), (
+    SELECT CASE WHEN COUNT(*) > 0
+    AND (COUNT(*) <> 20 OR SUM(CASE WHEN definition IN (
+        'id bigint not null',
+        'consumer varchar(200) utf8mb4_0900_bin not null',
+        'message_key text',
+        'state varchar(12) not null',
+        'reason varchar(12) not null',
+        'attempts bigint not null',
+        'first_at datetime(6) not null',
+        'last_at datetime(6) not null',
+        'error_class varchar(200) utf8mb4_0900_bin',
+        'error varchar(4000) utf8mb4_0900_bin',
+        'identity binary(32) not null',
+        'headers longtext not null',
+        'body longblob not null',
+        'key_columns longtext',
+        'fingerprint varchar(80)',
+        'raw_headers longtext',
+        'body_size bigint',
+        'retries bigint',
+        'PRIMARY id',
+        'uq_dead_letters_dead_letters_identity identity'
+    ) THEN 1 ELSE 0 END) < 20) THEN 'Table dead_letters_dead_letters' END
+    FROM (
+        SELECT CAST(CONCAT_WS(' ',
+            column_name, REPLACE(column_type, 'int(20)', 'int'),
+            IF(column_name IN ('consumer', 'error_class', 'error'), collation_name, NULL),
+            IF(is_nullable = 'NO', 'not null', NULL)
+        ) AS BINARY) AS definition
+        FROM information_schema.columns
+        WHERE table_schema = DATABASE() AND table_name = 'dead_letters_dead_letters'
+        UNION ALL SELECT CAST(CONCAT(index_name, ' ',
+            GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part) ORDER BY seq_in_index)) AS BINARY)
+        FROM information_schema.statistics
+        WHERE table_schema = DATABASE() AND table_name = 'dead_letters_dead_letters'
+        AND NOT non_unique GROUP BY index_name
+    ) AS actual
+), (
+    SELECT 'Index ix_dead_letters_unfinished' FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    AND index_name = 'ix_dead_letters_unfinished' HAVING MAX(non_unique) = 0
+    OR GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part) ORDER BY seq_in_index) <> 'state,id'
+)) INTO @taken;
+
+-- Fails with the message as an invalid value, or changes nothing.
+SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+    'already exists, and this migration did not create '
+    'it. Rename it, and run the migration again.'
+), IF(@@sql_notes, 'ON', 'OFF'));
+
+CREATE TABLE IF NOT EXISTS `inbox` (
     `id` BIGINT NOT NULL AUTO_INCREMENT,
     `message_id` BINARY(16) NOT NULL,
     `consumer` VARCHAR(200) CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin NOT NULL,
@@ -34,9 +122,23 @@ CREATE TABLE `inbox` (
     UNIQUE INDEX `ix_inbox_message_id_consumer` (`message_id`, `consumer`)
 ) ENGINE=InnoDB COMMENT='Processed messages. Deleting a row lets its message be processed again.';
 
-CREATE INDEX `ix_dead_letters_unfinished` ON `inbox` (`state`, `id`);
+SELECT CASE
+    WHEN EXISTS (
+        SELECT 1 FROM `inbox`
+    ) THEN
+        'DO `inbox already exists and holds markers. If they '
+        'are this inbox''s, stamp this revision. Otherwise '
+        'change table.name.`'
+END INTO @refusal;
 
-CREATE TABLE `dead_letters_dead_letters` (
+SET @step = CASE
+    WHEN @refusal IS NOT NULL THEN @refusal
+    ELSE 'DO 0'
+END;
+PREPARE step FROM @step;
+EXECUTE step;
+
+CREATE TABLE IF NOT EXISTS `dead_letters_dead_letters` (
     `id` BIGINT NOT NULL AUTO_INCREMENT,
     `consumer` VARCHAR(200) CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin NOT NULL,
     `message_key` TEXT,
@@ -58,3 +160,14 @@ CREATE TABLE `dead_letters_dead_letters` (
     CONSTRAINT `pk_dead_letters_dead_letters` PRIMARY KEY (`id`),
     CONSTRAINT `uq_dead_letters_dead_letters_identity` UNIQUE (`identity`)
 ) ENGINE=InnoDB;
+
+SET @step = CASE
+    WHEN 'ix_dead_letters_unfinished' IN (
+        SELECT index_name FROM information_schema.statistics
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    ) THEN 'DO 0'
+    ELSE 'ALTER TABLE `inbox` ADD INDEX `ix_dead_letters_unfinished`
+        (`state`, `id`), ALGORITHM=INPLACE, LOCK=NONE'
+END;
+PREPARE step FROM @step;
+EXECUTE step;

@@ -3,7 +3,7 @@
 -- Existing writers keep working, but get a unique violation if they insert the same key twice. The downgrade keeps the
 -- table and the key.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp a7ca4c2194db`.

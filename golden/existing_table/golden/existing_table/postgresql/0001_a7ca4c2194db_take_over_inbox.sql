@@ -3,8 +3,8 @@
 -- Existing writers keep working, but get a unique violation if they insert the same key twice. The downgrade keeps the
 -- table and the key.
 --
--- Writers are blocked until the commit. After a lock timeout (2 seconds), run it again. The index build waits for older
--- transactions, but does not block writers.
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again. The index build
+-- waits for older transactions, but does not block writers.
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp a7ca4c2194db`.
@@ -14,6 +14,27 @@
 BEGIN;
 
 SET LOCAL lock_timeout = '2s';
+
+DO $$ DECLARE
+    _taken text := (
+        -- Find other objects with the names that are needed.
+        SELECT 'Relation ' || min(relname::text)
+        FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+        WHERE relname = 'ix_processed_messages_message_id_handler' AND relnamespace = (
+            SELECT relnamespace FROM pg_class WHERE oid = to_regclass('"processed_messages"')
+        ) AND (
+            indrelid = to_regclass('"processed_messages"') AND indisunique
+            AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2), '"()', '')
+                = 'btree message_id, handler'
+        ) IS NOT TRUE AND indisvalid IS NOT TRUE
+    );
+BEGIN
+    IF _taken IS NOT NULL THEN
+        RAISE USING MESSAGE = _taken || ' ' ||
+            'already exists, and this migration did not create '
+            'it. Rename it, and run the migration again.';
+    END IF;
+END $$;
 
 DO $$ DECLARE
     adopt_unprocessed boolean := FALSE;
@@ -154,6 +175,27 @@ CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS "ix_processed_messages_message_id
 BEGIN;
 
 SET LOCAL lock_timeout = '2s';
+
+DO $$ DECLARE
+    _taken text := (
+        -- Find other objects with the names that are needed.
+        SELECT 'Relation ' || min(relname::text)
+        FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+        WHERE relname = 'ix_processed_messages_message_id_handler' AND relnamespace = (
+            SELECT relnamespace FROM pg_class WHERE oid = to_regclass('"processed_messages"')
+        ) AND (
+            indrelid = to_regclass('"processed_messages"') AND indisunique
+            AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2), '"()', '')
+                = 'btree message_id, handler'
+        ) IS NOT TRUE AND indisvalid IS NOT TRUE
+    );
+BEGIN
+    IF _taken IS NOT NULL THEN
+        RAISE USING MESSAGE = _taken || ' ' ||
+            'already exists, and this migration did not create '
+            'it. Rename it, and run the migration again.';
+    END IF;
+END $$;
 
 DO $$ DECLARE
     adopt_unprocessed boolean := FALSE;

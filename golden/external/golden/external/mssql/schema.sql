@@ -2,7 +2,7 @@
 -- Schema of the inbox external on SQL Server 2017 or later
 --
 -- Each row is a marker: it records that a consumer has processed a message. Keep it for as long as the message
--- can be redelivered (2 × (5m × 10 + 14d) + 30d + 7d + 1d = 66d 1h 40m), or the message may be processed twice.
+-- can be redelivered (2 * (5m * 10 + 14d) + 30d + 7d + 1d = 66d 1h 40m), or the message may be processed twice.
 -- id: a surrogate key that keeps inserts sequential. The unique key rejects duplicates.
 -- processed_at: equal to received_at, or for an external effect NULL until it completes.
 -- The table is created in the default schema of the user who runs this script, usually dbo.

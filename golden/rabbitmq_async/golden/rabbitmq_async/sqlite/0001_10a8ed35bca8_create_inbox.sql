@@ -2,6 +2,8 @@
 --
 -- Stop the consumers before a downgrade.
 --
+-- Writers are blocked until the commit.
+--
 -- Each row is a marker: it records that a consumer has processed a message. Keep it for as long as the message
 -- can be redelivered, or the message may be processed twice.
 -- id: a surrogate key that keeps inserts sequential. The unique key rejects duplicates.
@@ -12,6 +14,9 @@
 --
 -- Run with `sqlite3 DATABASE < FILE`. Do not paste it into a prompt, which continues after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 10a8ed35bca8`.
+
+-- Delete the next line for a client other than sqlite3.
+.bail on
 
 BEGIN IMMEDIATE;
 

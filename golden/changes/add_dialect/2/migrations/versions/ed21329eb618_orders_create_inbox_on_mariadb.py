@@ -21,7 +21,46 @@ def upgrade() -> None:
     if dialect_name() != "mariadb":
         return
     op.execute("""
-        CREATE TABLE `inbox` (
+        SELECT (
+            -- Find other objects with the names that are needed.
+            SELECT CASE WHEN COUNT(*) > 0
+            AND (COUNT(*) <> 8 OR SUM(CASE WHEN definition IN (
+                'id bigint not null',
+                'message_id varchar(100) utf8mb4_nopad_bin not null',
+                'consumer varchar(200) utf8mb4_nopad_bin not null',
+                'received_at datetime(6) not null',
+                'processed_at datetime(6)',
+                'PRIMARY id',
+                'ix_inbox_message_id_consumer message_id,consumer',
+                'Processed messages. Deleting a row lets its message '
+                'be processed again.'
+            ) THEN 1 ELSE 0 END) < 8) THEN 'Table inbox' END
+            FROM (
+                SELECT CAST(CONCAT_WS(' ',
+                    column_name, REPLACE(column_type, 'int(20)', 'int'),
+                    IF(column_name IN ('message_id', 'consumer'), collation_name, NULL),
+                    IF(is_nullable = 'NO', 'not null', NULL)
+                ) AS BINARY) AS definition
+                FROM information_schema.columns
+                WHERE table_schema = DATABASE() AND table_name = 'inbox'
+                UNION ALL SELECT CAST(CONCAT(index_name, ' ',
+                    GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part)
+                    ORDER BY seq_in_index)) AS BINARY)
+                FROM information_schema.statistics
+                WHERE table_schema = DATABASE() AND table_name = 'inbox'
+                AND NOT non_unique GROUP BY index_name
+                UNION ALL SELECT table_comment FROM information_schema.tables
+                WHERE table_schema = DATABASE() AND table_name = 'inbox'
+            ) AS actual
+        ) INTO @taken""")
+    op.execute("""
+        -- Fails with the message as an invalid value, or changes nothing.
+        SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+            'already exists, and this migration did not create '
+            'it. Rename it, and run the migration again.'
+        ), IF(@@sql_notes, 'ON', 'OFF'))""")
+    op.execute("""
+        CREATE TABLE IF NOT EXISTS `inbox` (
             `id` BIGINT NOT NULL AUTO_INCREMENT,
             `message_id` VARCHAR(100) CHARACTER SET utf8mb4 COLLATE utf8mb4_nopad_bin
                 NOT NULL,
@@ -34,6 +73,20 @@ def upgrade() -> None:
         ) ENGINE=InnoDB
         COMMENT='Processed messages. Deleting a row lets its message be processed again.'
     """)
+    op.execute("""
+        SELECT CASE
+            WHEN EXISTS (
+                SELECT 1 FROM `inbox`
+            ) THEN
+                'DO `inbox already exists and holds markers. If they '
+                'are this inbox''s, stamp this revision. Otherwise '
+                'change table.name.`'
+        END INTO @refusal""")
+    execute_result("""
+        CASE
+            WHEN @refusal IS NOT NULL THEN @refusal
+            ELSE 'DO 0'
+        END""")
 
 
 def downgrade() -> None:

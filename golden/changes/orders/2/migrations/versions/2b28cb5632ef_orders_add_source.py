@@ -3,10 +3,11 @@
 Migrate first, then deploy the code. Run `inboxgen new ... --settled` once every
 instance runs the new code and the older markers have expired.
 Until then, both unique keys are enforced, and the previous release keeps working.
-PostgreSQL: Writers are blocked until the commit. After a lock timeout (2 seconds), run
-it again. The index build waits for older transactions, but does not block writers.
-SQL Server: Writers are blocked until the commit. After a lock timeout (5 seconds), run
-it again.
+PostgreSQL: Readers and writers can be blocked until the commit. After a lock timeout (2
+seconds), run it again. The index build waits for older transactions, but does not block
+writers.
+SQL Server: Readers and writers can be blocked until the commit. After a lock timeout (5
+seconds), run it again.
 SQLite: Writers are blocked until the commit.
 MySQL and MariaDB: Writers wait only for short locks. After a lock timeout (5 seconds),
 run it again. They are blocked if the server cannot add or drop a column instantly.
@@ -22,6 +23,48 @@ from alembic.util import CommandError
 revision = "2b28cb5632ef"
 down_revision = "63c8bd6dcf4a"
 
+CHECK_NAMES = """
+    DO $$ DECLARE
+        _taken text := COALESCE((
+            -- Find other objects with the names that are needed.
+            SELECT CASE WHEN COUNT(*) > 0 AND SUM(CASE WHEN definition IN (
+                'source character varying(40) C not null shop'
+            ) THEN 1 ELSE 0 END) < 1 THEN CONCAT('Column inbox.', MIN(name)) END
+            FROM (
+                SELECT attname::text AS name, concat_ws(' ',
+                    attname, format_type(atttypid, atttypmod),
+                    nullif(collname, 'default'), CASE WHEN attnotnull
+                        THEN 'not null' END,
+                    btrim(split_part(pg_get_expr(adbin, adrelid), '::', 1), '''')
+                ) AS definition
+                FROM pg_attribute LEFT JOIN pg_collation ON oid = attcollation
+                LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+                WHERE attrelid = to_regclass('"inbox"') AND attnum > 0
+                    AND NOT attisdropped
+            ) AS actual WHERE name IN ('source')
+        ), (
+            SELECT 'Relation ' || min(relname::text)
+            FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+            WHERE relname = 'ix_inbox_message_id_source_consumer' AND relnamespace = (
+                SELECT relnamespace FROM pg_class WHERE oid = to_regclass('"inbox"')
+            ) AND (
+                indrelid = to_regclass('"inbox"') AND indisunique AND indimmediate
+                AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2),
+                    '"()', '') = 'btree message_id, source, consumer'
+            ) IS NOT TRUE
+        ), (
+            SELECT 'Constraint ' || conname FROM pg_constraint
+            WHERE conrelid = to_regclass('"inbox"')
+                AND conname = 'ix_inbox_message_id_source_consumer'
+        ));
+    BEGIN
+        IF _taken IS NOT NULL THEN
+            RAISE USING MESSAGE = _taken || ' ' ||
+                'already exists, and this migration did not create '
+                'it. Rename it, and run the migration again.';
+        END IF;
+    END $$"""
+
 IS_ENFORCED = """
     is_unique = 1 AND is_disabled = 0
     AND has_filter = 0 AND ignore_dup_key = 0"""
@@ -32,6 +75,31 @@ INDEX_COLUMNS = """
     FROM sys.index_columns
     WHERE object_id = indexes.object_id AND index_id = indexes.index_id
         AND key_ordinal > 0"""
+
+COLUMN_DEFINITIONS = """
+    SELECT column_name AS name, CAST(CONCAT_WS(' ',
+        column_name, REPLACE(column_type, 'int(20)', 'int'),
+        IF(column_name IN ('source'), collation_name, NULL),
+        IF(is_nullable = 'NO', 'not null', NULL),
+        TRIM('''' FROM NULLIF(column_default, 'NULL'))
+    ) AS BINARY) AS definition
+    FROM information_schema.columns
+    WHERE table_schema = DATABASE() AND table_name = 'inbox'"""
+
+OTHER_INDEX = """
+    SELECT 'Index ix_inbox_message_id_source_consumer'
+        FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    AND index_name = 'ix_inbox_message_id_source_consumer' HAVING MAX(non_unique) = 1
+    OR GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part) ORDER BY seq_in_index)
+        <> 'message_id,source,consumer'"""
+
+ABORT_IF_TAKEN = """
+    -- Fails with the message as an invalid value, or changes nothing.
+    SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+        'already exists, and this migration did not create '
+        'it. Rename it, and run the migration again.'
+    ), IF(@@sql_notes, 'ON', 'OFF'))"""
 
 COLUMNS = """
     SELECT column_name FROM information_schema.columns
@@ -52,6 +120,7 @@ def upgrade() -> None:
     if dialect == "postgresql":
         require_own_transaction()
         with short_lock_timeout():
+            op.execute(CHECK_NAMES)
             op.execute("""
                 ALTER TABLE "inbox" ADD COLUMN IF NOT EXISTS "source" VARCHAR(40)
                     COLLATE "C" DEFAULT 'shop' NOT NULL""")
@@ -73,11 +142,46 @@ def upgrade() -> None:
                     "ix_inbox_message_id_source_consumer"
                     ON "inbox" ("message_id", "source", "consumer")""")
         with short_lock_timeout():
+            op.execute(CHECK_NAMES)
             op.execute("""
                 -- Fails unless a valid unique key has these columns.
                 INSERT INTO "inbox" SELECT WHERE false
                 ON CONFLICT ("message_id", "source", "consumer") DO NOTHING""")
     elif dialect == "mssql":
+        execute_batch(f"""
+            DECLARE @taken nvarchar(2048) = COALESCE((
+                -- Find other objects with the names that are needed.
+                SELECT CASE WHEN COUNT(*) > 0 AND SUM(CASE WHEN definition IN (
+                    N'source varchar 40 Latin1_General_100_BIN2 not null shop'
+                ) THEN 1 ELSE 0 END) < 1
+                    THEN CONCAT(N'Column inbox.', MIN(name) COLLATE DATABASE_DEFAULT)
+                    END
+                FROM (
+                    SELECT COLUMN_NAME AS name, CONCAT_WS(' ',
+                        COLUMN_NAME COLLATE DATABASE_DEFAULT, DATA_TYPE,
+                            CHARACTER_MAXIMUM_LENGTH,
+                        IIF(COLUMN_NAME IN (N'source'), COLLATION_NAME, NULL),
+                        IIF(IS_NULLABLE = 'NO', 'not null', NULL),
+                        TRIM('('')' FROM REPLACE(COLUMN_DEFAULT, '(N''', ''))
+                    ) AS definition FROM INFORMATION_SCHEMA.COLUMNS
+                    WHERE TABLE_NAME = N'inbox'
+                        AND TABLE_SCHEMA = OBJECT_SCHEMA_NAME(OBJECT_ID(N'[inbox]'))
+                ) AS actual WHERE name IN (N'source')
+            ), (
+                SELECT N'Index ix_inbox_message_id_source_consumer' FROM sys.indexes
+                WHERE object_id = OBJECT_ID(N'[inbox]')
+                    AND name = N'ix_inbox_message_id_source_consumer' AND NOT (
+                    is_unique_constraint = 0 AND {IS_ENFORCED}
+                    AND ({INDEX_COLUMNS})
+                        = N'message_id, source, consumer'
+                        COLLATE Latin1_General_100_BIN2
+                )
+            ));
+            DECLARE @taken_message nvarchar(2048) = @taken + N' '
+                + N'already exists, and this migration did not create '
+                + N'it. Rename it, and run the migration again.';
+            IF @taken IS NOT NULL
+                THROW 50003, @taken_message, 1""")
         execute_batch("""
             IF COL_LENGTH(N'[inbox]', N'source') IS NULL
                 ALTER TABLE [inbox] ADD [source] VARCHAR(40)
@@ -98,6 +202,16 @@ def upgrade() -> None:
                         ON [inbox] ([message_id], [source], [consumer])')""")
     elif dialect == "sqlite":
         with sqlite_transaction():
+            op.execute("""
+                -- Fails with the message as an invalid JSON path, unless that is NULL.
+                CREATE TABLE inboxgen_check AS SELECT json_type('0', (
+                    -- Find other objects with the names that are needed.
+                    SELECT 'Column inbox.' || MIN(name) FROM pragma_table_xinfo('inbox')
+                    WHERE name COLLATE NOCASE IN ('source')
+                ) || ' '
+                    || 'already exists, and this migration did not create '
+                    || 'it. Rename it, and run the migration again.') AS taken""")
+            op.execute("DROP TABLE inboxgen_check")
             op.execute("""
                 CREATE TABLE inboxgen_check (
                     unknown_objects CONSTRAINT
@@ -154,6 +268,15 @@ def upgrade() -> None:
                     ON "inbox" ("message_id", "source", "consumer")""")
     elif dialect == "mysql":
         with short_lock_wait_timeout():
+            op.execute(f"""
+                SELECT COALESCE((
+                    -- Find other objects with the names that are needed.
+                    SELECT CASE WHEN COUNT(*) > 0 AND SUM(CASE WHEN definition IN (
+                        'source varchar(40) ascii_bin not null shop'
+                    ) THEN 1 ELSE 0 END) < 1 THEN CONCAT('Column inbox.', MIN(name)) END
+                    FROM ({COLUMN_DEFINITIONS}) AS actual WHERE name IN ('source')
+                ), ({OTHER_INDEX})) INTO @taken""")
+            op.execute(ABORT_IF_TAKEN)
             execute_result(f"""
                 CASE
                     WHEN 'source' IN ({COLUMNS}) THEN 'DO 0'
@@ -171,6 +294,15 @@ def upgrade() -> None:
                 END""")
     elif dialect == "mariadb":
         with short_lock_wait_timeout():
+            op.execute(f"""
+                SELECT COALESCE((
+                    -- Find other objects with the names that are needed.
+                    SELECT CASE WHEN COUNT(*) > 0 AND SUM(CASE WHEN definition IN (
+                        'source varchar(40) ascii_nopad_bin not null shop'
+                    ) THEN 1 ELSE 0 END) < 1 THEN CONCAT('Column inbox.', MIN(name)) END
+                    FROM ({COLUMN_DEFINITIONS}) AS actual WHERE name IN ('source')
+                ), ({OTHER_INDEX})) INTO @taken""")
+            op.execute(ABORT_IF_TAKEN)
             execute_result(f"""
                 CASE
                     WHEN 'source' IN ({COLUMNS}) THEN 'DO 0'

@@ -2,10 +2,10 @@
 
 Migrate once every instance runs the new code. This revision drops the old unique key.
 The previous release then fails on every message, and may dead-letter it.
-PostgreSQL: Writers are blocked until the commit. After a lock timeout (2 seconds), run
-it again.
-SQL Server: Writers are blocked until the commit. After a lock timeout (5 seconds), run
-it again.
+PostgreSQL: Readers and writers can be blocked until the commit. After a lock timeout (2
+seconds), run it again.
+SQL Server: Readers and writers can be blocked until the commit. After a lock timeout (5
+seconds), run it again.
 SQLite: Writers are blocked until the commit.
 MySQL and MariaDB: Writers wait only for short locks. After a lock timeout (5 seconds),
 run it again.
@@ -55,6 +55,32 @@ UNIQUE_KEYS = """
     HAVING COUNT(column_name) = COUNT(*) AND COUNT(sub_part) = 0"""
 
 OLD_KEY = "'ix_inbox_message_id_consumer message_id,consumer'"
+
+CHECK_NAMES = """
+    DO $$ DECLARE
+        _taken text := COALESCE((
+            -- Find other objects with the names that are needed.
+            SELECT 'Relation ' || min(relname::text)
+            FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+            WHERE relname = 'ix_inbox_message_id_consumer' AND relnamespace = (
+                SELECT relnamespace FROM pg_class WHERE oid = to_regclass('"inbox"')
+            ) AND (
+                indrelid = to_regclass('"inbox"') AND indisunique AND indimmediate
+                AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2),
+                    '"()', '') = 'btree message_id, consumer'
+            ) IS NOT TRUE
+        ), (
+            SELECT 'Constraint ' || conname FROM pg_constraint
+            WHERE conrelid = to_regclass('"inbox"')
+                AND conname = 'ix_inbox_message_id_consumer'
+        ));
+    BEGIN
+        IF _taken IS NOT NULL THEN
+            RAISE USING MESSAGE = _taken || ' ' ||
+                'already exists, and this migration did not create '
+                'it. Rename it, and run the migration again.';
+        END IF;
+    END $$"""
 
 
 def upgrade() -> None:
@@ -251,6 +277,7 @@ def downgrade() -> None:
     if dialect == "postgresql":
         require_own_transaction()
         with short_lock_timeout():
+            op.execute(CHECK_NAMES)
             op.execute("""
                 DO $$ BEGIN
                     IF EXISTS (
@@ -279,6 +306,7 @@ def downgrade() -> None:
                     "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer")
             """)
         with short_lock_timeout():
+            op.execute(CHECK_NAMES)
             op.execute("""
                 -- Fails unless a valid unique key has these columns.
                 INSERT INTO "inbox" SELECT WHERE false
@@ -286,6 +314,30 @@ def downgrade() -> None:
             op.execute("""
                 ALTER TABLE "inbox" ALTER COLUMN "source" SET DEFAULT 'shop'""")
     elif dialect == "mssql":
+        execute_batch(f"""
+            DECLARE @taken nvarchar(2048) = COALESCE((
+                -- Find other objects with the names that are needed.
+                SELECT N'Object df_inbox_source' FROM sys.objects
+                    WHERE name = N'df_inbox_source'
+                AND SCHEMA_NAME(schema_id) = OBJECT_SCHEMA_NAME(OBJECT_ID(N'[inbox]'))
+                AND NOT (object_id IN (
+                    SELECT default_object_id FROM sys.columns
+                    WHERE object_id = OBJECT_ID(N'[inbox]') AND name = N'source'
+                ))
+            ), (
+                SELECT N'Index ix_inbox_message_id_consumer' FROM sys.indexes
+                WHERE object_id = OBJECT_ID(N'[inbox]')
+                    AND name = N'ix_inbox_message_id_consumer' AND NOT (
+                    is_unique_constraint = 0 AND {IS_ENFORCED}
+                    AND ({INDEX_COLUMNS})
+                        = N'message_id, consumer' COLLATE Latin1_General_100_BIN2
+                )
+            ));
+            DECLARE @taken_message nvarchar(2048) = @taken + N' '
+                + N'already exists, and this migration did not create '
+                + N'it. Rename it, and run the migration again.';
+            IF @taken IS NOT NULL
+                THROW 50003, @taken_message, 1""")
         execute_batch(f"""
             DECLARE @duplicates nvarchar(2048) =
                 N'inbox has several markers with the same message_id, '
@@ -376,6 +428,23 @@ def downgrade() -> None:
                     ON "inbox" ("message_id", "source", "consumer")""")
     elif dialect in ("mysql", "mariadb"):
         with short_lock_wait_timeout():
+            op.execute("""
+                SELECT (
+                    -- Find other objects with the names that are needed.
+                    SELECT 'Index ix_inbox_message_id_consumer'
+                        FROM information_schema.statistics
+                    WHERE table_schema = DATABASE() AND table_name = 'inbox'
+                    AND index_name = 'ix_inbox_message_id_consumer'
+                        HAVING MAX(non_unique) = 1
+                    OR GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part)
+                        ORDER BY seq_in_index) <> 'message_id,consumer'
+                ) INTO @taken""")
+            op.execute("""
+                -- Fails with the message as an invalid value, or changes nothing.
+                SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+                    'already exists, and this migration did not create '
+                    'it. Rename it, and run the migration again.'
+                ), IF(@@sql_notes, 'ON', 'OFF'))""")
             op.execute("""
                 SELECT CASE
                     WHEN EXISTS (

@@ -3,8 +3,8 @@
 --
 -- Until then, both unique keys are enforced, and the previous release keeps working.
 --
--- Writers are blocked until the commit. After a lock timeout (2 seconds), run it again. The index build waits for older
--- transactions, but does not block writers.
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again. The index build
+-- waits for older transactions, but does not block writers.
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp a0ba9c6fc7d9`.
@@ -12,6 +12,44 @@
 BEGIN;
 
 SET LOCAL lock_timeout = '2s';
+
+DO $$ DECLARE
+    _taken text := COALESCE((
+        -- Find other objects with the names that are needed.
+        SELECT CASE WHEN COUNT(*) > 0 AND SUM(CASE WHEN definition IN (
+            'tenant character varying(40) C not null main'
+        ) THEN 1 ELSE 0 END) < 1 THEN CONCAT('Column inbox.', MIN(name)) END
+        FROM (
+            SELECT attname::text AS name, concat_ws(' ',
+                attname, format_type(atttypid, atttypmod),
+                nullif(collname, 'default'), CASE WHEN attnotnull THEN 'not null' END,
+                btrim(split_part(pg_get_expr(adbin, adrelid), '::', 1), '''')
+            ) AS definition
+            FROM pg_attribute LEFT JOIN pg_collation ON oid = attcollation
+            LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+            WHERE attrelid = to_regclass('"inbox"') AND attnum > 0 AND NOT attisdropped
+        ) AS actual WHERE name IN ('tenant')
+    ), (
+        SELECT 'Relation ' || min(relname::text)
+        FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+        WHERE relname = 'ix_inbox_message_id_tenant_consumer' AND relnamespace = (
+            SELECT relnamespace FROM pg_class WHERE oid = to_regclass('"inbox"')
+        ) AND (
+            indrelid = to_regclass('"inbox"') AND indisunique AND indimmediate
+            AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2), '"()', '')
+                = 'btree message_id, tenant, consumer'
+        ) IS NOT TRUE
+    ), (
+        SELECT 'Constraint ' || conname FROM pg_constraint
+        WHERE conrelid = to_regclass('"inbox"') AND conname = 'ix_inbox_message_id_tenant_consumer'
+    ));
+BEGIN
+    IF _taken IS NOT NULL THEN
+        RAISE USING MESSAGE = _taken || ' ' ||
+            'already exists, and this migration did not create '
+            'it. Rename it, and run the migration again.';
+    END IF;
+END $$;
 
 ALTER TABLE "inbox" ADD COLUMN IF NOT EXISTS "tenant" VARCHAR(40) COLLATE "C" DEFAULT 'main' NOT NULL;
 
@@ -34,6 +72,44 @@ CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS "ix_inbox_message_id_tenant_consu
 BEGIN;
 
 SET LOCAL lock_timeout = '2s';
+
+DO $$ DECLARE
+    _taken text := COALESCE((
+        -- Find other objects with the names that are needed.
+        SELECT CASE WHEN COUNT(*) > 0 AND SUM(CASE WHEN definition IN (
+            'tenant character varying(40) C not null main'
+        ) THEN 1 ELSE 0 END) < 1 THEN CONCAT('Column inbox.', MIN(name)) END
+        FROM (
+            SELECT attname::text AS name, concat_ws(' ',
+                attname, format_type(atttypid, atttypmod),
+                nullif(collname, 'default'), CASE WHEN attnotnull THEN 'not null' END,
+                btrim(split_part(pg_get_expr(adbin, adrelid), '::', 1), '''')
+            ) AS definition
+            FROM pg_attribute LEFT JOIN pg_collation ON oid = attcollation
+            LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+            WHERE attrelid = to_regclass('"inbox"') AND attnum > 0 AND NOT attisdropped
+        ) AS actual WHERE name IN ('tenant')
+    ), (
+        SELECT 'Relation ' || min(relname::text)
+        FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+        WHERE relname = 'ix_inbox_message_id_tenant_consumer' AND relnamespace = (
+            SELECT relnamespace FROM pg_class WHERE oid = to_regclass('"inbox"')
+        ) AND (
+            indrelid = to_regclass('"inbox"') AND indisunique AND indimmediate
+            AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2), '"()', '')
+                = 'btree message_id, tenant, consumer'
+        ) IS NOT TRUE
+    ), (
+        SELECT 'Constraint ' || conname FROM pg_constraint
+        WHERE conrelid = to_regclass('"inbox"') AND conname = 'ix_inbox_message_id_tenant_consumer'
+    ));
+BEGIN
+    IF _taken IS NOT NULL THEN
+        RAISE USING MESSAGE = _taken || ' ' ||
+            'already exists, and this migration did not create '
+            'it. Rename it, and run the migration again.';
+    END IF;
+END $$;
 
 -- Fails unless a valid unique key has these columns.
 INSERT INTO "inbox" SELECT WHERE false

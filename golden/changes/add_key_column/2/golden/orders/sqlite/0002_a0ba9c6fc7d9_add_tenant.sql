@@ -13,6 +13,17 @@
 
 BEGIN IMMEDIATE;
 
+-- Fails with the message as an invalid JSON path, unless that is NULL.
+CREATE TABLE inboxgen_check AS SELECT json_type('0', (
+    -- Find other objects with the names that are needed.
+    SELECT 'Column inbox.' || MIN(name) FROM pragma_table_xinfo('inbox')
+    WHERE name COLLATE NOCASE IN ('tenant')
+) || ' '
+    || 'already exists, and this migration did not create '
+    || 'it. Rename it, and run the migration again.') AS taken;
+
+DROP TABLE inboxgen_check;
+
 CREATE TABLE inboxgen_check (
     unknown_objects CONSTRAINT
         "inbox has indexes, triggers, columns, views or

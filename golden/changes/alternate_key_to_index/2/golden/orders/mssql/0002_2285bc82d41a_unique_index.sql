@@ -1,8 +1,8 @@
--- Migrate first, then deploy the code. The new unique key is created before the old one is dropped.
+-- Migrate first, then deploy the code. Uniqueness is enforced throughout.
 --
 -- The previous release keeps working.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 2285bc82d41a`.

@@ -1,9 +1,9 @@
--- Migrate first, then deploy the code. The new unique key is created before the old one is dropped.
+-- Migrate first, then deploy the code. Uniqueness is enforced throughout.
 --
 -- The previous release keeps working.
 --
--- Writers are blocked until the commit. After a lock timeout (2 seconds), run it again. The index build waits for older
--- transactions, but does not block writers.
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again. The index build
+-- waits for older transactions, but does not block writers.
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 2285bc82d41a`.
@@ -11,6 +11,30 @@
 BEGIN;
 
 SET LOCAL lock_timeout = '2s';
+
+DO $$ DECLARE
+    _taken text := COALESCE((
+        -- Find other objects with the names that are needed.
+        SELECT 'Relation ' || min(relname::text)
+        FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+        WHERE relname = 'ix_inbox_message_id_consumer' AND relnamespace = (
+            SELECT relnamespace FROM pg_class WHERE oid = to_regclass('"inbox"')
+        ) AND (
+            indrelid = to_regclass('"inbox"') AND indisunique AND indimmediate
+            AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2), '"()', '')
+                = 'btree message_id, consumer'
+        ) IS NOT TRUE
+    ), (
+        SELECT 'Constraint ' || conname FROM pg_constraint
+        WHERE conrelid = to_regclass('"inbox"') AND conname = 'ix_inbox_message_id_consumer'
+    ));
+BEGIN
+    IF _taken IS NOT NULL THEN
+        RAISE USING MESSAGE = _taken || ' ' ||
+            'already exists, and this migration did not create '
+            'it. Rename it, and run the migration again.';
+    END IF;
+END $$;
 
 DO $$ BEGIN
     -- An interrupted build leaves an invalid index.
@@ -30,6 +54,30 @@ CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS "ix_inbox_message_id_consumer" ON
 BEGIN;
 
 SET LOCAL lock_timeout = '2s';
+
+DO $$ DECLARE
+    _taken text := COALESCE((
+        -- Find other objects with the names that are needed.
+        SELECT 'Relation ' || min(relname::text)
+        FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+        WHERE relname = 'ix_inbox_message_id_consumer' AND relnamespace = (
+            SELECT relnamespace FROM pg_class WHERE oid = to_regclass('"inbox"')
+        ) AND (
+            indrelid = to_regclass('"inbox"') AND indisunique AND indimmediate
+            AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2), '"()', '')
+                = 'btree message_id, consumer'
+        ) IS NOT TRUE
+    ), (
+        SELECT 'Constraint ' || conname FROM pg_constraint
+        WHERE conrelid = to_regclass('"inbox"') AND conname = 'ix_inbox_message_id_consumer'
+    ));
+BEGIN
+    IF _taken IS NOT NULL THEN
+        RAISE USING MESSAGE = _taken || ' ' ||
+            'already exists, and this migration did not create '
+            'it. Rename it, and run the migration again.';
+    END IF;
+END $$;
 
 DO $$ BEGIN
     IF NOT EXISTS (

@@ -1,8 +1,8 @@
--- Migrate first, then deploy the code. The new unique key is created before the old one is dropped.
+-- Migrate first, then deploy the code. Uniqueness is enforced throughout.
 --
 -- The previous release keeps working.
 --
--- Writers are blocked until the commit. After a lock timeout (2 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again.
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 5ac68f8dc73d`.

@@ -1,4 +1,4 @@
--- Migrate first, then deploy the code. The new unique key is created before the old one is dropped.
+-- Migrate first, then deploy the code. Uniqueness is enforced throughout.
 --
 -- The previous release keeps working.
 --

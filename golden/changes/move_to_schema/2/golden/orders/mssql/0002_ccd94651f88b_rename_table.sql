@@ -1,11 +1,10 @@
 -- Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- On PostgreSQL, the previous release keeps working through the view inbox. On SQL Server, the previous release keeps
--- working through the synonym inbox.
+-- On SQL Server, the previous release keeps working through the synonym inbox.
 -- If both names are one table, it stays in place and needs no alias.
 -- The schema must exist.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Privileges on the table move with it. Grant those on its old schema again before deploying.
 --
@@ -18,6 +17,16 @@ SET LOCK_TIMEOUT 5000;
 DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
+
+DECLARE @taken nvarchar(2048) = (
+    -- Find other objects with the names that are needed.
+    SELECT N'Table inbox' WHERE OBJECT_ID(N'[inbox]', N'U') <> OBJECT_ID(N'[messaging].[inbox]', N'U')
+);
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
 
 DECLARE @permissions nvarchar(max) = (
     SELECT STRING_AGG(CAST(CONCAT(
@@ -38,7 +47,10 @@ END;
 
 IF ISNULL(OBJECT_ID(N'[inbox]'), 0) <> OBJECT_ID(N'[messaging].[inbox]')
 BEGIN
-    IF OBJECT_ID(N'[inbox]', N'SN') IS NULL
+    IF NOT EXISTS (
+        SELECT 1 FROM sys.synonyms WHERE object_id = OBJECT_ID(N'[inbox]', N'SN')
+        AND OBJECT_ID(base_object_name) = OBJECT_ID(N'[messaging].[inbox]', N'U')
+    )
         CREATE SYNONYM [inbox] FOR [messaging].[inbox];
     DECLARE @grants nvarchar(max) = (
         SELECT STRING_AGG(CAST(

@@ -1,13 +1,13 @@
 -- Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- On PostgreSQL, the previous release keeps working through the view inbox. On SQL Server, the previous release keeps
--- working through the synonym inbox.
+-- On PostgreSQL, the previous release keeps working through the view inbox.
 -- If both names are one table, it stays in place and needs no alias.
 -- The schema must exist.
 --
--- Writers are blocked until the commit. After a lock timeout (2 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again.
 --
--- Before migrating, grant the application's role access to the schema: GRANT USAGE ON SCHEMA "messaging" TO ...
+-- Before migrating, grant the application's role access to the schema:
+-- GRANT USAGE ON SCHEMA "messaging" TO consumer_user;
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp ccd94651f88b`.

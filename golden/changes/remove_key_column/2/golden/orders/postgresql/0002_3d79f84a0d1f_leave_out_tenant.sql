@@ -3,8 +3,8 @@
 -- The previous release keeps working, but fails on a message that differs from a marker only in the removed column. The
 -- new code reports such a message as a duplicate.
 --
--- Writers are blocked until the commit. After a lock timeout (2 seconds), run it again. The index build waits for older
--- transactions, but does not block writers.
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again. The index build
+-- waits for older transactions, but does not block writers.
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 3d79f84a0d1f`.
@@ -12,6 +12,30 @@
 BEGIN;
 
 SET LOCAL lock_timeout = '2s';
+
+DO $$ DECLARE
+    _taken text := COALESCE((
+        -- Find other objects with the names that are needed.
+        SELECT 'Relation ' || min(relname::text)
+        FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+        WHERE relname = 'ix_inbox_message_id_consumer' AND relnamespace = (
+            SELECT relnamespace FROM pg_class WHERE oid = to_regclass('"inbox"')
+        ) AND (
+            indrelid = to_regclass('"inbox"') AND indisunique AND indimmediate
+            AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2), '"()', '')
+                = 'btree message_id, consumer'
+        ) IS NOT TRUE
+    ), (
+        SELECT 'Constraint ' || conname FROM pg_constraint
+        WHERE conrelid = to_regclass('"inbox"') AND conname = 'ix_inbox_message_id_consumer'
+    ));
+BEGIN
+    IF _taken IS NOT NULL THEN
+        RAISE USING MESSAGE = _taken || ' ' ||
+            'already exists, and this migration did not create '
+            'it. Rename it, and run the migration again.';
+    END IF;
+END $$;
 
 DO $$ BEGIN
     IF EXISTS (
@@ -41,6 +65,30 @@ CREATE UNIQUE INDEX CONCURRENTLY IF NOT EXISTS "ix_inbox_message_id_consumer" ON
 BEGIN;
 
 SET LOCAL lock_timeout = '2s';
+
+DO $$ DECLARE
+    _taken text := COALESCE((
+        -- Find other objects with the names that are needed.
+        SELECT 'Relation ' || min(relname::text)
+        FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+        WHERE relname = 'ix_inbox_message_id_consumer' AND relnamespace = (
+            SELECT relnamespace FROM pg_class WHERE oid = to_regclass('"inbox"')
+        ) AND (
+            indrelid = to_regclass('"inbox"') AND indisunique AND indimmediate
+            AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2), '"()', '')
+                = 'btree message_id, consumer'
+        ) IS NOT TRUE
+    ), (
+        SELECT 'Constraint ' || conname FROM pg_constraint
+        WHERE conrelid = to_regclass('"inbox"') AND conname = 'ix_inbox_message_id_consumer'
+    ));
+BEGIN
+    IF _taken IS NOT NULL THEN
+        RAISE USING MESSAGE = _taken || ' ' ||
+            'already exists, and this migration did not create '
+            'it. Rename it, and run the migration again.';
+    END IF;
+END $$;
 
 -- Fails unless a valid unique key has these columns.
 INSERT INTO "inbox" SELECT WHERE false

@@ -1,12 +1,9 @@
 -- Two releases are needed. Migrate first, then deploy the code. Once every instance runs it, `inboxgen new ...
 -- --settled` generates the second release.
 --
--- Until then, the table is named inbox_next. On PostgreSQL and SQL Server, the previous release keeps working through
--- the view inbox. On SQLite, stop the previous release first: it cannot find the table and acknowledges no messages. On
--- MySQL and MariaDB, the previous release keeps working through the view inbox. Until the view exists, its messages
--- fail and are redelivered.
+-- Until then, the table is named inbox_next. On SQL Server, the previous release keeps working through the view inbox.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 41f711c4cd03`.
@@ -17,6 +14,22 @@ SET LOCK_TIMEOUT 5000;
 DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
+
+DECLARE @taken nvarchar(2048) = COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT N'Table inbox_next' WHERE OBJECT_ID(N'[inbox]', N'U') <> OBJECT_ID(N'[inbox_next]', N'U')
+), (
+    SELECT N'Column event_id' FROM sys.columns WHERE object_id = OBJECT_ID(N'[inbox]', N'U')
+    AND name IN (N'message_id', N'event_id') HAVING COUNT(*) = 2
+), (
+    SELECT N'Index ix_inbox_event_id_consumer' FROM sys.indexes WHERE object_id = OBJECT_ID(N'[inbox]', N'U')
+    AND name IN (N'ix_inbox_message_id_consumer', N'ix_inbox_event_id_consumer') HAVING COUNT(*) = 2
+));
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
 
 IF OBJECT_ID(N'[inbox_next]', N'U') IS NULL
     EXEC sp_rename N'[inbox]', N'inbox_next';
@@ -39,10 +52,11 @@ IF NOT EXISTS (
 )
     EXEC sp_rename N'[inbox_next].[ix_inbox_message_id_consumer]', N'ix_inbox_event_id_consumer', N'INDEX';
 
-IF OBJECT_ID(N'[inbox]', N'V') IS NULL
+IF ISNULL(CHARINDEX(N'/*inboxgen*/', OBJECT_DEFINITION(OBJECT_ID(N'[inbox]', N'V'))), 0) = 0
     EXEC (N'
-        CREATE VIEW [inbox] AS SELECT [id], [event_id] AS [message_id],
-            [consumer], [received_at], [processed_at] FROM [inbox_next]');
+        CREATE VIEW [inbox] AS /*inboxgen*/ SELECT [id],
+            [event_id] AS [message_id], [consumer], [received_at],
+            [processed_at] FROM [inbox_next]');
 
 DECLARE @grants nvarchar(max) = (
     SELECT STRING_AGG(CAST(

@@ -1,10 +1,8 @@
 -- Two releases are needed. Migrate first, then deploy the code. Once every instance runs it, `inboxgen new ...
 -- --settled` generates the second release.
 --
--- Until then, the table is named inbox_next. On PostgreSQL and SQL Server, the previous release keeps working through
--- the view inbox. On SQLite, stop the previous release first: it cannot find the table and acknowledges no messages. On
--- MySQL and MariaDB, the previous release keeps working through the view inbox. Until the view exists, its messages
--- fail and are redelivered.
+-- Until then, the table is named inbox_next. On MySQL, the previous release keeps working through the view inbox. Until
+-- the view exists, its messages fail and are redelivered.
 --
 -- Writers wait only for short locks. After a lock timeout (5 seconds), run it again.
 --
@@ -17,6 +15,24 @@
 SET NAMES utf8mb4;
 
 SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5;
+
+SELECT COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT 'Column event_id' FROM information_schema.columns
+    WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    AND column_name IN ('message_id', 'event_id') HAVING COUNT(DISTINCT column_name) = 2
+), (
+    SELECT 'Index ix_inbox_event_id_consumer' FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    AND index_name IN ('ix_inbox_message_id_consumer', 'ix_inbox_event_id_consumer')
+        HAVING COUNT(DISTINCT index_name) = 2
+)) INTO @taken;
+
+-- Fails with the message as an invalid value, or changes nothing.
+SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+    'already exists, and this migration did not create '
+    'it. Rename it, and run the migration again.'
+), IF(@@sql_notes, 'ON', 'OFF'));
 
 SET @step = CASE
     WHEN 'BASE TABLE' NOT IN (
@@ -56,7 +72,20 @@ END;
 PREPARE step FROM @step;
 EXECUTE step;
 
-CREATE OR REPLACE SQL SECURITY DEFINER VIEW `inbox` AS
-SELECT `id`, `event_id` AS `message_id`, `consumer`, `received_at`, `processed_at` FROM `inbox_next`;
+SET @step = CASE
+    WHEN LOWER('`inbox_next`') IN (
+        SELECT LOWER(SUBSTRING_INDEX(view_definition, '`.', -1)) FROM information_schema.views
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    ) AND (
+        SELECT GROUP_CONCAT(column_name ORDER BY ordinal_position SEPARATOR ', ') FROM information_schema.columns
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    ) =
+    'id, message_id, consumer, received_at, processed_at' THEN 'DO 0'
+    ELSE 'CREATE SQL SECURITY DEFINER VIEW `inbox` AS
+    SELECT `id`, `event_id` AS `message_id`, `consumer`,
+        `received_at`, `processed_at` FROM `inbox_next`'
+END;
+PREPARE step FROM @step;
+EXECUTE step;
 
 SET lock_wait_timeout = @wait;

@@ -1,12 +1,9 @@
 -- Two releases are needed. Migrate first, then deploy the code. Once every instance runs it, `inboxgen new ...
 -- --settled` generates the second release.
 --
--- Until then, the table is named inbox_next. On PostgreSQL and SQL Server, the previous release keeps working through
--- the view inbox. On SQLite, stop the previous release first: it cannot find the table and acknowledges no messages. On
--- MySQL and MariaDB, the previous release keeps working through the view inbox. Until the view exists, its messages
--- fail and are redelivered.
+-- Until then, the table is named inbox_next. On PostgreSQL, the previous release keeps working through the view inbox.
 --
--- Writers are blocked until the commit. After a lock timeout (2 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again.
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 41f711c4cd03`.

@@ -1,10 +1,8 @@
 -- Wait until no instance uses the old column names: it would fail on every message. Migrate first, then deploy the
 -- second release. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- The table is named inbox again. On PostgreSQL, the previous release keeps working through the view inbox_next. On SQL
--- Server, the previous release keeps working through the synonym inbox_next. On SQLite, stop the previous release
--- first: it cannot find the table and acknowledges no messages. On MySQL and MariaDB, the previous release keeps
--- working through the view inbox_next. Until the view exists, its messages fail and are redelivered.
+-- The table is named inbox again. On MariaDB, the previous release keeps working through the view inbox_next. Until the
+-- view exists, its messages fail and are redelivered.
 --
 -- Writers wait only for short locks. After a lock timeout (5 seconds), run it again.
 --
@@ -35,7 +33,20 @@ END;
 PREPARE step FROM @step;
 EXECUTE step;
 
-CREATE OR REPLACE SQL SECURITY DEFINER VIEW `inbox_next` AS
-SELECT `id`, `event_id`, `consumer`, `received_at`, `processed_at` FROM `inbox`;
+SET @step = CASE
+    WHEN LOWER('`inbox`') IN (
+        SELECT LOWER(SUBSTRING_INDEX(view_definition, '`.', -1)) FROM information_schema.views
+        WHERE table_schema = DATABASE() AND table_name = 'inbox_next'
+    ) AND (
+        SELECT GROUP_CONCAT(column_name ORDER BY ordinal_position SEPARATOR ', ') FROM information_schema.columns
+        WHERE table_schema = DATABASE() AND table_name = 'inbox_next'
+    ) =
+    'id, event_id, consumer, received_at, processed_at' THEN 'DO 0'
+    ELSE 'CREATE SQL SECURITY DEFINER VIEW `inbox_next` AS
+    SELECT `id`, `event_id`, `consumer`, `received_at`,
+        `processed_at` FROM `inbox`'
+END;
+PREPARE step FROM @step;
+EXECUTE step;
 
 SET lock_wait_timeout = @wait;

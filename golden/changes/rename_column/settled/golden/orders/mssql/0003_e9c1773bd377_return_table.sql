@@ -1,12 +1,9 @@
 -- Wait until no instance uses the old column names: it would fail on every message. Migrate first, then deploy the
 -- second release. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- The table is named inbox again. On PostgreSQL, the previous release keeps working through the view inbox_next. On SQL
--- Server, the previous release keeps working through the synonym inbox_next. On SQLite, stop the previous release
--- first: it cannot find the table and acknowledges no messages. On MySQL and MariaDB, the previous release keeps
--- working through the view inbox_next. Until the view exists, its messages fail and are redelivered.
+-- The table is named inbox again. On SQL Server, the previous release keeps working through the synonym inbox_next.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp e9c1773bd377`.
@@ -18,13 +15,26 @@ DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
 
+DECLARE @taken nvarchar(2048) = (
+    -- Find other objects with the names that are needed.
+    SELECT N'Table inbox' WHERE OBJECT_ID(N'[inbox_next]', N'U') <> OBJECT_ID(N'[inbox]', N'U')
+);
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
+
 IF OBJECT_ID(N'[inbox]', N'V') IS NOT NULL
     DROP VIEW [inbox];
 
 IF OBJECT_ID(N'[inbox]', N'U') IS NULL
     EXEC sp_rename N'[inbox_next]', N'inbox';
 
-IF OBJECT_ID(N'[inbox_next]', N'SN') IS NULL
+IF NOT EXISTS (
+    SELECT 1 FROM sys.synonyms WHERE object_id = OBJECT_ID(N'[inbox_next]', N'SN')
+    AND OBJECT_ID(base_object_name) = OBJECT_ID(N'[inbox]', N'U')
+)
     CREATE SYNONYM [inbox_next] FOR [inbox];
 
 DECLARE @grants nvarchar(max) = (

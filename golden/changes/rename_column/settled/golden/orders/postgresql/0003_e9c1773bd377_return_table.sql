@@ -1,12 +1,9 @@
 -- Wait until no instance uses the old column names: it would fail on every message. Migrate first, then deploy the
 -- second release. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- The table is named inbox again. On PostgreSQL, the previous release keeps working through the view inbox_next. On SQL
--- Server, the previous release keeps working through the synonym inbox_next. On SQLite, stop the previous release
--- first: it cannot find the table and acknowledges no messages. On MySQL and MariaDB, the previous release keeps
--- working through the view inbox_next. Until the view exists, its messages fail and are redelivered.
+-- The table is named inbox again. On PostgreSQL, the previous release keeps working through the view inbox_next.
 --
--- Writers are blocked until the commit. After a lock timeout (2 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again.
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp e9c1773bd377`.

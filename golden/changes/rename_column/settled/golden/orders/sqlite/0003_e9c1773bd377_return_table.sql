@@ -1,10 +1,8 @@
 -- Wait until no instance uses the old column names: it would fail on every message. Migrate first, then deploy the
 -- second release. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- The table is named inbox again. On PostgreSQL, the previous release keeps working through the view inbox_next. On SQL
--- Server, the previous release keeps working through the synonym inbox_next. On SQLite, stop the previous release
--- first: it cannot find the table and acknowledges no messages. On MySQL and MariaDB, the previous release keeps
--- working through the view inbox_next. Until the view exists, its messages fail and are redelivered.
+-- The table is named inbox again. On SQLite, stop the previous release first: it cannot find the table and acknowledges
+-- no messages.
 --
 -- Writers are blocked until the commit.
 --

@@ -1,10 +1,8 @@
 -- Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- On PostgreSQL and SQL Server, the previous release keeps working through the view inbox. On SQLite, stop the previous
--- release first: it cannot find the table and acknowledges no messages. On MySQL and MariaDB, the previous release
--- keeps working through the view inbox. Until the view exists, its messages fail and are redelivered.
+-- On SQL Server, the previous release keeps working through the view inbox.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp fe0a7992888f`.
@@ -15,6 +13,30 @@ SET LOCK_TIMEOUT 5000;
 DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
+
+DECLARE @taken nvarchar(2048) = COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT N'Table orders_markers' WHERE OBJECT_ID(N'[inbox]', N'U') <> OBJECT_ID(N'[orders_markers]', N'U')
+), (
+    SELECT N'Column event_id' FROM sys.columns WHERE object_id = OBJECT_ID(N'[inbox]', N'U')
+    AND name IN (N'message_id', N'event_id') HAVING COUNT(*) = 2
+), (
+    SELECT N'Column handler' FROM sys.columns WHERE object_id = OBJECT_ID(N'[inbox]', N'U')
+    AND name IN (N'consumer', N'handler') HAVING COUNT(*) = 2
+), (
+    SELECT N'Column done_at' FROM sys.columns WHERE object_id = OBJECT_ID(N'[inbox]', N'U')
+    AND name IN (N'processed_at', N'done_at') HAVING COUNT(*) = 2
+), (
+    SELECT N'Index ix_orders_markers_event_id_tenant_handler' FROM sys.indexes
+        WHERE object_id = OBJECT_ID(N'[inbox]', N'U')
+    AND name IN (N'ix_inbox_message_id_tenant_consumer', N'ix_orders_markers_event_id_tenant_handler')
+        HAVING COUNT(*) = 2
+));
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
 
 IF OBJECT_ID(N'[orders_markers]', N'U') IS NULL
     EXEC sp_rename N'[inbox]', N'orders_markers';
@@ -51,10 +73,11 @@ IF NOT EXISTS (
     EXEC sp_rename N'[orders_markers].[ix_inbox_message_id_tenant_consumer]',
         N'ix_orders_markers_event_id_tenant_handler', N'INDEX';
 
-IF OBJECT_ID(N'[inbox]', N'V') IS NULL
+IF ISNULL(CHARINDEX(N'/*inboxgen*/', OBJECT_DEFINITION(OBJECT_ID(N'[inbox]', N'V'))), 0) = 0
     EXEC (N'
-        CREATE VIEW [inbox] AS SELECT [id], [event_id] AS [message_id],
-            [tenant], [handler] AS [consumer], [received_at],
+        CREATE VIEW [inbox] AS /*inboxgen*/ SELECT [id],
+            [event_id] AS [message_id], [tenant],
+            [handler] AS [consumer], [received_at],
             [done_at] AS [processed_at] FROM [orders_markers]');
 
 DECLARE @grants nvarchar(max) = (

@@ -1,8 +1,6 @@
 -- Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- On PostgreSQL and SQL Server, the previous release keeps working through the view inbox. On SQLite, stop the previous
--- release first: it cannot find the table and acknowledges no messages. On MySQL and MariaDB, the previous release
--- keeps working through the view inbox. Until the view exists, its messages fail and are redelivered.
+-- On SQLite, stop the previous release first: it cannot find the table and acknowledges no messages.
 --
 -- Writers are blocked until the commit.
 --
@@ -13,6 +11,17 @@
 .bail on
 
 BEGIN IMMEDIATE;
+
+-- Fails with the message as an invalid JSON path, unless that is NULL.
+CREATE TABLE inboxgen_check AS SELECT json_type('0', (
+    -- Find other objects with the names that are needed.
+    SELECT 'Column inbox.' || MIN(name) FROM pragma_table_xinfo('inbox')
+    WHERE name COLLATE NOCASE IN ('event_id', 'handler', 'done_at')
+) || ' '
+    || 'already exists, and this migration did not create '
+    || 'it. Rename it, and run the migration again.') AS taken;
+
+DROP TABLE inboxgen_check;
 
 CREATE TABLE inboxgen_check (
     unknown_objects CONSTRAINT

@@ -1,9 +1,6 @@
 -- Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- On PostgreSQL, the previous release keeps working through the view inbox. On SQL Server, the previous release keeps
--- working through the synonym inbox. On SQLite, stop the previous release first: it cannot find the table and
--- acknowledges no messages. On MySQL and MariaDB, the previous release keeps working through the view inbox. Until the
--- view exists, its messages fail and are redelivered.
+-- On SQLite, stop the previous release first: it cannot find the table and acknowledges no messages.
 --
 -- Writers are blocked until the commit.
 --

@@ -1,11 +1,8 @@
 -- Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- On PostgreSQL, the previous release keeps working through the view inbox. On SQL Server, the previous release keeps
--- working through the synonym inbox. On SQLite, stop the previous release first: it cannot find the table and
--- acknowledges no messages. On MySQL and MariaDB, the previous release keeps working through the view inbox. Until the
--- view exists, its messages fail and are redelivered.
+-- On SQL Server, the previous release keeps working through the synonym inbox.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp b9d118fb860f`.
@@ -16,6 +13,19 @@ SET LOCK_TIMEOUT 5000;
 DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
+
+DECLARE @taken nvarchar(2048) = COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT N'Table orders_markers' WHERE OBJECT_ID(N'[inbox]', N'U') <> OBJECT_ID(N'[orders_markers]', N'U')
+), (
+    SELECT N'Index uq_orders_markers_message_id_consumer' FROM sys.indexes WHERE object_id = OBJECT_ID(N'[inbox]', N'U')
+    AND name IN (N'uq_inbox_message_id_consumer', N'uq_orders_markers_message_id_consumer') HAVING COUNT(*) = 2
+));
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
 
 IF OBJECT_ID(N'[orders_markers]', N'U') IS NULL
     EXEC sp_rename N'[inbox]', N'orders_markers';
@@ -43,7 +53,10 @@ IF NOT EXISTS (
     EXEC sp_rename N'[orders_markers].[uq_inbox_message_id_consumer]', N'uq_orders_markers_message_id_consumer',
         N'INDEX';
 
-IF OBJECT_ID(N'[inbox]', N'SN') IS NULL
+IF NOT EXISTS (
+    SELECT 1 FROM sys.synonyms WHERE object_id = OBJECT_ID(N'[inbox]', N'SN')
+    AND OBJECT_ID(base_object_name) = OBJECT_ID(N'[orders_markers]', N'U')
+)
     CREATE SYNONYM [inbox] FOR [orders_markers];
 
 DECLARE @grants nvarchar(max) = (

@@ -1,11 +1,8 @@
 -- Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`.
 --
--- On PostgreSQL, the previous release keeps working through the view inbox. On SQL Server, the previous release keeps
--- working through the synonym inbox. On SQLite, stop the previous release first: it cannot find the table and
--- acknowledges no messages. On MySQL and MariaDB, the previous release keeps working through the view inbox. Until the
--- view exists, its messages fail and are redelivered.
+-- On PostgreSQL, the previous release keeps working through the view inbox.
 --
--- Writers are blocked until the commit. After a lock timeout (2 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again.
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp b9d118fb860f`.

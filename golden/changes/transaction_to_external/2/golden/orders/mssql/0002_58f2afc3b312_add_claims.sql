@@ -1,12 +1,13 @@
 -- Two releases are needed. Migrate first, then deploy the first release, which recognizes unfinished claims but still
 -- runs email in the marker's transaction. Once every instance runs it, `inboxgen new ... --settled` generates the
--- second release, which needs no migration.
+-- second release, which needs no migration beforehand.
 --
 -- Older instances must not run beside the second release: they would acknowledge an unfinished claim as processed.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
--- Before deploying the code, grant its database user the new privileges: GRANT SELECT, INSERT, UPDATE ON [inbox] TO ...
+-- Before deploying the code, grant its database user the new privileges:
+-- GRANT SELECT, INSERT, UPDATE ON [inbox] TO consumer_user;
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 58f2afc3b312`.
@@ -17,6 +18,43 @@ SET LOCK_TIMEOUT 5000;
 DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
+
+DECLARE @taken nvarchar(2048) = COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT CASE WHEN COUNT(*) > 0 AND SUM(CASE WHEN definition IN (
+        N'state varchar 12 not null done',
+        N'token varchar 32',
+        N'leased_until datetime2',
+        N'attempt bigint',
+        N'reason nvarchar 400 Latin1_General_100_BIN2',
+        N'claim_idempotency_key varchar 32'
+    ) THEN 1 ELSE 0 END) < 6 THEN CONCAT(N'Column inbox.', MIN(name) COLLATE DATABASE_DEFAULT) END
+    FROM (
+        SELECT COLUMN_NAME AS name, CONCAT_WS(' ',
+            COLUMN_NAME COLLATE DATABASE_DEFAULT, DATA_TYPE, CHARACTER_MAXIMUM_LENGTH,
+            IIF(COLUMN_NAME IN (N'reason'), COLLATION_NAME, NULL),
+            IIF(IS_NULLABLE = 'NO', 'not null', NULL),
+            TRIM('('')' FROM REPLACE(COLUMN_DEFAULT, '(N''', ''))
+        ) AS definition FROM INFORMATION_SCHEMA.COLUMNS
+        WHERE TABLE_NAME = N'inbox' AND TABLE_SCHEMA = OBJECT_SCHEMA_NAME(OBJECT_ID(N'[inbox]'))
+    ) AS actual WHERE name IN (N'state', N'token', N'leased_until', N'attempt', N'reason', N'claim_idempotency_key')
+), (
+    SELECT N'Index ix_orders_unfinished' FROM sys.indexes
+    WHERE object_id = OBJECT_ID(N'[inbox]') AND name = N'ix_orders_unfinished' AND NOT (
+        type = 2 AND is_unique = 0 AND has_filter = 0 AND (
+            SELECT STRING_AGG(COL_NAME(object_id, column_id), N', ')
+                WITHIN GROUP (ORDER BY key_ordinal)
+            FROM sys.index_columns
+            WHERE object_id = indexes.object_id AND index_id = indexes.index_id
+                AND key_ordinal > 0
+        ) = N'state, id'
+    )
+));
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
 
 IF COL_LENGTH(N'[inbox]', N'state') IS NULL
     ALTER TABLE [inbox] ADD

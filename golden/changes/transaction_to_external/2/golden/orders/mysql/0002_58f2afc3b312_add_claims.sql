@@ -1,13 +1,14 @@
 -- Two releases are needed. Migrate first, then deploy the first release, which recognizes unfinished claims but still
 -- runs email in the marker's transaction. Once every instance runs it, `inboxgen new ... --settled` generates the
--- second release, which needs no migration.
+-- second release, which needs no migration beforehand.
 --
 -- Older instances must not run beside the second release: they would acknowledge an unfinished claim as processed.
 --
 -- Writers wait only for short locks. After a lock timeout (5 seconds), run it again. They are blocked if the server
 -- cannot add or drop a column instantly.
 --
--- Before deploying the code, grant its database user the new privileges: GRANT SELECT, INSERT, UPDATE ON `inbox` TO ...
+-- Before deploying the code, grant its database user the new privileges:
+-- GRANT SELECT, INSERT, UPDATE ON `inbox` TO consumer_user;
 --
 -- Run with `mysql DATABASE < FILE`. Do not use `--force` or `source`, which continue after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 58f2afc3b312`.
@@ -15,6 +16,39 @@
 SET NAMES utf8mb4;
 
 SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5;
+
+SELECT COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT CASE WHEN COUNT(*) > 0 AND SUM(CASE WHEN definition IN (
+        'state varchar(12) not null done',
+        'token varchar(32)',
+        'leased_until datetime(6)',
+        'attempt bigint',
+        'reason varchar(400) utf8mb4_0900_bin',
+        'claim_idempotency_key varchar(32)'
+    ) THEN 1 ELSE 0 END) < 6 THEN CONCAT('Column inbox.', MIN(name)) END
+    FROM (
+        SELECT column_name AS name, CAST(CONCAT_WS(' ',
+            column_name, REPLACE(column_type, 'int(20)', 'int'),
+            IF(column_name IN ('reason'), collation_name, NULL),
+            IF(is_nullable = 'NO', 'not null', NULL),
+            TRIM('''' FROM NULLIF(column_default, 'NULL'))
+        ) AS BINARY) AS definition
+        FROM information_schema.columns
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    ) AS actual WHERE name IN ('state', 'token', 'leased_until', 'attempt', 'reason', 'claim_idempotency_key')
+), (
+    SELECT 'Index ix_orders_unfinished' FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    AND index_name = 'ix_orders_unfinished' HAVING MAX(non_unique) = 0
+    OR GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part) ORDER BY seq_in_index) <> 'state,id'
+)) INTO @taken;
+
+-- Fails with the message as an invalid value, or changes nothing.
+SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+    'already exists, and this migration did not create '
+    'it. Rename it, and run the migration again.'
+), IF(@@sql_notes, 'ON', 'OFF'));
 
 SET @step = CASE
     WHEN 'state' IN (

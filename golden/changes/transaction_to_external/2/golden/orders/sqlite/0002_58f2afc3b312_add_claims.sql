@@ -1,6 +1,6 @@
 -- Two releases are needed. Migrate first, then deploy the first release, which recognizes unfinished claims but still
 -- runs email in the marker's transaction. Once every instance runs it, `inboxgen new ... --settled` generates the
--- second release, which needs no migration.
+-- second release, which needs no migration beforehand.
 --
 -- Older instances must not run beside the second release: they would acknowledge an unfinished claim as processed.
 --
@@ -13,6 +13,17 @@
 .bail on
 
 BEGIN IMMEDIATE;
+
+-- Fails with the message as an invalid JSON path, unless that is NULL.
+CREATE TABLE inboxgen_check AS SELECT json_type('0', (
+    -- Find other objects with the names that are needed.
+    SELECT 'Column inbox.' || MIN(name) FROM pragma_table_xinfo('inbox')
+    WHERE name COLLATE NOCASE IN ('state', 'token', 'leased_until', 'attempt', 'reason', 'claim_idempotency_key')
+) || ' '
+    || 'already exists, and this migration did not create '
+    || 'it. Rename it, and run the migration again.') AS taken;
+
+DROP TABLE inboxgen_check;
 
 CREATE TABLE inboxgen_check (
     unknown_objects CONSTRAINT

@@ -9,6 +9,20 @@ SET NAMES utf8mb4;
 
 SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5;
 
+SELECT (
+    -- Find other objects with the names that are needed.
+    SELECT 'Index uq_inbox_message_id_consumer' FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    AND index_name = 'uq_inbox_message_id_consumer' HAVING MAX(non_unique) = 1
+    OR GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part) ORDER BY seq_in_index) <> 'message_id,consumer'
+) INTO @taken;
+
+-- Fails with the message as an invalid value, or changes nothing.
+SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+    'already exists, and this migration did not create '
+    'it. Rename it, and run the migration again.'
+), IF(@@sql_notes, 'ON', 'OFF'));
+
 SELECT CASE
     WHEN EXISTS (
         SELECT 1 FROM `inbox` GROUP BY `message_id`, `consumer` HAVING COUNT(*) > 1

@@ -1,6 +1,6 @@
 -- Downgrade script for this revision.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 46aec7533a2e`.
@@ -11,6 +11,38 @@ SET LOCK_TIMEOUT 5000;
 DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
+
+DECLARE @taken nvarchar(2048) = COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT N'Object df_inbox_tenant' FROM sys.objects WHERE name = N'df_inbox_tenant'
+    AND SCHEMA_NAME(schema_id) = OBJECT_SCHEMA_NAME(OBJECT_ID(N'[inbox]'))
+    AND NOT (object_id IN (
+        SELECT default_object_id FROM sys.columns
+        WHERE object_id = OBJECT_ID(N'[inbox]') AND name = N'tenant'
+    ))
+), (
+    SELECT N'Index uq_inbox_message_id_consumer' FROM sys.indexes
+    WHERE object_id = OBJECT_ID(N'[inbox]') AND name = N'uq_inbox_message_id_consumer' AND NOT (
+        is_unique_constraint = 1 AND is_unique = 1 AND is_disabled = 0
+        AND has_filter = 0 AND ignore_dup_key = 0
+        AND (
+            SELECT STRING_AGG(COL_NAME(object_id, column_id), N', ')
+                WITHIN GROUP (ORDER BY key_ordinal)
+            FROM sys.index_columns
+            WHERE object_id = indexes.object_id AND index_id = indexes.index_id
+                AND key_ordinal > 0
+        ) = N'message_id, consumer' COLLATE Latin1_General_100_BIN2
+    )
+), (
+    SELECT N'Object uq_inbox_message_id_consumer' FROM sys.objects WHERE name = N'uq_inbox_message_id_consumer'
+    AND SCHEMA_NAME(schema_id) = OBJECT_SCHEMA_NAME(OBJECT_ID(N'[inbox]'))
+    AND NOT (type = 'UQ' AND parent_object_id = OBJECT_ID(N'[inbox]'))
+));
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
 
 DECLARE @duplicates nvarchar(2048) =
     N'inbox has several markers with the same message_id, '

@@ -1,6 +1,6 @@
 -- Downgrade script for this revision.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 29dfa7674eeb`.
@@ -11,6 +11,16 @@ SET LOCK_TIMEOUT 5000;
 DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
+
+DECLARE @taken nvarchar(2048) = (
+    -- Find other objects with the names that are needed.
+    SELECT N'Table inbox' WHERE OBJECT_ID(N'[messaging].[inbox]', N'U') <> OBJECT_ID(N'[inbox]', N'U')
+);
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
 
 IF OBJECT_ID(N'[inbox]', N'SN') IS NOT NULL
     DROP SYNONYM [inbox];

@@ -1,6 +1,6 @@
 -- Downgrade script for this revision.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp ccd94651f88b`.
@@ -14,7 +14,10 @@ BEGIN TRANSACTION;
 
 IF ISNULL(OBJECT_ID(N'[inbox]'), 0) <> OBJECT_ID(N'[messaging].[inbox]')
 BEGIN
-    IF OBJECT_ID(N'[inbox]', N'SN') IS NULL
+    IF NOT EXISTS (
+        SELECT 1 FROM sys.synonyms WHERE object_id = OBJECT_ID(N'[inbox]', N'SN')
+        AND OBJECT_ID(base_object_name) = OBJECT_ID(N'[messaging].[inbox]', N'U')
+    )
         CREATE SYNONYM [inbox] FOR [messaging].[inbox];
     DECLARE @grants nvarchar(max) = (
         SELECT STRING_AGG(CAST(

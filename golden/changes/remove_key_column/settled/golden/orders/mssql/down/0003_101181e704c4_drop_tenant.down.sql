@@ -1,6 +1,6 @@
 -- Downgrade script for this revision.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 3d79f84a0d1f`.
@@ -11,6 +11,45 @@ SET LOCK_TIMEOUT 5000;
 DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
+
+DECLARE @taken nvarchar(2048) = COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT CASE WHEN COUNT(*) > 0 AND SUM(CASE WHEN definition IN (
+        N'tenant uniqueidentifier not null with default'
+    ) THEN 1 ELSE 0 END) < 1 THEN CONCAT(N'Column inbox.', MIN(name) COLLATE DATABASE_DEFAULT) END
+    FROM (
+        SELECT COLUMN_NAME AS name, CONCAT_WS(' ',
+            COLUMN_NAME COLLATE DATABASE_DEFAULT, DATA_TYPE, CHARACTER_MAXIMUM_LENGTH,
+            IIF(IS_NULLABLE = 'NO', 'not null', NULL),
+            IIF(COLUMN_DEFAULT IS NULL, NULL, N'with default')
+        ) AS definition FROM INFORMATION_SCHEMA.COLUMNS
+        WHERE TABLE_NAME = N'inbox' AND TABLE_SCHEMA = OBJECT_SCHEMA_NAME(OBJECT_ID(N'[inbox]'))
+    ) AS actual WHERE name IN (N'tenant')
+), (
+    SELECT N'Column inbox.tenant'
+    -- If the table lacks the column, this row provides it.
+    FROM (SELECT '00000000-0000-0000-0000-000000000000' AS [tenant]) AS missing WHERE EXISTS (
+        SELECT 1 FROM [inbox] WHERE [tenant] <> '00000000-0000-0000-0000-000000000000'
+    )
+), (
+    SELECT N'Index ix_inbox_message_id_tenant_consumer' FROM sys.indexes
+    WHERE object_id = OBJECT_ID(N'[inbox]') AND name = N'ix_inbox_message_id_tenant_consumer' AND NOT (
+        is_unique_constraint = 0 AND is_unique = 1 AND is_disabled = 0
+        AND has_filter = 0 AND ignore_dup_key = 0
+        AND (
+            SELECT STRING_AGG(COL_NAME(object_id, column_id), N', ')
+                WITHIN GROUP (ORDER BY key_ordinal)
+            FROM sys.index_columns
+            WHERE object_id = indexes.object_id AND index_id = indexes.index_id
+                AND key_ordinal > 0
+        ) = N'message_id, tenant, consumer' COLLATE Latin1_General_100_BIN2
+    )
+));
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
 
 IF COL_LENGTH(N'[inbox]', N'tenant') IS NULL
     ALTER TABLE [inbox] ADD [tenant] UNIQUEIDENTIFIER

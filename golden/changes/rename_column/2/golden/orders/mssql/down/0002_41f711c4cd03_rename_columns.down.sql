@@ -1,6 +1,6 @@
 -- Downgrade script for this revision.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 3076edbbaeaa`.
@@ -11,6 +11,22 @@ SET LOCK_TIMEOUT 5000;
 DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
+
+DECLARE @taken nvarchar(2048) = COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT N'Table inbox' WHERE OBJECT_ID(N'[inbox_next]', N'U') <> OBJECT_ID(N'[inbox]', N'U')
+), (
+    SELECT N'Column message_id' FROM sys.columns WHERE object_id = OBJECT_ID(N'[inbox_next]', N'U')
+    AND name IN (N'event_id', N'message_id') HAVING COUNT(*) = 2
+), (
+    SELECT N'Index ix_inbox_message_id_consumer' FROM sys.indexes WHERE object_id = OBJECT_ID(N'[inbox_next]', N'U')
+    AND name IN (N'ix_inbox_event_id_consumer', N'ix_inbox_message_id_consumer') HAVING COUNT(*) = 2
+));
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
 
 IF OBJECT_ID(N'[inbox]', N'V') IS NOT NULL
     DROP VIEW [inbox];

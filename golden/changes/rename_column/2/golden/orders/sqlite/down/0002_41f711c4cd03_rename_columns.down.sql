@@ -10,6 +10,17 @@
 
 BEGIN IMMEDIATE;
 
+-- Fails with the message as an invalid JSON path, unless that is NULL.
+CREATE TABLE inboxgen_check AS SELECT json_type('0', (
+    -- Find other objects with the names that are needed.
+    SELECT 'Column inbox_next.' || MIN(name) FROM pragma_table_xinfo('inbox_next')
+    WHERE name COLLATE NOCASE IN ('message_id')
+) || ' '
+    || 'already exists, and this migration did not create '
+    || 'it. Rename it, and run the migration again.') AS taken;
+
+DROP TABLE inboxgen_check;
+
 CREATE TABLE inboxgen_check (
     unknown_objects CONSTRAINT
         "inbox_next has indexes, triggers, columns, views or

@@ -29,7 +29,20 @@ END;
 PREPARE step FROM @step;
 EXECUTE step;
 
-CREATE OR REPLACE SQL SECURITY DEFINER VIEW `inbox` AS
-SELECT `id`, `event_id` AS `message_id`, `consumer`, `received_at`, `processed_at` FROM `inbox_next`;
+SET @step = CASE
+    WHEN LOWER('`inbox_next`') IN (
+        SELECT LOWER(SUBSTRING_INDEX(view_definition, '`.', -1)) FROM information_schema.views
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    ) AND (
+        SELECT GROUP_CONCAT(column_name ORDER BY ordinal_position SEPARATOR ', ') FROM information_schema.columns
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    ) =
+    'id, message_id, consumer, received_at, processed_at' THEN 'DO 0'
+    ELSE 'CREATE SQL SECURITY DEFINER VIEW `inbox` AS
+    SELECT `id`, `event_id` AS `message_id`, `consumer`,
+        `received_at`, `processed_at` FROM `inbox_next`'
+END;
+PREPARE step FROM @step;
+EXECUTE step;
 
 SET lock_wait_timeout = @wait;

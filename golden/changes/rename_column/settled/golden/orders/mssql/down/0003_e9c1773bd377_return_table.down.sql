@@ -1,6 +1,6 @@
 -- Downgrade script for this revision.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 41f711c4cd03`.
@@ -12,16 +12,27 @@ DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
 
+DECLARE @taken nvarchar(2048) = (
+    -- Find other objects with the names that are needed.
+    SELECT N'Table inbox_next' WHERE OBJECT_ID(N'[inbox]', N'U') <> OBJECT_ID(N'[inbox_next]', N'U')
+);
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
+
 IF OBJECT_ID(N'[inbox_next]', N'SN') IS NOT NULL
     DROP SYNONYM [inbox_next];
 
 IF OBJECT_ID(N'[inbox_next]', N'U') IS NULL
     EXEC sp_rename N'[inbox]', N'inbox_next';
 
-IF OBJECT_ID(N'[inbox]', N'V') IS NULL
+IF ISNULL(CHARINDEX(N'/*inboxgen*/', OBJECT_DEFINITION(OBJECT_ID(N'[inbox]', N'V'))), 0) = 0
     EXEC (N'
-        CREATE VIEW [inbox] AS SELECT [id], [event_id] AS [message_id],
-            [consumer], [received_at], [processed_at] FROM [inbox_next]');
+        CREATE VIEW [inbox] AS /*inboxgen*/ SELECT [id],
+            [event_id] AS [message_id], [consumer], [received_at],
+            [processed_at] FROM [inbox_next]');
 
 DECLARE @grants nvarchar(max) = (
     SELECT STRING_AGG(CAST(

@@ -9,7 +9,20 @@ SET NAMES utf8mb4;
 
 SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5;
 
-CREATE OR REPLACE SQL SECURITY DEFINER VIEW `inbox_next` AS
-SELECT `id`, `event_id`, `consumer`, `received_at`, `processed_at` FROM `inbox`;
+SET @step = CASE
+    WHEN LOWER('`inbox`') IN (
+        SELECT LOWER(SUBSTRING_INDEX(view_definition, '`.', -1)) FROM information_schema.views
+        WHERE table_schema = DATABASE() AND table_name = 'inbox_next'
+    ) AND (
+        SELECT GROUP_CONCAT(column_name ORDER BY ordinal_position SEPARATOR ', ') FROM information_schema.columns
+        WHERE table_schema = DATABASE() AND table_name = 'inbox_next'
+    ) =
+    'id, event_id, consumer, received_at, processed_at' THEN 'DO 0'
+    ELSE 'CREATE SQL SECURITY DEFINER VIEW `inbox_next` AS
+    SELECT `id`, `event_id`, `consumer`, `received_at`,
+        `processed_at` FROM `inbox`'
+END;
+PREPARE step FROM @step;
+EXECUTE step;
 
 SET lock_wait_timeout = @wait;

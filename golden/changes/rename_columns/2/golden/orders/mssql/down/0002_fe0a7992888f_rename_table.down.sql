@@ -1,6 +1,6 @@
 -- Downgrade script for this revision.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 22cd07f987d4`.
@@ -11,6 +11,30 @@ SET LOCK_TIMEOUT 5000;
 DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
+
+DECLARE @taken nvarchar(2048) = COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT N'Table inbox' WHERE OBJECT_ID(N'[orders_markers]', N'U') <> OBJECT_ID(N'[inbox]', N'U')
+), (
+    SELECT N'Column message_id' FROM sys.columns WHERE object_id = OBJECT_ID(N'[orders_markers]', N'U')
+    AND name IN (N'event_id', N'message_id') HAVING COUNT(*) = 2
+), (
+    SELECT N'Column consumer' FROM sys.columns WHERE object_id = OBJECT_ID(N'[orders_markers]', N'U')
+    AND name IN (N'handler', N'consumer') HAVING COUNT(*) = 2
+), (
+    SELECT N'Column processed_at' FROM sys.columns WHERE object_id = OBJECT_ID(N'[orders_markers]', N'U')
+    AND name IN (N'done_at', N'processed_at') HAVING COUNT(*) = 2
+), (
+    SELECT N'Index ix_inbox_message_id_tenant_consumer' FROM sys.indexes
+        WHERE object_id = OBJECT_ID(N'[orders_markers]', N'U')
+    AND name IN (N'ix_orders_markers_event_id_tenant_handler', N'ix_inbox_message_id_tenant_consumer')
+        HAVING COUNT(*) = 2
+));
+DECLARE @taken_message nvarchar(2048) = @taken + N' '
+    + N'already exists, and this migration did not create '
+    + N'it. Rename it, and run the migration again.';
+IF @taken IS NOT NULL
+    THROW 50003, @taken_message, 1;
 
 IF OBJECT_ID(N'[inbox]', N'V') IS NOT NULL
     DROP VIEW [inbox];

@@ -9,6 +9,32 @@ SET NAMES utf8mb4;
 
 SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5;
 
+SELECT COALESCE((
+    -- Find other objects with the names that are needed.
+    SELECT 'Column message_id' FROM information_schema.columns
+    WHERE table_schema = DATABASE() AND table_name = 'orders_markers'
+    AND column_name IN ('event_id', 'message_id') HAVING COUNT(DISTINCT column_name) = 2
+), (
+    SELECT 'Column consumer' FROM information_schema.columns
+    WHERE table_schema = DATABASE() AND table_name = 'orders_markers'
+    AND column_name IN ('handler', 'consumer') HAVING COUNT(DISTINCT column_name) = 2
+), (
+    SELECT 'Column processed_at' FROM information_schema.columns
+    WHERE table_schema = DATABASE() AND table_name = 'orders_markers'
+    AND column_name IN ('done_at', 'processed_at') HAVING COUNT(DISTINCT column_name) = 2
+), (
+    SELECT 'Index ix_inbox_message_id_tenant_consumer' FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'orders_markers'
+    AND index_name IN ('ix_orders_markers_event_id_tenant_handler', 'ix_inbox_message_id_tenant_consumer')
+        HAVING COUNT(DISTINCT index_name) = 2
+)) INTO @taken;
+
+-- Fails with the message as an invalid value, or changes nothing.
+SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+    'already exists, and this migration did not create '
+    'it. Rename it, and run the migration again.'
+), IF(@@sql_notes, 'ON', 'OFF'));
+
 SET @step = CASE
     WHEN 'VIEW' NOT IN (
         SELECT table_type FROM information_schema.tables

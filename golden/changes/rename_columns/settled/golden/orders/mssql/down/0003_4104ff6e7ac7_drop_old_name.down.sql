@@ -1,6 +1,6 @@
 -- Downgrade script for this revision.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp fe0a7992888f`.
@@ -12,10 +12,11 @@ DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
 
-IF OBJECT_ID(N'[inbox]', N'V') IS NULL
+IF ISNULL(CHARINDEX(N'/*inboxgen*/', OBJECT_DEFINITION(OBJECT_ID(N'[inbox]', N'V'))), 0) = 0
     EXEC (N'
-        CREATE VIEW [inbox] AS SELECT [id], [event_id] AS [message_id],
-            [tenant], [handler] AS [consumer], [received_at],
+        CREATE VIEW [inbox] AS /*inboxgen*/ SELECT [id],
+            [event_id] AS [message_id], [tenant],
+            [handler] AS [consumer], [received_at],
             [done_at] AS [processed_at] FROM [orders_markers]');
 
 DECLARE @grants nvarchar(max) = (

@@ -9,8 +9,22 @@ SET NAMES utf8mb4;
 
 SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5;
 
-CREATE OR REPLACE SQL SECURITY DEFINER VIEW `inbox` AS
-SELECT `id`, `event_id` AS `message_id`, `tenant`, `handler` AS `consumer`, `received_at`, `done_at` AS `processed_at`
-    FROM `orders_markers`;
+SET @step = CASE
+    WHEN LOWER('`orders_markers`') IN (
+        SELECT LOWER(SUBSTRING_INDEX(view_definition, '`.', -1)) FROM information_schema.views
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    ) AND (
+        SELECT GROUP_CONCAT(column_name ORDER BY ordinal_position SEPARATOR ', ') FROM information_schema.columns
+        WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    ) =
+    'id, message_id, tenant, consumer, received_at, '
+    'processed_at' THEN 'DO 0'
+    ELSE 'CREATE SQL SECURITY DEFINER VIEW `inbox` AS
+    SELECT `id`, `event_id` AS `message_id`, `tenant`,
+        `handler` AS `consumer`, `received_at`,
+        `done_at` AS `processed_at` FROM `orders_markers`'
+END;
+PREPARE step FROM @step;
+EXECUTE step;
 
 SET lock_wait_timeout = @wait;

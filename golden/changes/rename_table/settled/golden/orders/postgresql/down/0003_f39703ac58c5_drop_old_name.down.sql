@@ -1,6 +1,6 @@
 -- Downgrade script for this revision.
 --
--- Writers are blocked until the commit. After a lock timeout (2 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again.
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 977640987279`.

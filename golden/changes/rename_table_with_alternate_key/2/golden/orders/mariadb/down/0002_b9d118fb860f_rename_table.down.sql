@@ -9,6 +9,20 @@ SET NAMES utf8mb4;
 
 SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5;
 
+SELECT (
+    -- Find other objects with the names that are needed.
+    SELECT 'Index uq_inbox_message_id_consumer' FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'orders_markers'
+    AND index_name IN ('uq_orders_markers_message_id_consumer', 'uq_inbox_message_id_consumer')
+        HAVING COUNT(DISTINCT index_name) = 2
+) INTO @taken;
+
+-- Fails with the message as an invalid value, or changes nothing.
+SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+    'already exists, and this migration did not create '
+    'it. Rename it, and run the migration again.'
+), IF(@@sql_notes, 'ON', 'OFF'));
+
 SET @step = CASE
     WHEN 'VIEW' NOT IN (
         SELECT table_type FROM information_schema.tables

@@ -1,6 +1,6 @@
 -- Downgrade script for this revision.
 --
--- Writers are blocked until the commit. After a lock timeout (5 seconds), run it again.
+-- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp b9d118fb860f`.
@@ -12,7 +12,10 @@ DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
 
-IF OBJECT_ID(N'[inbox]', N'SN') IS NULL
+IF NOT EXISTS (
+    SELECT 1 FROM sys.synonyms WHERE object_id = OBJECT_ID(N'[inbox]', N'SN')
+    AND OBJECT_ID(base_object_name) = OBJECT_ID(N'[orders_markers]', N'U')
+)
     CREATE SYNONYM [inbox] FOR [orders_markers];
 
 DECLARE @grants nvarchar(max) = (

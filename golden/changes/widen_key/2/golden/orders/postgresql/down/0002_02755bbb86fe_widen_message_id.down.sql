@@ -1,7 +1,7 @@
 -- Downgrade script for this revision.
 --
--- The server scans the whole table. Writers are blocked until the commit. After a lock timeout (2 seconds), run it
--- again.
+-- The server scans the whole table. Readers and writers can be blocked until the commit. After a lock timeout (2
+-- seconds), run it again.
 --
 -- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 3076edbbaeaa`.
