@@ -12,7 +12,7 @@ import pytest
 
 from inboxgen.model import MYSQL_DIALECTS
 from tests.databases.migrations.cases import CASES, CHANGED, ENGINES
-from tests.databases.migrations.clients import broken, run_script
+from tests.databases.migrations.clients import FAILURE, broken, run_script
 from tests.databases.migrations.databases import Database
 from tests.databases.migrations.offline import SESSION_STATEMENT, first_sql, offline_sql, printed, rest_sql, statements
 from tests.databases.migrations.repositories import repository
@@ -168,11 +168,16 @@ def test_creation_recovers_from_a_failure_at_each_step(where: Database) -> None:
     drop_tables = "DROP TABLE inbox", "DROP TABLE IF EXISTS alembic_version"
     where.run(*drop_tables)
 
+    def left_by(failing: str) -> State:
+        """MySQL and MariaDB keep the table if the check that follows it fails."""
+        is_committed = where.engine in MYSQL_DIALECTS and "CREATE TABLE IF" in failing.partition(FAILURE)[0]
+        return created if is_committed else nothing
+
     for script in (schema_file, old.sql_file(where.engine)):
         for _, failing in failures(script):
             assert run_script(where, failing)
-            # These files have no dot command, so sqlite3 continues. Claims fail until the key exists.
-            assert where.engine == "sqlite" or state_of(where) == nothing
+            # schema.sql has no dot command, so sqlite3 continues. Claims fail until the key exists.
+            assert (where.engine, script) == ("sqlite", schema_file) or state_of(where) == left_by(failing)
             run_script(where, script)
             assert state_of(where) == created
             where.run(*drop_tables)
@@ -182,7 +187,7 @@ def test_creation_recovers_from_a_failure_at_each_step(where: Database) -> None:
     for number, failing in failures(script):
         if "alembic_version" not in parts[number]:
             assert run_script(where, failing)
-            assert (version_of(where), state_of(where)) == ("", nothing)
+            assert (version_of(where), state_of(where)) == ("", left_by(failing))
             run_alembic(old, where, "upgrade head")
             assert (version_of(where), state_of(where)) == (old.head, created)
             where.run(*drop_tables)

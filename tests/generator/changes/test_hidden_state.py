@@ -99,4 +99,4 @@ def latin1_client(url):
 def test_a_single_statement_needs_the_character_set_only_for_other_than_ascii(table, is_stated, tmp_path):
     tree = Tree(tmp_path)
     tree.generate(spec=SPEC.format("mysql") + f"table: {table}\nmigrations: none\n")
-    assert ("SET NAMES utf8mb4;" in scripts(tree, "mysql")[0].read_text()) is is_stated
+    assert ("SET NAMES utf8mb4;" in (tree.root / "golden/orders/mysql/schema.sql").read_text()) is is_stated
