@@ -70,7 +70,7 @@ def test_package_defines_nothing_that_it_does_not_use(spec):
     defined = re.findall(r"^(?:def |class )(\w+)|^(\w+)(?: =|: )", source, re.MULTILINE)
     words = Counter(re.findall(r"\w+", source))
     unused = {name for name in map("".join, defined) if words[name] == 1}
-    assert unused <= {"__all__", "with_inbox"}
+    assert unused <= {"__all__", "include_in_create_all", "with_inbox"}
 
 
 def test_nothing_of_the_managed_mode_is_copied(tmp_path):
