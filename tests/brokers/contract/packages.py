@@ -44,13 +44,13 @@ def package_for(adapter, variant):
         constants.update(RUN_CONSTANTS)
     constants.update(adapter.constants)
     io = "aio" if adapter.api == "async" else "sync"
-    changes = [_set_constant(sources, path.format(io=io), value) for path, value in constants.items()]
+    changes = [set_constant(sources, path.format(io=io), value) for path, value in constants.items()]
     for consumer in (variant.consumer, "email"):
         prefix = "handle_external" if variant.external and consumer == variant.consumer else "handle"
         handler = f"from tests.brokers.contract.handlers import {prefix}_{adapter.api} as handle\n"
-        changes.append(_replace_module(sources, f"handlers/{consumer}", handler))
+        changes.append(replace_module(sources, f"handlers/{consumer}", handler))
     if variant.connection:
-        changes.append(_replace_module(sources, "connection", adapter.connection_module))
+        changes.append(replace_module(sources, "connection", adapter.connection_module))
     changes += [change._replace(module=change.module.format(io=io)) for change in adapter.changes]
     return generated(spec, changes=tuple(changes), legacy=variant.legacy)
 
@@ -78,12 +78,12 @@ def _spec(adapter, variant):
     return json.dumps({**spec, **adapter.spec, **json.loads(variant.overrides)})
 
 
-def _set_constant(sources, path, value):
+def set_constant(sources, path, value):
     module, name = path.split(".")
     assignment = re.search(rf"\n{name}(: [^=\n]+)? = .*", sources[f"{module}.py"])
     assert assignment, f"the generated {module}.py has no constant {name}"
     return Change(module, assignment[0], f"\n{name} = {value!r}")
 
 
-def _replace_module(sources, module, text):
+def replace_module(sources, module, text):
     return Change(module, sources[f"{module}.py"], text)
