@@ -93,7 +93,7 @@ class MessageReader:
         if field.root:
             return path_value(self.inbox, field.source)
         case = self.inbox.producer.case if self.inbox.producer else ""
-        return _follow("content", *(field.source or _wire_name(field.name, case)).split("."))
+        return _follow("content", *(field.source or wire_name(field.name, case)).split("."))
 
     def _convert(self, field: MessageField, value: str) -> str:
         if field.optional:
@@ -134,7 +134,8 @@ def _as_function(call: str) -> str:
     return function if arguments == "value)" else f"lambda value: {call}"
 
 
-def _wire_name(name: str, case: str) -> str:
+def wire_name(name: str, case: str) -> str:
+    """Return the name that a field has in a body. `case` is `camel`, `pascal` or empty."""
     # A field named after a Python keyword has a trailing underscore in the class, but not in the body.
     if keyword.iskeyword(name.removesuffix("_")):
         name = name.removesuffix("_")

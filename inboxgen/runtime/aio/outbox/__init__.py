@@ -1,0 +1,1 @@
+"""Publishes messages to the outbox, and relays them to the broker."""

@@ -1,0 +1,1 @@
+"""The transactional outbox: messages that are sent if their transaction commits."""

@@ -1,0 +1,58 @@
+"""The context of `package/outbox.py.j2`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from inboxgen.model import Inbox, Message, MessageField, OutboxSettings
+from inboxgen.model.message import with_nested
+from inboxgen.runtime.outbox.definition import DEFAULT_MAX_SIZE
+from inboxgen.targets.package.messages import function_suffix
+from inboxgen.targets.package.readers import wire_name
+
+
+@dataclass(frozen=True)
+class OutboxContext:
+    """The published messages, and the expressions that encode them."""
+
+    inbox: Inbox
+    outbox: OutboxSettings
+
+    @property
+    def published(self) -> dict[str, Message]:
+        """The published messages by name."""
+        names = {route.message for route in self.outbox.routes}
+        return {message.name: message for message in self.inbox.messages if message.name in names}
+
+    @property
+    def encoded(self) -> list[Message]:
+        """The published messages and those that they contain, in an order that needs no forward references."""
+        return with_nested(self.published.values())
+
+    @property
+    def has_default_size(self) -> bool:
+        """Whether the wiring can omit `max_size`."""
+        return self.outbox.max_size == DEFAULT_MAX_SIZE
+
+    def sent_name(self, name: str) -> str:
+        """Return the name that receivers see. `producer.case` describes only incoming messages."""
+        return wire_name(name, case="")
+
+    def message_encoder(self, message: Message) -> str:
+        """Return the name of a message's encoder."""
+        return f"_encode_{function_suffix(message)}"
+
+    def field_encoder(self, field: MessageField) -> str:
+        """Return the expression for a field's encoder."""
+        if field.item:
+            encoder = f"encoders.list_of({self.field_encoder(field.item)})"
+        elif field.message:
+            encoder = self.message_encoder(field.message)
+        elif field.arguments:
+            precision, scale = field.arguments
+            encoder = f"encoders.sized_decimal({precision}, {scale})"
+        elif field.kind == "text":
+            encoder = "encoders.from_string"
+        else:
+            encoder = f"encoders.from_{field.kind}"
+        return f"encoders.optional({encoder})" if field.optional else encoder
