@@ -14,6 +14,7 @@ from inboxgen.lint.database import Transaction
 from inboxgen.lint.effects import HTTP, effect_of
 from inboxgen.lint.values import EXIT, Call, Caller, Literal, Site, Value, ancestry
 
+_NEW_UUIDS = ("uuid.uuid1()", "uuid.uuid4()", "uuid.uuid6()", "uuid.uuid7()")
 # The reason and the fix for each code.
 _ADVICE = {
     "L101": (
@@ -35,7 +36,8 @@ _ADVICE = {
     ),
     "L105": (
         "a rollback cannot undo it, so a redelivery repeats it",
-        "move it to a consumer with `effect: external`, or write it to an outbox table through the session",
+        "add `outbox` to the spec and call `publish(session, message)`, move it to a consumer with "
+        "`effect: external`, or use `after_commit` if a crash may lose it",
     ),
     "L106": (
         "without the key, the service cannot recognize a retry or a replay",
@@ -52,6 +54,10 @@ _ADVICE = {
     "L109": (
         "the block also runs for a duplicate, so a redelivery repeats its work",
         "write `with deduplicate_...(session, key) as is_new:`, and put the work under `if is_new:`",
+    ),
+    "L110": (
+        "with `effect: natural`, the handler also runs for a duplicate, and receivers take a new id for a new message",
+        "pass a `message_id` that is computed from the incoming message, for example with `uuid.uuid5`",
     ),
 }
 
@@ -213,6 +219,18 @@ def _before_use(body: list[ast.stmt], variable: ast.expr | None) -> list[ast.stm
     if any(isinstance(node, ast.Raise) for statement in filter(mentions, body) for node in ast.walk(statement)):
         return []
     return list(takewhile(lambda statement: not mentions(statement), body))
+
+
+def check_natural(calls: Sequence[Call]) -> Iterator[Violation]:
+    """Check that a handler without a marker publishes the same ids on every delivery."""
+    for call in calls:
+        if not call.is_publish:
+            continue
+        message_id = call.keywords.get("message_id") or call.keywords.get("*") or Literal(None)
+        if isinstance(message_id, Literal) and message_id.constant is None:
+            yield _at_call("L110", call, "has no `message_id`")
+        elif message_id.name in _NEW_UUIDS:
+            yield _at_call("L110", call, "has a new `message_id` on every delivery")
 
 
 def check_external(calls: Sequence[Call], claim: Value, handler: Site, *, retries: bool) -> Iterator[Violation]:

@@ -127,6 +127,8 @@ class Linter:
             allowed = {Effect.NATURAL: "L101", Effect.EXTERNAL: "L105"}.get(consumer.effect)
             violations = self._violations(tracer.calls, transaction)
             self._report(_site(function), (violation for violation in violations if violation.code != allowed))
+            if consumer.effect is Effect.NATURAL:
+                self._report(_site(function), rules.check_natural(tracer.calls))
 
     def _check_function(self, tracer: Tracer, function: Function) -> None:
         """Check a function that no spec describes, inferring its kind from its parameters."""

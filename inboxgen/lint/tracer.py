@@ -304,6 +304,11 @@ class Tracer:
             self._call(
                 replace(call, target=call.keywords["target"], arguments=[], keywords={"*": Value(inputs=call.inputs)})
             )
+        elif call.is_publish and call.inputs:
+            # To the rules, it is a write through its session that reaches the server at once.
+            session = call.keywords.get("session") or call.inputs[0]
+            for method in ("add", "flush"):
+                self.calls.append(replace(call, target=session.then(method), arguments=[], keywords={}))
         elif _MUTATORS.fullmatch(call.method):
             _add_inputs(call.node.func, call.inputs, call.scope)
         return target.then(call.node, *call.inputs)

@@ -175,6 +175,11 @@ class Call:
         return self.target.name.rpartition(".")[2]
 
     @property
+    def is_publish(self) -> bool:
+        """Whether the target is the `publish` of a generated package."""
+        return self.target.name in (f"{GENERATED}.publish", f"{GENERATED}.outbox.publish")
+
+    @property
     def is_in_exit_method(self) -> bool:
         """Whether the `__exit__` or `__aexit__` of one of the application's classes makes the call."""
         scopes = [self.scope, *(site.scope for site in self.context)]
