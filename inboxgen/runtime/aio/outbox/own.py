@@ -1,0 +1,41 @@
+"""Publishes through a function of the application."""
+
+from collections.abc import Callable, Sequence
+from time import monotonic
+
+from ...outbox.failures import describe_failure
+from ...outbox.message import OutgoingMessage
+from . import flavor
+
+Send = Callable[[OutgoingMessage], object]
+# After this time, the relay gets to check its claim, and whether it must stop.
+_TURN_SECONDS = 0.1
+
+
+class FunctionPublisher:
+    """Calls `send`, which must return only after the receiver has the message."""
+
+    def __init__(self, send: Send) -> None:
+        self._send = send
+
+    async def open(self) -> None:
+        """Do nothing, because the function manages its own connection."""
+
+    async def send(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
+        """Send one message after another, and stop early if that is slow."""
+        turn_ends = monotonic() + _TURN_SECONDS
+        errors: list[str | None] = []
+        for message in wave:
+            errors.append(await self._try_to_send(message))
+            if monotonic() >= turn_ends:
+                break
+        return errors
+
+    async def close(self) -> None:
+        """Do nothing."""
+
+    async def _try_to_send(self, message: OutgoingMessage) -> str | None:
+        try:
+            return await flavor.complete(self._send(message))
+        except Exception as error:
+            return describe_failure(error)

@@ -1,0 +1,206 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Moves messages from the outbox to the broker.
+
+One rule gives both delivery and order: a message is sent only after the broker has
+confirmed its predecessor with the same destination and key, and its row is deleted only
+after its own confirmation.
+"""
+
+from collections import Counter
+from collections.abc import Callable
+from random import uniform
+from time import monotonic
+
+from sqlalchemy import Connection, Dialect, Engine
+
+from ...outbox.definition import Outbox
+from ...outbox.failures import describe_failure
+from ...outbox.message import CONFIRM_SECONDS
+from ...outbox.store import Store, UnsupportedDatabase, prepare_connection
+from ...outbox.waves import Waves
+from ...text import describe
+from ...worker.health import Health
+from ..commands.flavor import as_engine
+from ..sessions import Factory, open_session
+from ..worker import flavor as tasks
+from .own import FunctionPublisher, Send
+from .publisher import Publisher
+
+BATCH_SIZE = 500
+POLL_SECONDS = 0.1
+CLAIM_SECONDS = CONFIRM_SECONDS + 5
+# A batch starts no wave after this time, which limits what a crash sends twice.
+_BATCH_SECONDS = 1
+_RETRY_POLL_SECONDS = 0.5
+# An idle relay spends at most a fifth of its time in queries.
+_IDLE_FACTOR = 4
+_MAX_IDLE_SECONDS = 5
+_MIN_RECONNECT_SECONDS = 0.5
+_MAX_RECONNECT_SECONDS = 10
+# A destination with this many failures in a batch, or a slow one, is paused.
+_PAUSE_AFTER_FAILURES = 10
+_SLOW_FAILURE_SECONDS = 2
+_PAUSE_SECONDS = 5
+
+
+class Relay:
+    """One relay. Any number of them can run on the same table.
+
+    Args:
+        outbox: The outbox.
+        publisher: The connection to the broker.
+        stop: Ends the relay after its current wave.
+        poll_seconds: The shortest wait after a poll that found nothing.
+        batch_size: The most rows to read at once.
+        claim_seconds: How long other relays wait for a batch of this one.
+        count: Takes a destination, "sent" or "failed", and a number of messages.
+    """
+
+    def __init__(
+        self,
+        outbox: Outbox,
+        publisher: Publisher,
+        *,
+        stop: tasks.Event | None = None,
+        poll_seconds: float = POLL_SECONDS,
+        batch_size: int = BATCH_SIZE,
+        claim_seconds: int = CLAIM_SECONDS,
+        count: Callable[[str, str, int], None] | None = None,
+    ) -> None:
+        self._outbox = outbox
+        self._publisher = publisher
+        self._stop = stop or tasks.Event()
+        self._poll_seconds = poll_seconds
+        self._batch_size = batch_size
+        self._claim_seconds = claim_seconds
+        self._count = count
+        self._reconnect_seconds = _MIN_RECONNECT_SECONDS
+        # When each destination's pause ends. Retries have pauses of their own, so that
+        # rows that keep failing do not hold back other keys.
+        self._pauses: dict[str, float] = {}
+        self._retry_pauses: dict[str, float] = {}
+
+    def run(self, engine: Engine, health: Health) -> None:
+        """Relay until `stop` is set, through any outage, and close the publisher.
+
+        Raises Unusable if the database lacks a required setting.
+        """
+        try:
+            while not self._stop.is_set():
+                try:
+                    with engine.connect() as connection:
+                        prepare_connection(connection, self._outbox)
+                        self._poll(connection, health)
+                except UnsupportedDatabase:
+                    raise
+                except Exception as error:
+                    health.is_receiving = False
+                    self._back_off(error)
+        finally:
+            self._publisher.close()
+
+    def drain(self, connection: Connection) -> int:
+        """Send what is ready now, and return the number of confirmed messages."""
+        store = self._new_store(connection.dialect)
+        sent = 0
+        for retries in (True, False):
+            while waves := self._relay_batch(connection, store, retries=retries):
+                sent += len(waves.confirmed)
+        return sent
+
+    def _new_store(self, dialect: Dialect) -> Store:
+        return Store(self._outbox, dialect, self._batch_size, self._claim_seconds)
+
+    def _back_off(self, error: Exception) -> None:
+        self._outbox.inbox.log.error("relay: %s; trying again", describe(error))
+        seconds = self._reconnect_seconds
+        self._reconnect_seconds = min(2 * seconds, _MAX_RECONNECT_SECONDS)
+        tasks.wait(self._stop, seconds * uniform(0.5, 1))
+
+    def _poll(self, connection: Connection, health: Health) -> None:
+        """Alternate between retries and new messages, so that neither kind starves."""
+        store = self._new_store(connection.dialect)
+        next_retry_poll = 0.0
+        while not self._stop.is_set():
+            started = monotonic()
+            retried = None
+            if started >= next_retry_poll:
+                retried = self._relay_batch(connection, store, retries=True)
+                if not retried:
+                    next_retry_poll = started + _RETRY_POLL_SECONDS
+            new = self._relay_batch(connection, store, retries=False)
+            health.record_poll()
+            self._reconnect_seconds = _MIN_RECONNECT_SECONDS
+            if not retried and not new:
+                rest = min(_IDLE_FACTOR * (monotonic() - started), _MAX_IDLE_SECONDS)
+                tasks.wait(self._stop, max(self._poll_seconds, rest))
+
+    def _relay_batch(
+        self, connection: Connection, store: Store, *, retries: bool
+    ) -> Waves | None:
+        """Claim, send and settle a batch. Return None if there is nothing to do."""
+        if self._stop.is_set():
+            return None
+        self._publisher.open()  # Without a broker, leave the rows to others.
+        pauses = self._retry_pauses if retries else self._pauses
+        paused = [to for to, ends in pauses.items() if ends > monotonic()]
+        batch = store.claim(connection, retries, paused)
+        if not batch:
+            return None
+        first = batch[0]
+        waves = Waves(batch)
+        try:
+            self._send(waves, pauses)
+        finally:
+            store.settle(connection, first, waves)
+            self._report(waves)
+        return waves
+
+    def _send(self, waves: Waves, pauses: dict[str, float]) -> None:
+        batch_ends = monotonic() + _BATCH_SECONDS
+        while wave := waves.take():
+            started = monotonic()
+            try:
+                errors = self._publisher.send(wave)
+            except Exception as error:
+                # If one message is the cause, it must not block the others forever.
+                waves.record(wave, [describe_failure(error)] * len(wave))
+                return
+            waves.record(wave, errors)
+            if errors.count(None) < len(errors):
+                to = wave[0].to
+                is_slow = monotonic() - started > _SLOW_FAILURE_SECONDS
+                if is_slow or waves.failures_of(to) >= _PAUSE_AFTER_FAILURES:
+                    pauses[to] = monotonic() + _PAUSE_SECONDS
+                    waves.skip(to)
+            if self._stop.is_set() or monotonic() >= batch_ends:
+                return
+
+    def _report(self, waves: Waves) -> None:
+        if self._count is None:
+            return
+        sent = Counter(message.to for message in waves.confirmed)
+        failed = Counter(message.to for message, _ in waves.failed)
+        for outcome, numbers in (("sent", sent), ("failed", failed)):
+            for to, number in numbers.items():
+                self._count(to, outcome, number)
+
+
+def relay_once(outbox: Outbox, sessions: Factory, send: Send) -> int:
+    """Pass each ready message to `send`, and return how many it accepted.
+
+    If `send` raises, the error is logged and stored, and the row waits for its retry.
+    """
+    inbox = outbox.inbox
+    relay = Relay(outbox, FunctionPublisher(send))
+    with open_session(inbox, sessions) as session:
+        bind = inbox.bind_of(session)
+        if isinstance(bind, Engine):
+            with as_engine(bind).connect() as connection:
+                prepare_connection(connection, outbox)
+                return relay.drain(connection)
+        # Only this connection sees the rows of a test's open transaction.
+        connection = session.connection(bind_arguments=dict(inbox.bind))
+        sent = relay.drain(connection)
+        session.commit()
+        return sent
