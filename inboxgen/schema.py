@@ -25,17 +25,20 @@ from inboxgen.model import (
     ENTITY_TYPE,
     LETTER_TYPES,
     OPTIONAL_IN_LETTERS,
+    OUTBOX_TYPES,
+    REQUIRED_IN_OUTBOX,
     DedupKey,
     Dialect,
     Inbox,
     KeyType,
     Kind,
     LetterTable,
+    OutboxTable,
     SideTable,
     Uniqueness,
     VersionTable,
 )
-from inboxgen.model.indexes import TableIndex, added_indexes
+from inboxgen.model.indexes import TableIndex
 from inboxgen.names import default_name
 
 # The marker table's comments. Do not reword them: databases store them, and lock files hash the legacy one.
@@ -149,8 +152,29 @@ def build_letter_table(inbox: Inbox, names: LetterTable, dialect: Dialect) -> Ta
     )
 
 
+def build_outbox_table(inbox: Inbox, names: OutboxTable, dialect: Dialect) -> Table:
+    """Build the outbox table in the inbox's schema."""
+    types = DATABASES[dialect].types
+    return Table(
+        quoted_name(names.name, quote=True),
+        MetaData(),
+        Column(quoted_name(names.id, quote=True), types.identity(), Identity(), nullable=False),
+        *(
+            Column(quoted_name(name, quote=True), types.key_type(type_), nullable=name not in REQUIRED_IN_OUTBOX)
+            for name, type_ in OUTBOX_TYPES.items()
+        ),
+        *_indexes(inbox, names.name, dialect),
+        PrimaryKeyConstraint(names.id, name=quoted_name(names.primary_key, quote=True), mssql_clustered=True),
+        schema=quoted_name(inbox.table.schema, quote=True) if inbox.table.schema else None,
+        **DATABASES[dialect].table_options,
+        **DATABASES[dialect].id_options,
+    )
+
+
 def build_side_table(inbox: Inbox, names: SideTable, dialect: Dialect) -> Table:
-    """Build the dead-letter table or the entity version table."""
+    """Build the dead-letter table, the outbox table or the entity version table."""
+    if isinstance(names, OutboxTable):
+        return build_outbox_table(inbox, names, dialect)
     if isinstance(names, LetterTable):
         return build_letter_table(inbox, names, dialect)
     return build_version_table(inbox, names, dialect)
@@ -166,7 +190,7 @@ def _added_columns(inbox: Inbox, names: SideTable, dialect: Dialect) -> list[Col
 
 def _indexes(inbox: Inbox, table: str, dialect: Dialect) -> list[Index]:
     indexes = []
-    for index in added_indexes(inbox):
+    for index in DATABASES[dialect].indexes(inbox):
         if index.table == table:
             options: dict[str, Any] = {name: text(sql) for name, sql in index_predicates(index, dialect).items()}
             indexes.append(Index(quoted_name(index.name, quote=True), *index.columns, **options))

@@ -9,12 +9,12 @@ from sqlalchemy.schema import CreateTable
 from inboxgen.changes.checks import no_rows, overridable
 from inboxgen.changes.conflicts import table_conflict
 from inboxgen.changes.dead_letters import no_letters_before_table_drop
+from inboxgen.changes.outbox import no_unsent_messages
 from inboxgen.dialects import DATABASES
 from inboxgen.dialects.alter import AltersInPlace
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.steps import Check, Steps
 from inboxgen.model import Dialect, Inbox
-from inboxgen.model.indexes import added_indexes
 from inboxgen.schema import build_side_table, build_table, compile_ddl, create_statements
 
 
@@ -46,19 +46,21 @@ def _create_missing(inbox: Inbox, database: AltersInPlace) -> list[str]:
     statements += database.guarded([no_rows(inbox, database, "markers", "", message)], [])
     for table in side_tables:
         statements += database.create_once(inbox, table.name, compile_ddl(CreateTable(table), dialect))
-    for index in added_indexes(inbox):
+    for index in database.indexes(inbox):
         conflicts.append(database.index_conflict(inbox, index))
         statements += database.add_index(inbox, index)
     return database.unless_taken(conflicts, statements)
 
 
 def drop_inbox(inbox: Inbox, dialect: Dialect) -> Steps:
-    """Return the steps that drop the tables, unless markers or dead letters are still needed."""
+    """Return the steps that drop the tables, unless markers, dead letters or unsent messages are still needed."""
     database = DATABASES[dialect]
     tables = [database.in_schema(inbox.table, table.name) for table in (inbox.table, *inbox.side_tables)]
     checks = [replace(_no_needed_markers(inbox, database), locks=tuple(tables))]
     if table := inbox.dead_letter_table:
         checks.append(no_letters_before_table_drop(inbox, table, database))
+    if outbox := inbox.outbox_table:
+        checks.append(no_unsent_messages(inbox, outbox, database))
     checks = [overridable(check, "drop_inbox", inbox) for check in checks]
     return database.steps(database.guarded(checks, database.drop_tables(tables)), database.locks)
 

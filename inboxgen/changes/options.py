@@ -10,17 +10,28 @@ from inboxgen.changes.conflicts import option_conflicts, table_conflict
 from inboxgen.changes.dead_letters import no_letters_before_table_drop
 from inboxgen.changes.kind import ChangeKind
 from inboxgen.changes.migration import Migration
+from inboxgen.changes.outbox import no_unsent_messages
 from inboxgen.dialects import DATABASES
 from inboxgen.dialects.alter import AltersInPlace
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.literals import text
 from inboxgen.dialects.ownership import ChecksOwnership
 from inboxgen.dialects.steps import Check, Steps
-from inboxgen.model import CLAIM_FIELDS, Dialect, Inbox, Leftover, LetterTable, OptionalColumn, SideTable, VersionTable
-from inboxgen.model.indexes import indexes_only_in
+from inboxgen.model import (
+    CLAIM_FIELDS,
+    Dialect,
+    Inbox,
+    Leftover,
+    LetterTable,
+    OptionalColumn,
+    OutboxTable,
+    SideTable,
+    VersionTable,
+)
 from inboxgen.schema import build_side_table, create_side_table
 
 _SLUGS = {"state": "claims"}
+_TABLE_SLUGS = {LetterTable: "dead_letters", VersionTable: "versions", OutboxTable: "outbox"}
 
 
 def _only_in(one: Inbox, other: Inbox) -> tuple[OptionalColumn, ...]:
@@ -55,7 +66,7 @@ def _steps(old: Inbox, new: Inbox, dialect: Dialect) -> Steps:
     for table in added_tables:
         statements += database.create_once(new, table.name, create_side_table(new, table, dialect))
     # Rebuilding the marker table takes care of its own indexes.
-    for index in indexes_only_in(new, old):
+    for index in database.indexes_only_in(new, old):
         if any(index.table == table.name for table in added_tables):
             statements += database.add_index(new, index)
     statements += database.drop_tables([database.quoted(table.name) for table in _tables_only_in(old, new)])
@@ -77,7 +88,7 @@ def _additions(old: Inbox, new: Inbox, database: AltersInPlace) -> list[str]:
     for table in _tables_only_in(new, old):
         statements += database.create_once(new, table.name, create_side_table(new, table, database.dialect))
         statements += database.apply_side_table_layout(new, table)
-    for index in indexes_only_in(new, old):
+    for index in database.indexes_only_in(new, old):
         conflicts.append(database.index_conflict(new, index))
         statements += database.add_index(new, index)
     return database.unless_taken(conflicts, statements)
@@ -89,12 +100,13 @@ def _removals(old: Inbox, new: Inbox, database: AltersInPlace) -> list[str]:
     after: list[str] = []
     for table in _tables_only_in(old, new):
         name = database.in_schema(new.table, table.name)
-        if isinstance(table, LetterTable):
-            before += database.before_checking_dropped_table(name, database.quoted(table.state))
+        if isinstance(table, LetterTable | OutboxTable):
+            column = table.state if isinstance(table, LetterTable) else table.id
+            before += database.before_checking_dropped_table(name, database.quoted(column))
             checked += database.drop_tables([name])
         else:
             after.append(f"DROP TABLE IF EXISTS {name}")
-    for index in indexes_only_in(old, new):
+    for index in database.indexes_only_in(old, new):
         if index.table == old.table.name:
             checked += database.drop_index(new, index)
     if columns := _only_in(old, new):
@@ -107,6 +119,8 @@ def _removal_checks(old: Inbox, new: Inbox, database: Database) -> list[Check]:
     for table in _tables_only_in(old, new):
         if isinstance(table, LetterTable):
             checks.append(no_letters_before_table_drop(new, table, database))
+        elif isinstance(table, OutboxTable):
+            checks.append(no_unsent_messages(new, table, database))
     return checks
 
 
@@ -133,7 +147,7 @@ def _migration(old: Inbox, new: Inbox, notes: str) -> Migration:
     changed = [*_options_only_in(new, old), *_options_only_in(old, new)]
     names = [_SLUGS.get(column.field, column.field) for column in changed if column.field not in CLAIM_FIELDS[1:]]
     tables = (*_tables_only_in(new, old), *_tables_only_in(old, new))
-    names += ["dead_letters" if isinstance(table, LetterTable) else "versions" for table in tables]
+    names += [_TABLE_SLUGS[type(table)] for table in tables]
     verb = "add" if _only_in(new, old) or _tables_only_in(new, old) else "drop"
     return Migration(
         f"{verb}_{'_'.join(names)}",
@@ -150,9 +164,12 @@ def _expanded(old: Inbox, new: Inbox) -> Inbox:
 def _leftover(old: Inbox, new: Inbox) -> Leftover | None:
     columns = _options_only_in(old, new)
     tables = _tables_only_in(old, new)
+    if not columns and not tables:
+        return None
     versions = next((table for table in tables if isinstance(table, VersionTable)), None)
     letters = next((table for table in tables if isinstance(table, LetterTable)), None)
-    return Leftover(old.dedup, optional=columns, versions=versions, letters=letters) if columns or tables else None
+    outbox = next((table for table in tables if isinstance(table, OutboxTable)), None)
+    return Leftover(old.dedup, optional=columns, versions=versions, letters=letters, outbox=outbox)
 
 
 def _expand(old: Inbox, new: Inbox) -> Migration | None:
@@ -172,7 +189,7 @@ def _without_additions(old: Inbox, new: Inbox) -> Inbox | None:
     if _leftover(old, new):
         return None
     table = replace(new.table, optional=old.table.optional)
-    return replace(new, table=table, versions=old.versions, letters=old.letters)
+    return replace(new, table=table, versions=old.versions, letters=old.letters, outbox=old.outbox)
 
 
 KINDS = (

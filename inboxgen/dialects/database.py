@@ -18,7 +18,7 @@ from inboxgen.dialects.literals import stored, text
 from inboxgen.dialects.script import Script
 from inboxgen.dialects.steps import Check, Steps
 from inboxgen.model import DedupKey, Dialect, Inbox, KeyType, Kind, OptionalColumn, SideTable, Table
-from inboxgen.model.indexes import TableIndex
+from inboxgen.model.indexes import TableIndex, added_indexes, outbox_index
 from inboxgen.model.table import IDS_PER_NODE
 
 if TYPE_CHECKING:
@@ -284,6 +284,17 @@ class Database(Grants, Script, AdoptsTable):
         """Return the definition of a non-key column. `named` is a CONSTRAINT clause that names its default."""
         default = f" {named}DEFAULT {self.literal(column.type, column.default)} NOT NULL" if column.default else " NULL"
         return f"{self.quoted(column.column)} {self.column_type(column.type)}{default}"
+
+    def indexes(self, inbox: Inbox) -> tuple[TableIndex, ...]:
+        """Return the non-unique indexes of all tables of `inbox`."""
+        if table := inbox.outbox_table:
+            return (*added_indexes(inbox), outbox_index(table, partial=self.uses_partial_indexes))
+        return added_indexes(inbox)
+
+    def indexes_only_in(self, one: Inbox, other: Inbox) -> tuple[TableIndex, ...]:
+        """Return the non-unique indexes that `one` has and `other` lacks."""
+        known = {index.name for index in self.indexes(other)}
+        return tuple(index for index in self.indexes(one) if index.name not in known)
 
     def index_definition(self, inbox: Inbox, index: TableIndex) -> str:
         """Return the part of CREATE INDEX that starts with the index's name."""

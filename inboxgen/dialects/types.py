@@ -23,8 +23,10 @@ def key_type(key: KeyType, *, collation: str) -> TypeEngine[Any]:
             return BigInteger()
         case Kind.WORD:
             return String(key.length)
-        case Kind.TEXT | Kind.LONG_TEXT:
+        case Kind.TEXT | Kind.LONG_TEXT | Kind.LONG_ASCII:
             return Text()
+        case Kind.UUID_TEXT:
+            return String(36)
         case Kind.INSTANT:
             return instant()
 

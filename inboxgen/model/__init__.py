@@ -7,12 +7,15 @@ from inboxgen.model.choices import MYSQL_DIALECTS, Api, Batch, Dialect, Effect, 
 from inboxgen.model.consumer import ENTITY_FIELDS, VERSION_FIELDS, Consumer, IgnoreOlder, Route
 from inboxgen.model.inbox import Fallback, FileKind, Inbox, Migrations, RenderedFile, Retention, Transport
 from inboxgen.model.message import Message, MessageField
+from inboxgen.model.outbox import OutboxBroker, OutboxRoute, OutboxSettings
 from inboxgen.model.producer import Producer
 from inboxgen.model.table import (
     CLAIM_FIELDS,
     ENTITY_TYPE,
     LETTER_TYPES,
     OPTIONAL_IN_LETTERS,
+    OUTBOX_TYPES,
+    REQUIRED_IN_OUTBOX,
     DedupKey,
     KeyColumn,
     KeyType,
@@ -20,6 +23,7 @@ from inboxgen.model.table import (
     Leftover,
     LetterTable,
     OptionalColumn,
+    OutboxTable,
     SideTable,
     Table,
     VersionTable,
@@ -32,6 +36,8 @@ __all__ = [
     "LETTER_TYPES",
     "MYSQL_DIALECTS",
     "OPTIONAL_IN_LETTERS",
+    "OUTBOX_TYPES",
+    "REQUIRED_IN_OUTBOX",
     "VERSION_FIELDS",
     "Api",
     "Batch",
@@ -54,6 +60,10 @@ __all__ = [
     "Naming",
     "OnUnknown",
     "OptionalColumn",
+    "OutboxBroker",
+    "OutboxRoute",
+    "OutboxSettings",
+    "OutboxTable",
     "Producer",
     "RenderedFile",
     "Retention",

@@ -14,6 +14,7 @@ from inboxgen.model.choices import Api, Dialect, Naming, Uniqueness
 from inboxgen.model.consumer import Consumer
 from inboxgen.model.history import NO_HISTORY, History
 from inboxgen.model.message import Message
+from inboxgen.model.outbox import OutboxSettings
 from inboxgen.model.producer import DEFAULT_LIMITS, Limits, Producer
 from inboxgen.model.seed import Seed
 from inboxgen.model.table import (
@@ -25,6 +26,7 @@ from inboxgen.model.table import (
     Leftover,
     LetterTable,
     OptionalColumn,
+    OutboxTable,
     SideTable,
     Table,
     VersionTable,
@@ -198,6 +200,7 @@ class Inbox:
     app: App | None = None
     mssql_online: bool = False
     seed: Seed | None = None
+    outbox: OutboxSettings | None = None
     history: History = NO_HISTORY
     missing_upgrades: tuple[str, ...] = ()
     legacy_behaviors: tuple[str, ...] = ()
@@ -394,9 +397,16 @@ class Inbox:
         return self.letters or (self.leftover.letters if self.leftover else None)
 
     @property
+    def outbox_table(self) -> OutboxTable | None:
+        """The outbox table, even if only the previous release uses it."""
+        if self.outbox:
+            return self.outbox.table
+        return self.leftover.outbox if self.leftover else None
+
+    @property
     def side_tables(self) -> tuple[SideTable, ...]:
         """The inbox's tables other than the marker table."""
-        return tuple(table for table in (self.dead_letter_table, self.version_table) if table)
+        return tuple(table for table in (self.dead_letter_table, self.version_table, self.outbox_table) if table)
 
     @property
     def module(self) -> str:

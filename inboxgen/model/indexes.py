@@ -1,10 +1,11 @@
-"""The indexes that schema upgrades declare, with the table and column names of one inbox."""
+"""The non-unique indexes, with the table and column names of one inbox."""
 
 from __future__ import annotations
 
 from dataclasses import asdict, dataclass
 
 from inboxgen.model.inbox import Inbox
+from inboxgen.model.table import OutboxTable
 from inboxgen.model.upgrades import TableRole
 from inboxgen.names import shorten, snake_case, unused_name
 
@@ -44,7 +45,8 @@ def added_indexes(inbox: Inbox) -> tuple[TableIndex, ...]:
     return tuple(indexes)
 
 
-def indexes_only_in(one: Inbox, other: Inbox) -> tuple[TableIndex, ...]:
-    """Return the added indexes that `one` has and `other` lacks."""
-    known = {index.name for index in added_indexes(other)}
-    return tuple(index for index in added_indexes(one) if index.name not in known)
+def outbox_index(table: OutboxTable, *, partial: bool) -> TableIndex:
+    """Return the index that finds a key's failed messages. Unless it is partial, `failed` keeps them together."""
+    if partial:
+        return TableIndex(table.index, table.name, ("aggregateid", "retry_at"), '"retry_at" IS NOT NULL')
+    return TableIndex(table.index, table.name, ("failed", "aggregateid"))

@@ -21,8 +21,10 @@ class Kind(StrEnum):
     WORD = "word"
     TEXT = "text"
     LONG_TEXT = "long text"
+    LONG_ASCII = "long ascii"
     LONG_BYTES = "long bytes"
     INSTANT = "instant"
+    UUID_TEXT = "uuid text"  # A string in Python, and readable in every database.
 
 
 @dataclass(frozen=True, slots=True)
@@ -199,7 +201,36 @@ LETTER_TYPES = {
 }
 OPTIONAL_IN_LETTERS = ("message_key", "error_class", "error")
 
-SideTable = VersionTable | LetterTable
+
+@dataclass(frozen=True, slots=True)
+class OutboxTable:
+    """The table of published messages that the broker has not confirmed yet. Its column names are fixed."""
+
+    privileges: ClassVar[str] = "SELECT, INSERT, UPDATE, DELETE"
+    id: ClassVar[str] = "seq"  # The generated primary key, as in the other tables.
+    name: str
+    primary_key: str
+    index: str
+
+
+# The outbox's columns after `seq`, in table order. The first five have the names that Debezium's event router expects.
+OUTBOX_TYPES = {
+    "id": KeyType(Kind.UUID_TEXT),
+    "aggregatetype": KeyType(Kind.STRING, 255),
+    "aggregateid": KeyType(Kind.STRING, 255),
+    "type": KeyType(Kind.STRING, 255),
+    "payload": KeyType(Kind.LONG_ASCII),
+    "headers": KeyType(Kind.LONG_ASCII),
+    "created_at": KeyType(Kind.INSTANT),
+    "claimed_until": KeyType(Kind.INSTANT),
+    "retry_at": KeyType(Kind.INSTANT),
+    "failed": KeyType(Kind.BIGINT),
+    "attempts": KeyType(Kind.BIGINT),
+    "error": KeyType(Kind.STRING, 4000),
+}
+REQUIRED_IN_OUTBOX = ("id", "aggregatetype", "type", "payload", "created_at")
+
+SideTable = VersionTable | LetterTable | OutboxTable
 """A table that an optional feature adds to the inbox. It is never renamed."""
 
 
@@ -214,6 +245,7 @@ class Leftover:
         optional: Optional columns that only the previous release uses.
         versions: The version table, if only the previous release uses it.
         letters: The dead-letter table, if only the previous release uses it.
+        outbox: The outbox table, if only the previous release uses it.
     """
 
     key: DedupKey
@@ -222,3 +254,4 @@ class Leftover:
     optional: tuple[OptionalColumn, ...] = ()
     versions: VersionTable | None = None
     letters: LetterTable | None = None
+    outbox: OutboxTable | None = None

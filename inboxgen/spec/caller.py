@@ -44,7 +44,8 @@ def reject_managed_options(report: Report) -> None:
         option = (loc[0], *loc[2:]) if loc[0] == "consumers" else loc
         value = report.scalars.get(loc)
         is_disabled = value is False or (loc[-1], value) == ("effect", "transaction")
-        if option in _REASONS and not is_disabled:
+        is_for_outbox = option == ("messages",) and report.has("outbox")
+        if option in _REASONS and not is_disabled and not is_for_outbox:
             _discard_diagnostics(report, loc)
             report.key(
                 loc,

@@ -159,6 +159,8 @@ _MISSING_KEY_FIXES = {
     "carries": "add `carries: state` if every message contains the full state of its entity",
     "processed": "add `processed:` with the SQL condition for a processed message, or `1 = 1` if every row is one",
     "page_by": "add `page_by:` with the primary key columns of the source table",
+    "publishes": "add `publishes: {Credited: {to: credits}}`, with a name from `messages`",
+    "to": "add `to:` with the queue, topic or task that receives the message",
     "kind": f"add `kind:` with one of {', '.join(BROKERS)}",
 }
 
@@ -190,6 +192,9 @@ _SYNTAX_EXAMPLES = {
     ("names",): "`names: {{received_at: arrived}}`",
     ("migrations",): "`migrations: none` or `migrations: {{alembic: db/alembic.ini}}`",
     ("broker",): "`broker: {{kind: rabbitmq}}`",
+    ("outbox",): "`outbox: {{publishes: {{Credited: {{to: credits}}}}}}`",
+    ("outbox", "publishes"): "`publishes: {{Credited: {{to: credits}}}}`",
+    ("outbox", "*", "*"): "`{name}: {{to: credits}}`",
     ("dead_letters",): "`dead_letters: true` or `dead_letters: {{max_failures: 5}}`",
 }
 """Example syntax by spec path, for suggested fixes. `*` matches any name."""
@@ -247,7 +252,7 @@ def _describe_value(value: Any) -> str:
 def _type_fix(loc: Loc, value: Any, expected: str) -> str:
     if loc == ("python",):
         return PYTHON.fix
-    if loc in (("limits", "body"), ("limits", "decompressed")):
+    if loc in (("limits", "body"), ("limits", "decompressed"), ("outbox", "max_size")):
         return SIZE.fix
     if loc == ("producer", "key"):
         return "map each key column to a path: `key: {event_id: body.id}`"
@@ -298,6 +303,7 @@ def _keys_at(loc: Loc) -> tuple[str, ...]:
         ("table", "distribute"): shape.Distribute,
         ("app",): shape.App,
         ("seed",): shape.Seed,
+        ("outbox",): shape.Outbox,
         ("mssql",): shape.Mssql,
         ("dead_letters",): shape.DeadLetters,
         ("migrations",): shape.Migrations,
@@ -306,6 +312,8 @@ def _keys_at(loc: Loc) -> tuple[str, ...]:
         model = models[loc]
     elif loc[:1] == ("key",) and len(loc) == 2:
         model = shape.KeyColumn
+    elif loc[:1] == ("outbox",):
+        model = shape.Published
     elif loc[:1] == ("messages",):
         model = shape.MessageField
     elif loc[:1] == ("consumers",):

@@ -9,6 +9,7 @@ from inboxgen.spec.broker_names import check_broker_names
 from inboxgen.spec.caller import reject_managed_options
 from inboxgen.spec.limits import limits
 from inboxgen.spec.messages import message_types
+from inboxgen.spec.outbox import outbox
 from inboxgen.spec.own_classes import check_own_classes
 from inboxgen.spec.producer import producer
 from inboxgen.spec.report import Report
@@ -66,6 +67,7 @@ def build(spec: Spec, report: Report, file_name: str) -> Inbox:
         producer=producer(spec, report, key),
         limits=limits(spec, report),
         seed=seed(spec, report, table, key),
+        outbox=outbox(spec, report, table, messages),
     )
     check_own_classes(inbox.consumers, report)
     check_broker_names(inbox, report)

@@ -13,7 +13,7 @@ from pydantic_core import CoreSchema, PydanticCustomError, core_schema
 
 from inboxgen.brokers import BROKERS, CLIENTS
 from inboxgen.dialects.drivers import DRIVERS
-from inboxgen.model import Api, Batch, Dialect, Naming, Uniqueness
+from inboxgen.model import Api, Batch, Dialect, Naming, OutboxBroker, Uniqueness
 from inboxgen.model.presets import CLOUDEVENTS, PRODUCER_PRESETS, Preset
 from inboxgen.model.producer import DEFAULT_LIMITS
 from inboxgen.spec import formats
@@ -378,6 +378,33 @@ class DeadLetters(Section):
     (at least 1), or to 9 if only `broker.client` is set. Required otherwise."""
 
 
+class Published(Section):
+    """The destination of one published message."""
+
+    to: Text
+    """A RabbitMQ queue or `EXCHANGE/ROUTING_KEY`, a Kafka topic, a Celery task, or a name for your own `send`."""
+    key: FieldName | None = None
+    """A required `uuid`, `string`, `text`, `int` or `bigint` field. Messages with the same destination and key are sent
+    in order. It is also Kafka's record key."""
+
+
+class Outbox(Section):
+    """The messages that `publish` stores in your transaction, and that the `relay` command sends after the commit."""
+
+    publishes: Annotated[dict[MessageName, Published], Field(min_length=1)]
+    """The destination of each message, by its name in `messages`. Such a message cannot have `from` paths, Unix times,
+    references or your own classes."""
+    broker: Annotated[str, Choice(*OutboxBroker)] | None = None
+    """Where the relay sends the messages. Defaults to `broker.kind`. `own` creates a user-owned `sender.py`. `celery`
+    requires `api: sync`."""
+    max_size: Size = "256KiB"
+    """The largest body that `publish` accepts. Keep it below the limits of the broker and the database."""
+    source: Text | None = None
+    """Send binary-mode CloudEvents with this source, such as `/orders`. Not supported with Celery."""
+    celery_app: AppObject | None = None
+    """Your Celery application, as `MODULE:NAME`, so that its routes and the queues of its tasks apply."""
+
+
 class App(Section):
     """Your application's objects, each as `MODULE:NAME`. The generated code imports them on first use."""
 
@@ -496,6 +523,9 @@ class Spec(Section):
     `broker`, and cannot be shorter than that."""
     dead_letters: DeadLettersForm = False
     """Store messages that fail repeatedly in a table, with their bodies, until they are replayed or dropped."""
+    outbox: Outbox | None = None
+    """Publish messages in the same transaction as your writes. Not supported with `schema: per-tenant` or
+    `table.distribute`."""
     max_retry_age: Duration = "1d"
     """How long a message is retried after failures that do not count towards `max_failures`, such as `NotApplied` or a
     statement timeout. A database outage never dead-letters a message. Requires `broker.client` or `dead_letters`."""

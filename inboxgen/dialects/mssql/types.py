@@ -39,6 +39,10 @@ def key_type(key: KeyType) -> TypeEngine[Any]:
             return String(key.length)
         case Kind.TEXT | Kind.LONG_TEXT:
             return NVARCHAR()
+        case Kind.LONG_ASCII:
+            return VARCHAR()
+        case Kind.UUID_TEXT:
+            return String(36)
         case Kind.INSTANT:
             return instant()
 

@@ -37,12 +37,14 @@ def key_type(key: KeyType, *, text: str = "utf8mb4_0900_bin", ascii_text: str = 
         case Kind.WORD:
             return String(key.length)
         case Kind.TEXT:
-            # Both text types store only ASCII, so the table's character set does not matter.
+            # The text types store only ASCII, so the table's character set does not matter.
             return Text()
-        case Kind.LONG_TEXT:
+        case Kind.LONG_TEXT | Kind.LONG_ASCII:
             return mysql.LONGTEXT()
         case Kind.LONG_BYTES:
             return mysql.LONGBLOB()
+        case Kind.UUID_TEXT:
+            return String(36)
         case Kind.INSTANT:
             return instant()
 

@@ -7,8 +7,19 @@ from functools import cached_property
 
 from inboxgen.changes import was_adopted
 from inboxgen.dialects import databases_of
-from inboxgen.model import LETTER_TYPES, OPTIONAL_IN_LETTERS, DedupKey, Dialect, Inbox, KeyType, Kind, SideTable
-from inboxgen.model.indexes import TableIndex, added_indexes
+from inboxgen.model import (
+    LETTER_TYPES,
+    OPTIONAL_IN_LETTERS,
+    OUTBOX_TYPES,
+    REQUIRED_IN_OUTBOX,
+    DedupKey,
+    Dialect,
+    Inbox,
+    KeyType,
+    Kind,
+    SideTable,
+)
+from inboxgen.model.indexes import TableIndex
 from inboxgen.schema import column_defaults, dedup_keys, index_predicates, table_comment
 from inboxgen.targets.package.columns import column_type, id_type, timestamp_type
 from inboxgen.targets.rendering.render import python_literal
@@ -23,6 +34,8 @@ _ANNOTATIONS = {
     Kind.WORD: "str",
     Kind.TEXT: "str",
     Kind.LONG_TEXT: "str",
+    Kind.LONG_ASCII: "str",
+    Kind.UUID_TEXT: "str",
     Kind.LONG_BYTES: "bytes",
     Kind.INSTANT: "datetime",
 }
@@ -40,6 +53,14 @@ _DEAD_LETTER_COMMENTS = {
     "raw_headers": "The headers as JSON, with bytes in base64.",
     "body_size": "The size of the delivered body, even if it was too large to store.",
     "retries": "The number of failures that do not count toward `attempts`.",
+}
+_OUTBOX_COMMENTS = {
+    "id": "The message's UUID, which is the same in every attempt.",
+    "aggregatetype": "The destination. Debezium's outbox event router expects these column names.",
+    "aggregateid": "The key. Messages with the same destination and key are sent in order.",
+    "payload": "The body and the headers, as JSON in ASCII.",
+    "claimed_until": "Set on the first row of the batch that a relay is sending.",
+    "retry_at": "The remaining columns are NULL until an attempt fails. `failed` is then 1.",
 }
 _CUSTOM_TYPES = ("BinaryText", "BinaryUuid")
 
@@ -122,6 +143,18 @@ class ModelsContext:
         ]
 
     @cached_property
+    def outbox_columns(self) -> list[Column]:
+        """The attributes of `OutboxRow`."""
+        table = self.inbox.outbox_table
+        if table is None:
+            return []
+        columns = [replace(self._using_constant(self._id_column(table.id), "id"), field=table.id)]
+        for name, type_ in OUTBOX_TYPES.items():
+            column = self._column(name, name, type_, nullable=name not in REQUIRED_IN_OUTBOX)
+            columns.append(replace(column, comment=_OUTBOX_COMMENTS.get(name, "")))
+        return columns
+
+    @cached_property
     def type_constants(self) -> dict[str, str]:
         """The marker's column types that differ by database, by the name of their module-level constant."""
         columns = self._inline_marker_columns
@@ -135,7 +168,7 @@ class ModelsContext:
     @property
     def custom_types(self) -> set[str]:
         """The classes that `column_types.py` must define."""
-        columns = self._inline_marker_columns + self.dead_letter_columns + self.version_columns
+        columns = self._inline_marker_columns + self.dead_letter_columns + self.version_columns + self.outbox_columns
         return {name for name in _CUSTOM_TYPES for column in columns if f"{name}(" in column.type}
 
     @property
@@ -146,7 +179,16 @@ class ModelsContext:
     @property
     def indexes(self) -> dict[TableIndex, dict[str, str]]:
         """The secondary indexes, each with the keyword arguments that make it partial."""
-        return {index: index_predicates(index, *self.inbox.dialects) for index in added_indexes(self.inbox)}
+        return {index: index_predicates(index, *dialects) for index, dialects in self._index_dialects.items()}
+
+    @property
+    def conditional_indexes(self) -> dict[TableIndex, tuple[str, ...]]:
+        """The indexes that only some of the spec's databases have, each with SQLAlchemy's names for those."""
+        return {
+            index: tuple(dict.fromkeys(name for database in databases_of(dialects) for name in database.url_names))
+            for index, dialects in self._index_dialects.items()
+            if len(dialects) < len(self.inbox.dialects)
+        }
 
     @property
     def table_options(self) -> dict[str, object]:
@@ -174,7 +216,8 @@ class ModelsContext:
     @property
     def id_columns(self) -> list[tuple[str, str]]:
         """The table and column name of each generated id."""
-        return [(table.name, table.id) for table in (self.inbox.table, self.inbox.dead_letter_table) if table]
+        tables = (self.inbox.table, self.inbox.dead_letter_table, self.inbox.outbox_table)
+        return [(table.name, table.id) for table in tables if table]
 
     @property
     def has_identity(self) -> bool:
@@ -194,6 +237,14 @@ class ModelsContext:
         if inbox.caller_transaction and inbox.dialects == (Dialect.POSTGRESQL,) and is_plain_table:
             return False
         return self.has_identity or self.has_nullable_id
+
+    @cached_property
+    def _index_dialects(self) -> dict[TableIndex, list[Dialect]]:
+        dialects: dict[TableIndex, list[Dialect]] = {}
+        for database in databases_of(self.inbox.dialects):
+            for index in database.indexes(self.inbox):
+                dialects.setdefault(index, []).append(database.dialect)
+        return dialects
 
     @cached_property
     def _inline_marker_columns(self) -> list[Column]:

@@ -22,6 +22,7 @@ from inboxgen.changes import (
 )
 from inboxgen.changes.added_names import avoiding_names_of
 from inboxgen.changes.creation import create_inbox, drop_inbox
+from inboxgen.changes.outbox import unsent_message_notes
 from inboxgen.changes.rejections import REVERT_REVISION, REVERT_WITHOUT_REVISION, rejection
 from inboxgen.changes.stored_rows import reject_misread_rows, waiting_message_notes
 from inboxgen.changes.upgrade import adopt_and_upgrade, upgrade_schema
@@ -145,6 +146,7 @@ def _change_revision(
         *changed_fields(recorded, inbox),
         *first_claims(recorded, inbox),
         *waiting_message_notes(recorded, inbox),
+        *unsent_message_notes(recorded, inbox),
     )
     target = stage(recorded, with_recorded_columns(recorded, inbox) if lock.unsettled else inbox)
     if detect(recorded, target):
