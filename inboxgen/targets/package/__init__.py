@@ -21,6 +21,7 @@ from inboxgen.targets.package.key import KeyContext
 from inboxgen.targets.package.messages import MessagesContext, has_references
 from inboxgen.targets.package.models import model_modules
 from inboxgen.targets.package.operations.commands import MainContext
+from inboxgen.targets.package.outbox import OutboxContext
 from inboxgen.targets.package.results import ResultsContext
 from inboxgen.targets.package.runtime import RuntimeContext
 from inboxgen.targets.package.shared import SharedContext
@@ -85,6 +86,8 @@ def _generated_modules(inbox: Inbox) -> dict[str, Context]:
         modules["results"] = ResultsContext(inbox)
     if inbox.telemetry:
         modules["telemetry"] = shared
+    if inbox.outbox:
+        modules["outbox"] = OutboxContext(inbox, inbox.outbox)
     if inbox.versions:
         modules["versions"] = VersionsContext(inbox)
     if inbox.letters:

@@ -7,9 +7,12 @@ from typing import TYPE_CHECKING
 
 from inboxgen.model import Dialect, Inbox
 from inboxgen.targets.package.classifier import ClassifierContext
+from inboxgen.targets.package.exports import ExportsContext
 from inboxgen.targets.package.key import KeyContext
+from inboxgen.targets.package.messages import MessagesContext
 from inboxgen.targets.package.models import model_modules
 from inboxgen.targets.package.operations import maintenance_modules
+from inboxgen.targets.package.outbox import OutboxContext
 from inboxgen.targets.package.runtime import DatabaseWiring, RuntimeContext
 from inboxgen.targets.package.shared import SharedContext
 
@@ -24,6 +27,11 @@ class CallerContext(RuntimeContext):
     """The context of the template `source`."""
 
     source: str
+
+    @property
+    def exports(self) -> ExportsContext:
+        """The package's public names."""
+        return ExportsContext(self.inbox)
 
     @property
     def functions(self) -> list[str]:
@@ -51,6 +59,9 @@ def caller_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
         "classifier": ClassifierContext(inbox),
         "faults": shared,
     }
+    if inbox.outbox:
+        modules["messages"] = MessagesContext(inbox)
+        modules["outbox"] = OutboxContext(inbox, inbox.outbox)
     for name in ("__init__", "consumers", "runtime"):
         modules[name] = CallerContext(inbox, f"caller/{name}")
     return modules | maintenance_modules(inbox)

@@ -30,20 +30,36 @@ class ExportsContext:
 def _names_by_module(inbox: Inbox) -> dict[str, list[str]]:
     modules = {
         "classifier": ["Verdict", "classify"],
-        "consumers": [f"consume_{consumer.identifier}" for consumer in inbox.consumers],
         "key": ["MessageKey"],
         "messages": [message.name for message in inbox.messages],
         "models": ["Marker"],
-        "runtime": ["AtomicityError", "Handled", "Outcome", "RefusedWithoutMarker"],
     }
-    if "PermanentFailure" not in modules["messages"]:  # not reserved, because an existing spec may use the name
-        modules["runtime"].append("PermanentFailure")
-    if inbox.app and inbox.app.sessions:
-        modules["runtime"].append("app_sessions")
     if inbox.fallback:
         modules["key"].append("KafkaCoordinates")
     if has_references(inbox.messages):
         modules["messages"].append("Reference")
+    if inbox.outbox and "publish" not in modules["messages"]:
+        modules["outbox"] = ["publish"]
+    modules |= _caller_names(inbox) if inbox.caller_transaction else _managed_names(inbox, modules["messages"])
+    return modules | operations.exports(inbox)
+
+
+def _caller_names(inbox: Inbox) -> dict[str, list[str]]:
+    return {
+        "consumers": [f"deduplicate_{consumer.identifier}" for consumer in inbox.consumers],
+        "_core.errors": ["AtomicityError", "RefusedWithoutMarker"],
+    }
+
+
+def _managed_names(inbox: Inbox, message_names: list[str]) -> dict[str, list[str]]:
+    modules = {
+        "consumers": [f"consume_{consumer.identifier}" for consumer in inbox.consumers],
+        "runtime": ["AtomicityError", "Handled", "Outcome", "RefusedWithoutMarker"],
+    }
+    if "PermanentFailure" not in message_names:  # not reserved, because an existing spec may use the name
+        modules["runtime"].append("PermanentFailure")
+    if inbox.app and inbox.app.sessions:
+        modules["runtime"].append("app_sessions")
     if any(consumer.is_external for consumer in inbox.consumers):
         modules |= external.EXPORTS
     if batch_functions := [f"consume_{consumer.identifier}_batch" for consumer in inbox.consumers if consumer.batch]:
@@ -51,4 +67,4 @@ def _names_by_module(inbox: Inbox) -> dict[str, list[str]]:
     if inbox.letters:
         modules["dead_letters"] = ["Failure"]
         modules["failures"] = ["note_delivery", "record_failure"]
-    return modules | operations.exports(inbox)
+    return modules
