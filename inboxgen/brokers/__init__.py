@@ -2,7 +2,17 @@
 
 from __future__ import annotations
 
-from inboxgen.brokers.clients import BROKERS, CLIENTS, Client, client_of, find
+from inboxgen.brokers.clients import BROKERS, CLIENTS, Client, client_of, find, relay_client
 from inboxgen.brokers.outcomes import DELIVERY_RESULTS, Action, DeliveryResult
 
-__all__ = ["BROKERS", "CLIENTS", "DELIVERY_RESULTS", "Action", "Client", "DeliveryResult", "client_of", "find"]
+__all__ = [
+    "BROKERS",
+    "CLIENTS",
+    "DELIVERY_RESULTS",
+    "Action",
+    "Client",
+    "DeliveryResult",
+    "client_of",
+    "find",
+    "relay_client",
+]

@@ -287,3 +287,11 @@ def client_of(inbox: Inbox) -> Client | None:
     """Return the spec's client, or None if the user's own code receives the messages."""
     transport = inbox.transport
     return find(transport.broker, transport.client, inbox.api) if transport else None
+
+
+def relay_client(inbox: Inbox) -> Client | None:
+    """Return the client whose library the relay uses, or None without an outbox or with `broker: own`."""
+    for client in CLIENTS:
+        if inbox.outbox and (client.broker, client.api) == (inbox.outbox.broker, inbox.api):
+            return client
+    return None

@@ -42,5 +42,11 @@ class Grants(ABC):
             grants.append(self._grant(dead_letters.privileges, inbox, dead_letters.name))
         return tuple(grants)
 
+    def relay_grants(self, inbox: Inbox) -> tuple[str, ...]:
+        """Return the grants for the database user that runs the commands `relay` and `outbox`, if they exist."""
+        if not inbox.outbox:
+            return ()
+        return (self._grant("SELECT, UPDATE, DELETE", inbox, inbox.outbox.table.name),)
+
     def _grant(self, privileges: str, inbox: Inbox, table: str) -> str:
         return f"GRANT {privileges} ON {self.in_schema(inbox.table, table)}"

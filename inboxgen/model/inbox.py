@@ -381,10 +381,10 @@ class Inbox:
 
     @property
     def has_cli(self) -> bool:
-        """Whether the package has a command line, `python -m <package>`."""
+        """Whether the package has the inbox's commands. With `transaction: caller`, only an outbox has any."""
         if self.caller_transaction:
             return False
-        return bool(self.retention or self.claim_columns or self.letters or self.transport or self.seed)
+        return bool(self.retention or self.claim_columns or self.letters or self.transport or self.seed or self.outbox)
 
     @property
     def version_table(self) -> VersionTable | None:

@@ -206,7 +206,7 @@ OPTIONAL_IN_LETTERS = ("message_key", "error_class", "error")
 class OutboxTable:
     """The table of published messages that the broker has not confirmed yet. Its column names are fixed."""
 
-    privileges: ClassVar[str] = "SELECT, INSERT, UPDATE, DELETE"
+    privileges: ClassVar[str] = "INSERT"  # Only the relay reads the messages.
     id: ClassVar[str] = "seq"  # The generated primary key, as in the other tables.
     name: str
     primary_key: str

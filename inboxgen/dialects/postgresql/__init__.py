@@ -50,6 +50,9 @@ class PostgreSQL(Partitions, ClientScript, Adoption):
     def operator_grants(self, inbox: Inbox) -> tuple[str, ...]:
         return (*self._grant_schema_usage(inbox), *super().operator_grants(inbox))
 
+    def relay_grants(self, inbox: Inbox) -> tuple[str, ...]:
+        return (*self._grant_schema_usage(inbox), *super().relay_grants(inbox)) if inbox.outbox else ()
+
     def _grant_schema_usage(self, inbox: Inbox) -> tuple[str, ...]:
         return (f"GRANT USAGE ON SCHEMA {self.quoted(inbox.table.schema)}",) if inbox.table.schema else ()
 

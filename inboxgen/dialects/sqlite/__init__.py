@@ -46,6 +46,9 @@ class SQLite(Alter, Catalog, ClientScript, Adoption):
     def operator_grants(self, inbox: Inbox) -> tuple[str, ...]:
         return ()
 
+    def relay_grants(self, inbox: Inbox) -> tuple[str, ...]:
+        return ()
+
     def add_seconds(self, timestamp: str, seconds: int) -> str:
         return f"strftime('%Y-%m-%d %H:%M:%S', {timestamp}, '+{seconds} seconds')"
 

@@ -1,14 +1,14 @@
 """Adds Prometheus gauges to `stats`, for the textfile collector of node_exporter."""
 
-import json
 from argparse import ArgumentParser, Namespace
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from sqlalchemy import Connection
 
 from .consumers import ConsumerNames
+from .exposition import Gauges, Labels, format_gauge
 from .results import CommandResult
 from .stats import Counts, Stats
 from .status.state import Status
@@ -27,6 +27,7 @@ class PrometheusStats(Stats):
     """The `stats` command of an inbox with `telemetry`."""
 
     consumers: ConsumerNames
+    further_gauges: Callable[[Connection], Gauges] | None = None
 
     def add_arguments(self, parser: ArgumentParser) -> None:
         """Add --prometheus."""
@@ -46,7 +47,11 @@ class PrometheusStats(Stats):
             statuses = self.messages.find(connection)
             rows += _count_dead_letters(statuses) + self._count_alerts(statuses)
             counts += ["letters", "alerts"] if self.messages.has_letters else ["alerts"]
-        return CommandResult(rows, self._exposition(counts, rows))
+        text = self._exposition(counts, rows)
+        if self.further_gauges:
+            further = self.further_gauges(connection)
+            return CommandResult(rows + further.rows, f"{text}\n{further.text}")
+        return CommandResult(rows, text)
 
     def _count_alerts(self, statuses: Sequence[Status]) -> list[Counts]:
         """Count each consumer's alerts. Zeros keep the series from disappearing."""
@@ -59,27 +64,18 @@ class PrometheusStats(Stats):
         lines: list[str] = []
         for count in counts:
             metric, help_text = _GAUGES[count]
-            lines.append(f"# HELP {metric} {help_text}")
-            lines.append(f"# TYPE {metric} gauge")
-            lines += [
-                f"{metric}{self._labels(row)} {row[count]}"
-                for row in rows
-                if count in row
-            ]
+            samples = [(self._labels(row), row[count]) for row in rows if count in row]
+            lines += format_gauge(metric, help_text, samples)
         return "\n".join(lines)
 
-    def _labels(self, row: Counts) -> str:
+    def _labels(self, row: Counts) -> Labels:
         labels = {
             "inbox": self.messages.markers.inbox.name,
             "consumer": row["consumer"],
         }
         if "state" in row:
             labels["state"] = row["state"]
-        pairs = [
-            f"{name}={json.dumps(str(value), ensure_ascii=False)}"
-            for name, value in labels.items()
-        ]
-        return "{" + ",".join(pairs) + "}"
+        return labels
 
 
 def _count_dead_letters(statuses: Sequence[Status]) -> list[Counts]:

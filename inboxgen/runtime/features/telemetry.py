@@ -23,6 +23,7 @@ class Metrics:
     """The instruments of one OpenTelemetry meter."""
 
     def __init__(self, meter: Any) -> None:
+        self.meter = meter
         self.deliveries = meter.create_counter(
             "inbox_messages_total", description="Deliveries by consumer and outcome"
         )

@@ -1,4 +1,4 @@
-"""The arguments of the command `run`."""
+"""The arguments of the command `run`, some of which `relay` shares."""
 
 import os
 from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, Namespace
@@ -8,6 +8,7 @@ from pathlib import Path
 from ..commands.results import UsageError
 from .health import STALL_SECONDS
 
+GRACE_SECONDS = 25
 UNCHANGED_TOPIC_IDS = "KAFKA_UNCHANGED_TOPIC_IDS"  # the default of its flag
 
 _BACKFILL_HELP = (
@@ -18,13 +19,17 @@ _BACKFILL_HELP = (
 
 @dataclass(frozen=True, kw_only=True)
 class Client:
-    """What `run` needs to know about the broker's client without importing it."""
+    """What a command needs to know about the broker's client without importing it."""
 
     requirement: str  # for pip
     loggers: tuple[str, ...] = ()
     source_term: str = "queue"
     other_source_form: str = ""  # a second way to name a source, for the help
     declares: bool = True  # whether it can create missing sources
+
+    def not_installed(self, error: ImportError) -> UsageError:
+        """Return the error for a client that cannot be imported."""
+        return UsageError(f'{error}. Run: pip install "{self.requirement}"')
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -65,11 +70,7 @@ class RunArguments:
             help=f"a consumer to run ({', '.join(self.consumers)}) and its {source} "
             "(default: the consumer's name)",
         )
-        parser.add_argument(
-            "--broker",
-            default=os.environ.get("BROKER_URL"),
-            help="URL of the broker (default: $BROKER_URL)",
-        )
+        add_broker_url(parser)
         parser.set_defaults(declare=False)  # if it is not offered
         if self.client.declares:
             parser.add_argument(
@@ -110,7 +111,7 @@ class RunArguments:
         parser.add_argument(
             "--grace",
             type=float,
-            default=25,
+            default=GRACE_SECONDS,
             metavar="SECONDS",
             help="time for in-flight messages to finish on shutdown "
             "(default: %(default)s)",
@@ -142,19 +143,44 @@ class RunArguments:
 
 def total_concurrency(options: Namespace) -> int:
     """Return the number of handlers that can run at the same time."""
-    _require_positive("--concurrency", options.concurrency)
+    require_positive("--concurrency", options.concurrency)
     return len(options.subscriptions) * int(options.concurrency)
 
 
 def check_options(options: Namespace) -> None:
     """Raise UsageError if an argument is missing or out of range."""
+    require_broker_url(options)
+    require_positive("--concurrency", options.concurrency)
+    require_positive("--prefetch", options.prefetch)
+    require_positive("--stall-timeout", options.stall_timeout)
+
+
+def add_broker_url(parser: ArgumentParser) -> None:
+    """Add --broker."""
+    parser.add_argument(
+        "--broker",
+        default=os.environ.get("BROKER_URL"),
+        help="URL of the broker (default: $BROKER_URL)",
+    )
+
+
+def require_broker_url(options: Namespace) -> None:
+    """Raise UsageError if --broker has no value."""
     if not options.broker:
         raise UsageError("no broker URL: pass --broker or set BROKER_URL")
-    _require_positive("--concurrency", options.concurrency)
-    _require_positive("--prefetch", options.prefetch)
-    _require_positive("--stall-timeout", options.stall_timeout)
 
 
-def _require_positive(flag: str, value: float | None) -> None:
+def require_positive(flag: str, value: float | None) -> None:
+    """Raise UsageError if the flag has a value that is not greater than 0."""
     if value is not None and not value > 0:
         raise UsageError(f"{flag} must be greater than 0, got {value}")
+
+
+def touch_health_file(file: Path) -> None:
+    """Touch the file of --health-file, or raise UsageError."""
+    try:
+        file.touch()
+    except OSError as error:
+        raise UsageError(
+            f"cannot write --health-file: {error}. Choose a writable path."
+        ) from None

@@ -14,6 +14,7 @@ from ...faults import Fault
 from ..flavor import IS_ASYNC, run_like_a_handler
 from ..sessions import Factory, ensure_context
 from ..transactions import transaction
+from .named_sessions import session_error
 
 
 @dataclass(frozen=True)
@@ -88,14 +89,3 @@ def _is_skeleton(consumer: str, handler: object) -> bool:
     code = getattr(handler, "__code__", None)
     placeholder = f"{consumer} does not handle its messages yet"
     return code is not None and placeholder in code.co_consts
-
-
-def session_error(error: Exception) -> AtomicityError:
-    """Explain an error of the application's session factory or context."""
-    reason = str(error).partition("\n")[0].rstrip(".")
-    return AtomicityError(
-        f"cannot open a session: {type(error).__name__}: {reason}. The factory must "
-        "return an instance of AsyncSession. If it needs an application context, name "
-        "that in `app.context` in the spec, or the application in `app.flask`.",
-        misconfigured=True,
-    )

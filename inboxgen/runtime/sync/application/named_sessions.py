@@ -48,3 +48,14 @@ def lazy_session_class(path: str) -> Callable[[], type[Any]]:
         return found
 
     return session_class
+
+
+def session_error(error: Exception) -> AtomicityError:
+    """Explain an error of the application's session factory or context."""
+    reason = str(error).partition("\n")[0].rstrip(".")
+    return AtomicityError(
+        f"cannot open a session: {type(error).__name__}: {reason}. The factory must "
+        "return an instance of Session. If it needs an application context, name "
+        "that in `app.context` in the spec, or the application in `app.flask`.",
+        misconfigured=True,
+    )

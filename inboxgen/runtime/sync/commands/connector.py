@@ -17,9 +17,8 @@ from ...commands.results import UsageError
 from ...definition import Inbox
 from ...errors import AtomicityError
 from ...faults import Fault
-from ..application.named_sessions import import_sessions
+from ..application.named_sessions import import_sessions, session_error
 from ..application.rebound import Rebound
-from ..application.wiring import session_error
 from ..sessions import Factory, LazyFactory, engine_of, sessions_for, unscoped
 from .flavor import as_engine
 

@@ -7,14 +7,18 @@ from contextlib import closing
 from dataclasses import dataclass
 from functools import partial
 from logging import WARNING, Logger
-from pathlib import Path
 from time import monotonic
 from typing import TypeVar
 
 from ...commands.engines import EngineSetup
-from ...commands.results import CommandError, CommandResult, UsageError
+from ...commands.results import CommandError, CommandResult
 from ...deliveries.decisions import Unavailable, Unusable
-from ...worker.arguments import RunArguments, check_options, total_concurrency
+from ...worker.arguments import (
+    RunArguments,
+    check_options,
+    total_concurrency,
+    touch_health_file,
+)
 from ...worker.engine import WorkerEngineSetup
 from ...worker.logs import configure_logging, forward_client_errors
 from ..deliveries.dispatcher import Dispatcher
@@ -63,9 +67,7 @@ one process, run the command several times, on one host or on many.
         try:
             serve = self.import_serve(**self.arguments.broker_options(options))
         except ImportError as error:
-            raise UsageError(
-                f'{error}. Run: pip install "{client.requirement}"'
-            ) from None
+            raise client.not_installed(error) from None
         check_options(options)
         consumers = [consumer for consumer, _ in options.subscriptions]
         self.check_wiring(sessions, consumers)
@@ -102,7 +104,7 @@ one process, run the command several times, on one host or on many.
                     for is_healthy in reports:
                         has_started = True
                         if is_healthy and options.health_file:
-                            _touch_health_file(options.health_file)
+                            touch_health_file(options.health_file)
             except Unusable as error:
                 # At startup, the cause is probably a setting. Later, it is an outage.
                 may_pass = isinstance(error, Unavailable) and monotonic() < startup_ends
@@ -110,12 +112,3 @@ one process, run the command several times, on one host or on many.
                     raise CommandError(str(error)) from None
                 self.log.error("%s; trying again", error)
                 tasks.wait(stop, _RECONNECT_SECONDS)
-
-
-def _touch_health_file(file: Path) -> None:
-    try:
-        file.touch()
-    except OSError as error:
-        raise UsageError(
-            f"cannot write --health-file: {error}. Choose a writable path."
-        ) from None

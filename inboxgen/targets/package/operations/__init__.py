@@ -10,6 +10,7 @@ from inboxgen.targets.package.operations.commands import MainContext
 from inboxgen.targets.package.operations.decode import DecodeContext
 from inboxgen.targets.package.operations.probe import ProbeContext
 from inboxgen.targets.package.operations.purge import PurgeContext
+from inboxgen.targets.package.operations.relay import RelayContext
 from inboxgen.targets.package.operations.seed import SeedContext
 from inboxgen.targets.package.operations.state import StateContext
 from inboxgen.targets.package.shared import SharedContext
@@ -51,10 +52,13 @@ def operation_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
 
 
 def maintenance_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
-    """Return the modules of `purge` and `seed`, which exist with `transaction: caller` too."""
+    """Return the modules of `purge`, `seed` and the outbox's commands, which exist with `transaction: caller` too."""
     modules: dict[str, DataclassInstance] = {}
     if inbox.retention:
         modules["operations/purge"] = PurgeContext(inbox)
     if inbox.seed:
         modules["operations/seed"] = SeedContext(inbox, inbox.seed)
+    if inbox.outbox:
+        modules["operations/relay"] = RelayContext(inbox)
+        modules["__main__"] = MainContext(inbox)
     return {"operations/__init__": SharedContext(inbox), **modules} if modules else {}

@@ -66,13 +66,16 @@ class MainContext:
     @property
     def commands(self) -> list[str]:
         """The names of the enabled commands."""
+        for_outbox = ["relay", "outbox"] if self.inbox.outbox else []
         if not self.inbox.has_cli:
-            return []
-        return [name for name, required in _COMMANDS.items() if required.is_met(self.inbox)]
+            return for_outbox
+        return [name for name, required in _COMMANDS.items() if required.is_met(self.inbox)] + for_outbox
 
     @property
     def disabled_commands(self) -> dict[str, str]:
         """The other commands, each with the fix."""
+        if self.inbox.caller_transaction:
+            return {}  # No spec key enables them in this mode.
         enabled = self.commands
         fixes = {
             name: f"add {required.setting} to the spec and run `inboxgen new`"
@@ -100,7 +103,8 @@ class MainContext:
         return {name: self._grants(database) for database in databases for name in database.url_names}
 
     def _grants(self, database: Database) -> str:
-        grants = database.operator_grants(self.inbox)
+        grants = database.operator_grants(self.inbox) if self.inbox.has_cli else ()
+        grants += database.relay_grants(self.inbox)
         if self.inbox.letters:
             # Replaying a dead letter runs its consumer.
             grants = (*database.consumer_grants(self.inbox), *grants)

@@ -1,0 +1,82 @@
+"""The arguments of the command `outbox`."""
+
+import re
+from argparse import ArgumentParser, ArgumentTypeError, Namespace
+from uuid import UUID
+
+from ...queries import SECONDS_PER_DAY
+from ..results import UsageError
+
+_SECONDS_PER_UNIT = {
+    "s": 1,
+    "m": 60,
+    "h": 3600,
+    "d": SECONDS_PER_DAY,
+    "w": 7 * SECONDS_PER_DAY,
+}
+_MAX_DAYS = 36_500  # keeps a cutoff within every database's range of timestamps
+
+
+def add_outbox_arguments(parser: ArgumentParser) -> None:
+    """Add the arguments."""
+    parser.add_argument(
+        "action", choices=("status", "drop"), metavar="ACTION", help="status or drop"
+    )
+    parser.add_argument(
+        "id", nargs="?", type=UUID, metavar="ID", help="an id printed by `status`"
+    )
+    parser.add_argument(
+        "--max-age",
+        type=_parse_age,
+        default="5m",
+        metavar="AGE",
+        help="status: the longest wait to tolerate (default: %(default)s)",
+    )
+    parser.add_argument(
+        "--prometheus",
+        action="store_true",
+        help="status: print gauges in the Prometheus text format, and ignore --max-age",
+    )
+    parser.add_argument(
+        "--body",
+        action="store_true",
+        help="drop ID: also print the key, headers and body, which may contain secrets",
+    )
+    parser.add_argument(
+        "--older-than",
+        type=_parse_age,
+        metavar="AGE",
+        help="drop: select all rows of at least this age, even unsent ones",
+    )
+    parser.add_argument(
+        "--yes", action="store_true", help="drop --older-than: confirm the deletion"
+    )
+
+
+def check_outbox_arguments(options: Namespace) -> None:
+    """Raise UsageError if the arguments do not suit the action."""
+    has_id = options.id is not None
+    has_age = options.older_than is not None
+    if options.action == "status" and (has_id or has_age):
+        raise UsageError("`status` takes neither an ID nor --older-than")
+    if has_id and has_age:
+        raise UsageError("pass either an ID or --older-than, not both")
+    if options.action == "drop" and not (has_id or has_age):
+        raise UsageError("`drop` needs an ID. Run `outbox status` to find it.")
+    if options.prometheus and options.action != "status":
+        raise UsageError("--prometheus is an option of `status`")
+    if options.body and not has_id:
+        raise UsageError("--body is an option of `drop ID`")
+
+
+def _parse_age(text: str) -> int:
+    """Convert an age such as 5m to seconds."""
+    match = re.fullmatch(r"(?P<count>[0-9]+)(?P<unit>[smhdw])", text)
+    if not match:
+        raise ArgumentTypeError(
+            f"{text!r} is not a valid age. Use a form such as 90s, 5m, 12h or 7d."
+        )
+    seconds = int(match["count"]) * _SECONDS_PER_UNIT[match["unit"]]
+    if seconds > _MAX_DAYS * SECONDS_PER_DAY:
+        raise ArgumentTypeError(f"an age must be at most {_MAX_DAYS}d, got {text}")
+    return seconds

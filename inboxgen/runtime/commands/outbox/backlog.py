@@ -1,0 +1,72 @@
+"""Reports the messages that wait in the outbox.
+
+Payloads can hold secrets, so no query reads a payload, its key or its headers.
+"""
+
+from typing import Any
+
+import sqlalchemy as sa
+
+from ...queries import read, read_clock, skip_uncommitted
+from ...text import printable
+from .. import output
+from ..results import CommandResult
+
+_MAX_LISTED_ERRORS = 10
+
+
+def count_backlog(connection: sa.Connection, table: sa.Table) -> list[dict[str, Any]]:
+    """Return the counts and the greatest age for each destination that has rows."""
+    destination = table.c.aggregatetype
+    query = sa.select(
+        destination.label("destination"),
+        sa.func.count().label("waiting"),
+        sa.func.count(table.c.retry_at).label("failing"),
+        sa.func.min(table.c.created_at).label("oldest"),
+    )
+    query = query.group_by(destination).order_by(destination)
+    rows = read(connection, skip_uncommitted(query, table))
+    now = read_clock(connection)
+    for row in rows:
+        row["age_seconds"] = int((now - row.pop("oldest")).total_seconds())
+    return rows
+
+
+def report_backlog(
+    connection: sa.Connection, table: sa.Table, max_age_seconds: int
+) -> CommandResult:
+    """Return the result of `outbox status`."""
+    destinations = count_backlog(connection, table)
+    errors = _first_errors(connection, table)
+    lines = [output.table(destinations) or "The outbox is empty."]
+    lines += [
+        f"{row['id']} ({printable(row['type'])} to {printable(row['destination'])}), "
+        f"attempt {row['attempts']}: {printable(row['error'])}"
+        for row in errors
+    ]
+    is_late = any(row["age_seconds"] > max_age_seconds for row in destinations)
+    if is_late:
+        lines.append(
+            f"Messages have waited for more than {max_age_seconds:,} seconds. "
+            "Check that `relay` is running, and read its log."
+        )
+    data = {"destinations": destinations, "errors": errors}
+    return CommandResult(data, "\n".join(lines), ok=not is_late)
+
+
+def select_summaries(table: sa.Table) -> sa.Select[Any]:
+    """Select what describes each message without its content, oldest first."""
+    columns = [
+        table.c.id,
+        table.c.type,
+        table.c.aggregatetype.label("destination"),
+        table.c.created_at,
+        table.c.attempts,
+        table.c.error,
+    ]
+    return skip_uncommitted(sa.select(*columns).order_by(table.c.seq), table)
+
+
+def _first_errors(connection: sa.Connection, table: sa.Table) -> list[dict[str, Any]]:
+    failing = select_summaries(table).where(table.c.retry_at.is_not(None))
+    return read(connection, failing.limit(_MAX_LISTED_ERRORS))

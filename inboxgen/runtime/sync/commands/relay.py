@@ -1,0 +1,142 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""The command `relay`, which keeps the outbox's relay going until a signal arrives."""
+
+from argparse import ArgumentParser, Namespace
+from collections.abc import Callable
+from dataclasses import dataclass
+
+import sqlalchemy as sa
+from sqlalchemy import Engine
+
+from ...commands.engines import EngineSetup
+from ...commands.outbox.relay_arguments import RelayArguments
+from ...commands.results import CommandError, CommandResult, UsageError
+from ...deliveries.decisions import Unusable
+from ...outbox.definition import Outbox
+from ...text import describe
+from ...worker.arguments import touch_health_file
+from ...worker.engine import WorkerEngineSetup
+from ...worker.health import Health
+from ...worker.logs import configure_logging, forward_client_errors
+from ..maintenance import in_transaction
+from ..outbox.publisher import Publisher
+from ..outbox.relay import POLL_SECONDS, Relay
+from ..sessions import Factory, engine_of
+from ..worker import flavor as tasks
+from .command import SessionCommand
+from .flavor import as_engine
+
+_REPORT_SECONDS = 0.25
+
+
+@dataclass(frozen=True, kw_only=True)
+class RelayCommand(SessionCommand[Factory]):
+    """Runs one relay."""
+
+    name = "relay"
+    help = "send the outbox's messages"
+    description = """\
+Send the outbox's messages until SIGTERM or SIGINT.
+
+A message is retried until it is confirmed, and then deleted. You can run the
+command several times: more relays add availability, but not throughput.
+"""
+
+    outbox: Outbox
+    arguments: RelayArguments
+    # Takes the broker's URL. Raises ImportError without the broker's client.
+    new_publisher: Callable[[str | None], Publisher]
+    # With `telemetry`, takes a destination, an outcome and a number of messages.
+    count: Callable[[str, str, int], None] | None = None
+
+    def add_arguments(self, parser: ArgumentParser) -> None:
+        """Add the arguments that this outbox's broker supports."""
+        self.arguments.add_to(parser, POLL_SECONDS)
+
+    def engine_setup(self, options: Namespace) -> EngineSetup:
+        """Use a worker's timeouts, and one connection."""
+        return WorkerEngineSetup(1)
+
+    def run(self, sessions: Factory, options: Namespace) -> CommandResult:
+        """Send messages until a signal arrives."""
+        inbox = self.outbox.inbox
+        self.arguments.check(options)
+        in_transaction(inbox, sessions, self._check_table)
+        engine = as_engine(engine_of(inbox, sessions))
+        try:
+            # This can import the application, which may set up logging itself.
+            publisher = self._load_publisher(options.broker)
+            configure_logging(inbox.log)
+            if client := self.arguments.client:
+                forward_client_errors(client.loggers, options.broker or "", inbox.log)
+            self._relay_until_signal(publisher, engine, options)
+        except Unusable as error:
+            raise CommandError(str(error)) from None
+        return CommandResult({"stopped": True}, "stopped")
+
+    def _check_table(self, connection: sa.Connection) -> None:
+        """Raise the database's error if the table or a privilege is missing.
+
+        A relay that cannot delete would send the same messages forever.
+        """
+        table = self.outbox.table
+        connection.execute(sa.select(table).where(sa.false()))
+        connection.execute(sa.update(table).where(sa.false()).values(error=sa.null()))
+        connection.execute(sa.delete(table).where(sa.false()))
+
+    def _load_publisher(self, url: str | None) -> Publisher:
+        try:
+            return self.new_publisher(url)
+        except ImportError as error:
+            if client := self.arguments.client:
+                raise client.not_installed(error) from None
+            raise UsageError(f"cannot import sender.py: {error}") from None
+
+    def _relay_until_signal(
+        self, publisher: Publisher, engine: Engine, options: Namespace
+    ) -> None:
+        """Run the relay concurrently, so that a hanging call cannot block shutdown."""
+        log = self.outbox.inbox.log
+        stop = tasks.stop_on_signal()
+        health = Health(self.name, options.stall_timeout, log)
+        relay = Relay(
+            self.outbox,
+            publisher,
+            stop=stop,
+            poll_seconds=options.poll,
+            count=self.count,
+        )
+        errors: list[Exception] = []
+
+        def run_relay() -> None:
+            try:
+                _connect(publisher)
+                log.info("relay: sending from %s", self.outbox.table.fullname)
+                relay.run(engine, health)
+            except Exception as error:
+                errors.append(error)
+
+        task = tasks.start(run_relay)
+        try:
+            while tasks.is_running(task) and not stop.is_set():
+                if health.check() and options.health_file:
+                    touch_health_file(options.health_file)
+                tasks.wait(stop, _REPORT_SECONDS)
+            if errors:
+                raise errors[0]
+            if not stop.is_set():
+                raise Unusable("the relay ended early, for example by SystemExit")
+        finally:
+            stop.set()
+            tasks.finish([task], options.grace)
+
+
+def _connect(publisher: Publisher) -> None:
+    """Connect, or raise Unusable. At startup, the cause is probably a setting."""
+    try:
+        publisher.open()
+    except Exception as error:
+        publisher.close()
+        if isinstance(error, Unusable):
+            raise
+        raise Unusable(f"cannot start the relay: {describe(error)}") from None
