@@ -1,6 +1,6 @@
 """What the worker and a broker's receiver pass to each other."""
 
-from collections.abc import Hashable
+from collections.abc import Callable, Hashable, Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -59,27 +59,34 @@ class Subscription:
 
     def user_settings(self) -> dict[str, Any]:
         """Return the client settings from the user-owned connection.py, if any."""
-        try:
-            settings = self.worker.connection_settings(self.url)
-        except Exception as error:
-            lines = [
-                frame.lineno
-                for frame in extract_tb(error.__traceback__)
-                if Path(frame.filename).name == "connection.py"
-            ]
-            # A later frame could be in a library's file of the same name.
-            place = f" at line {lines[0]}" if lines else ""
-            raise Unusable(
-                f"connection_settings() in connection.py failed{place}: "
-                f"{describe_error(error)}"
-            ) from None
-        try:
-            return {**settings}
-        except TypeError:
-            raise Unusable(
-                "connection_settings() in connection.py must return a dict, "
-                f"not {type(settings).__name__}"
-            ) from None
+        return read_user_settings(self.worker.connection_settings, self.url)
+
+
+def read_user_settings(
+    connection_settings: Callable[[str], Mapping[str, Any]], url: str
+) -> dict[str, Any]:
+    """Call the function in the user-owned connection.py. Raise Unusable if it fails."""
+    try:
+        settings = connection_settings(url)
+    except Exception as error:
+        lines = [
+            frame.lineno
+            for frame in extract_tb(error.__traceback__)
+            if Path(frame.filename).name == "connection.py"
+        ]
+        # A later frame could be in a library's file of the same name.
+        place = f" at line {lines[0]}" if lines else ""
+        raise Unusable(
+            f"connection_settings() in connection.py failed{place}: "
+            f"{describe_error(error)}"
+        ) from None
+    try:
+        return {**settings}
+    except TypeError:
+        raise Unusable(
+            "connection_settings() in connection.py must return a dict, "
+            f"not {type(settings).__name__}"
+        ) from None
 
 
 @dataclass(eq=False)

@@ -23,8 +23,8 @@ def _is_relevant(record: logging.LogRecord) -> bool:
     return "property and will be ignored by this" not in record.getMessage()
 
 
-_client_log = logging.getLogger("confluent_kafka")
-_client_log.addFilter(_is_relevant)
+CLIENT_LOG = logging.getLogger("confluent_kafka")
+CLIENT_LOG.addFilter(_is_relevant)
 
 
 def settings_of(url: str) -> dict[str, str]:
@@ -49,7 +49,7 @@ def client_config(
     """Return the configuration that the consumer, producer and admin client share."""
     config: dict[str, Any] = {
         "group.id": group,
-        "logger": _client_log,
+        "logger": CLIENT_LOG,
         **settings_of(url),
         **overrides,
     }

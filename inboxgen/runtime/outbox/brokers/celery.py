@@ -1,0 +1,129 @@
+"""Publishes the outbox's messages as Celery tasks."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from importlib import import_module
+from typing import Any
+
+from ...deliveries.decisions import Unusable
+from ...text import describe
+from ..failures import describe_failure
+from ..message import CONFIRM_SECONDS, OutgoingMessage
+from .amqp import REJECTED
+from .wire import headers_of
+
+_TRANSPORT_OPTIONS = {
+    "max_retries": 0,  # the relay connects again
+    # For RabbitMQ:
+    "confirm_publish": True,
+    "read_timeout": CONFIRM_SECONDS,
+    "write_timeout": CONFIRM_SECONDS,
+    # For Redis:
+    "socket_connect_timeout": CONFIRM_SECONDS,
+    "socket_timeout": CONFIRM_SECONDS,
+}
+# Celery and its libraries have no type annotations.
+amqp_errors: Any = import_module("amqp.exceptions")
+celery_errors: Any = import_module("celery.exceptions")
+celery_tasks: Any = import_module("celery.app.task")
+
+
+class CeleryPublisher:
+    """Sends the task that a message's destination names, with the message's id.
+
+    `url` replaces the broker URL of `app`.
+    """
+
+    def __init__(self, url: str | None, app: Any) -> None:
+        if not url and not app.conf.broker_write_url:
+            raise Unusable("the Celery app has no broker_url. Set it, or pass --broker")
+        self._url = url
+        self._app = app
+        self._connection: Any = None
+        self._reserved_headers = _reserved_headers(app)
+
+    def open(self) -> None:
+        """Connect if necessary, or raise Unusable."""
+        if self._connection is not None:
+            return
+        try:
+            self._connection = self._app.connection_for_write(
+                self._url, transport_options=_TRANSPORT_OPTIONS
+            )
+        except (KeyError, ValueError):  # the error's text may contain the password
+            raise Unusable("the broker URL is not valid for Celery") from None
+        try:
+            failover_urls = len(self._connection.alt)
+            self._connection.ensure_connection(max_retries=failover_urls)
+        except Exception as error:
+            self._discard_connection()
+            reason = describe(error)
+            raise Unusable(f"cannot connect to Celery's broker: {reason}") from None
+
+    def send(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
+        """Send only the first message, since Celery waits for each confirmation."""
+        self.open()
+        try:
+            self._send_task(wave[0])
+        except Exception as error:
+            # A late confirmation must not be taken for that of the next task.
+            self._discard_connection()
+            return [_describe(error)]
+        return [None]
+
+    def close(self) -> None:
+        """Disconnect."""
+        if self._connection is not None:
+            with suppress(Exception):  # every task has been confirmed already
+                self._connection.release()
+            self._connection = None
+
+    def _discard_connection(self) -> None:
+        """Disconnect without waiting for the broker."""
+        with suppress(Exception):
+            self._connection.collect()
+        self._connection = None
+
+    def _send_task(self, message: OutgoingMessage) -> None:
+        headers = {
+            name: value
+            for name, value in headers_of(message, "ce-").items()
+            if name not in self._reserved_headers
+        }
+        options = {
+            "kwargs": message.fields(),
+            "task_id": message.id,
+            # The relay must not subscribe to results. Clearing the header leaves it to
+            # the task's own setting whether the worker stores one.
+            "ignore_result": True,
+            "headers": {**headers, "ignore_result": None},
+            "connection": self._connection,
+            "mandatory": True,
+            "retry": False,
+            "timeout": CONFIRM_SECONDS,
+        }
+        if message.to in self._app.tasks:
+            self._app.tasks[message.to].apply_async(**options)
+        else:
+            self._app.send_task(message.to, **options)
+
+
+def _reserved_headers(app: Any) -> set[str]:
+    """Return the headers that would change what a worker runs, such as `task`."""
+    protocol = app.amqp.as_task_v2("id", "name").headers
+    # A worker also copies each header to the request's attribute of the same name.
+    return {*protocol, *dir(celery_tasks.Context), "compression"}
+
+
+def _describe(error: Exception) -> str:
+    """Describe an error, with its text only if that cannot quote the message."""
+    if isinstance(error, amqp_errors.MessageNacked):
+        return REJECTED
+    from_broker = (
+        amqp_errors.AMQPError,
+        celery_errors.OperationalError,
+        celery_errors.QueueNotFound,
+    )
+    if isinstance(error, from_broker):
+        return describe(error)
+    return describe_failure(error)

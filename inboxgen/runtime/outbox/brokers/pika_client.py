@@ -1,0 +1,106 @@
+"""Publishes with pika, without waiting for each confirmation in turn."""
+
+from collections.abc import Sequence
+from functools import partial
+from logging import Logger
+from threading import Condition, Timer
+from time import monotonic
+from typing import Any
+
+import pika
+
+from ...brokers.rabbitmq.pika_client import Client
+from ...text import describe
+from ..message import CONFIRM_SECONDS, OutgoingMessage
+from .amqp import REJECTED, UNROUTABLE, address_of, content_of
+from .wire import UNCONFIRMED
+
+
+class WaveClient(Client):
+    """The worker's client, with many unconfirmed messages at a time."""
+
+    def __init__(self, log: Logger) -> None:
+        super().__init__(log)
+        self._next_tag = 1
+        self._progress = Condition()  # guards what follows from pika's threads
+        self._pending: dict[int, str] = {}  # message ids, by delivery tag
+        self._results: dict[str, str | None] = {}  # by message id
+        self._close_reason: str | None = None
+
+    def publish_all(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
+        """Publish messages with distinct ids. Return None or an error for each."""
+        deadline = monotonic() + CONFIRM_SECONDS
+        ids = [message.id for message in wave]
+        with self._progress:
+            self._pending = dict(enumerate(ids, self._next_tag))
+            self._results = {}
+        self._next_tag += len(wave)
+        self._write(wave)
+        with self._progress:
+            self._progress.wait_for(self._is_finished, deadline - monotonic())
+            unanswered = self._close_reason or UNCONFIRMED
+            errors = [self._results.get(message_id, unanswered) for message_id in ids]
+            is_incomplete = bool(self._pending)
+        if is_incomplete:
+            self.close()  # Our delivery tags may no longer match the broker's.
+        return errors
+
+    def _write(self, wave: Sequence[OutgoingMessage]) -> None:
+        channel = self._channel
+        # If the broker stops reading, basic_publish blocks until the connection closes.
+        watchdog = Timer(CONFIRM_SECONDS, self._abort)
+        watchdog.daemon = True
+        watchdog.start()
+        try:
+            for message in wave:
+                if not channel.is_open:
+                    return
+                exchange, routing_key = address_of(message)
+                body, headers, values = content_of(message)
+                properties = pika.BasicProperties(headers=headers, **values)
+                channel.basic_publish(
+                    exchange, routing_key, body, properties, mandatory=True
+                )
+        except Exception as error:
+            self._record_close(type(error).__name__)  # Its text can quote a header.
+        finally:
+            watchdog.cancel()
+
+    def _is_finished(self) -> bool:
+        return not self._pending or self._close_reason is not None
+
+    def _abort(self) -> None:
+        self._record_close(UNCONFIRMED)
+        self.close()
+
+    def _record_close(self, reason: str) -> None:
+        with self._progress:
+            self._close_reason = self._close_reason or reason
+            self._progress.notify()
+
+    def _open_channel(self) -> None:
+        super()._open_channel()
+        # The thread-safe wrapper does not report why the broker closed a channel.
+        watch = partial(self._channel._channel.add_on_close_callback, self._on_close)
+        self._connection.add_callback_threadsafe(watch)
+
+    def _on_close(self, _channel: object, reason: Exception) -> None:
+        self._record_close(describe(reason))
+
+    def _on_return(self, *returned: Any) -> None:
+        _channel, _method, properties, _body = returned
+        with self._progress:
+            self._results[properties.message_id] = UNROUTABLE
+
+    def _on_confirm(self, frame: Any) -> None:
+        reply = frame.method
+        error = None if reply.NAME == "Basic.Ack" else REJECTED
+        with self._progress:
+            tags = [reply.delivery_tag]
+            if reply.multiple:
+                tags = [tag for tag in self._pending if tag <= reply.delivery_tag]
+            for tag in tags:
+                # RabbitMQ also confirms an unroutable message, after returning it.
+                self._results.setdefault(self._pending.pop(tag), error)
+            if not self._pending:
+                self._progress.notify()

@@ -1,0 +1,33 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Publishes the outbox's messages to Kafka. A message's key is its record's key."""
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+from ...outbox.brokers.kafka import WaveProducer
+from ...outbox.message import OutgoingMessage
+from ..brokers.kafka.flavor import ClientCalls
+
+
+class KafkaPublisher:
+    """Makes the producer's blocking calls on behalf of the relay."""
+
+    def __init__(
+        self,
+        url: str | None,
+        user_settings: Callable[[str], dict[str, Any]] = lambda url: {},
+    ) -> None:
+        self._producer = WaveProducer(url or "", user_settings)
+        self._calls = ClientCalls()
+
+    def open(self) -> None:
+        """Connect if necessary, or raise Unusable."""
+        self._calls.call(self._producer.open)
+
+    def send(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
+        """Return None for each confirmed message, and otherwise its error."""
+        return self._calls.call(self._producer.send, wave)
+
+    def close(self) -> None:
+        """Disconnect."""
+        self._calls.call(self._producer.close)
