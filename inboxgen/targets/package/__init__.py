@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from inboxgen.brokers import client_of
-from inboxgen.model import FileKind, Inbox, RenderedFile
+from inboxgen.model import FileKind, Inbox, OutboxBroker, RenderedFile
 from inboxgen.targets.package import external, operations
 from inboxgen.targets.package.batches import BatchesContext
 from inboxgen.targets.package.caller import caller_modules
@@ -40,12 +40,14 @@ def package_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
     """Render every file of the package, including the skeletons of the user-owned ones."""
     shared = shared_context(inbox)
     if inbox.caller_transaction:
-        modules_by_kind = {FileKind.GENERATED: caller_modules(inbox)}
+        modules_by_kind = {FileKind.GENERATED: caller_modules(inbox), FileKind.USER_OWNED: {}}
     else:
         modules_by_kind = {
             FileKind.GENERATED: _generated_modules(inbox),
             FileKind.USER_OWNED: _user_owned_modules(inbox),
         }
+    if inbox.outbox and inbox.outbox.broker is OutboxBroker.OWN:
+        modules_by_kind[FileKind.USER_OWNED]["sender"] = SharedContext(inbox)
     texts_by_kind = {
         kind: {f"{module}.py": _render_module(module, shared, context) for module, context in modules.items()}
         for kind, modules in modules_by_kind.items()
@@ -88,6 +90,7 @@ def _generated_modules(inbox: Inbox) -> dict[str, Context]:
         modules["telemetry"] = shared
     if inbox.outbox:
         modules["outbox"] = OutboxContext(inbox, inbox.outbox)
+        modules["publisher"] = shared
     if inbox.versions:
         modules["versions"] = VersionsContext(inbox)
     if inbox.letters:

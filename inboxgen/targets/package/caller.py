@@ -62,6 +62,7 @@ def caller_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
     if inbox.outbox:
         modules["messages"] = MessagesContext(inbox)
         modules["outbox"] = OutboxContext(inbox, inbox.outbox)
+        modules["publisher"] = shared
     for name in ("__init__", "consumers", "runtime"):
         modules[name] = CallerContext(inbox, f"caller/{name}")
     return modules | maintenance_modules(inbox)
