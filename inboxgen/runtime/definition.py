@@ -242,6 +242,14 @@ class Inbox:
             )
         return driver
 
+    def require_transaction(self, connection: sa.Connection) -> None:
+        """Make sure that a savepoint on `connection` will be inside a transaction."""
+        self.check_engine(connection.dialect, connection.connection.dbapi_connection)
+        # sqlite3 sends no BEGIN before a SAVEPOINT, whose RELEASE would then commit.
+        driver: Any = connection.connection.driver_connection
+        if connection.dialect.name == "sqlite" and not driver.in_transaction:
+            connection.exec_driver_sql(f"BEGIN {driver.isolation_level}")
+
     def select_markers(
         self, database: Database, *first_columns: sa.ColumnElement[Any]
     ) -> sa.Select[Any]:

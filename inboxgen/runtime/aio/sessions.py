@@ -12,6 +12,7 @@ from typing import Any, Generic, TypeVar, cast
 
 from sqlalchemy import Engine, orm
 from sqlalchemy.ext.asyncio import (
+    AsyncConnection,
     AsyncEngine,
     AsyncSession,
     async_scoped_session,
@@ -20,10 +21,12 @@ from sqlalchemy.ext.asyncio import (
 
 from ..definition import Inbox
 from ..errors import AtomicityError
+from .flavor import core_connection
 
 _S = TypeVar("_S", bound=AsyncSession)
 _T = TypeVar("_T")
 Factory = Callable[[], AsyncSession]
+AnySession = AsyncSession | async_scoped_session[Any]
 
 
 class LazyFactory(Generic[_S]):
@@ -56,6 +59,45 @@ def unscoped(sessions: Callable[[], _S]) -> Callable[[], _S]:
     """Return a factory of new sessions, which the application's code does not share."""
     # A proxy of a scoped session has this attribute too.
     return getattr(as_scoped(sessions) or sessions, "session_factory", sessions)
+
+
+def current_session(session: AnySession) -> AsyncSession:
+    """Return `session`, or the one that a scoped session refers to."""
+    current = session() if isinstance(session, async_scoped_session) else session
+    if not isinstance(cast("object", current), AsyncSession):
+        raise TypeError(f"session must be of type AsyncSession, got {session!r}")
+    return current
+
+
+@asynccontextmanager
+async def as_current(sessions: object, session: AsyncSession) -> AsyncGenerator[None]:
+    """Make `sessions` refer to `session`, if it is a scoped session."""
+    scoped = as_scoped(sessions)
+    if scoped is None:
+        yield
+        return
+    previous = scoped() if scoped.registry.has() else None
+    scoped.registry.set(session)
+    try:
+        yield
+    finally:
+        if previous is None:
+            scoped.registry.clear()
+        else:
+            scoped.registry.set(previous)
+
+
+def rebind(session: AsyncSession, bind: AsyncEngine | AsyncConnection) -> None:
+    """Send all statements of a new session to `bind`."""
+
+    def get_bind(*_args: object, **_kwargs: object) -> object:
+        if isinstance(bind, AsyncConnection):
+            return core_connection(bind)
+        return bind.sync_engine
+
+    session.bind = bind
+    # A subclass such as Flask-SQLAlchemy's chooses an engine regardless of `bind`.
+    vars(session.sync_session)["get_bind"] = get_bind
 
 
 def ensure_context(inbox: Inbox) -> AbstractAsyncContextManager[None]:

@@ -10,7 +10,7 @@ from ..databases import check_driver
 from ..definition import Inbox
 from ..guards.savepoints import SavepointGuard, ensure_transaction
 from .application.rebound import Rebound
-from .sessions import Factory, sessions_for
+from .sessions import Factory, as_current, sessions_for
 from .transactions import Transaction
 
 
@@ -60,7 +60,7 @@ class _Savepoints(Rebound[AsyncSession]):
         if self._test_session:
             await self._test_session.flush()
         await self._connection.run_sync(ensure_transaction)
-        async with self() as session, self.as_current(session):
+        async with self() as session, as_current(self.sessions, session):
             session.sync_session.join_transaction_mode = "create_savepoint"
             await session.begin()
             guard = await session.run_sync(SavepointGuard, inbox)

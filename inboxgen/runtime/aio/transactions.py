@@ -102,7 +102,7 @@ async def new_transaction(
 
 
 async def commit(session: AsyncSession, guard: Guard) -> None:
-    """Commit the marker and the effect, and verify that the COMMIT succeeded."""
+    """Commit the marker and the effect, verify the COMMIT, and run its callbacks."""
     guard.may_commit = True
     with guard.database.confirming_commit(guard.session, guard.connection):
         await session.commit()
@@ -112,6 +112,10 @@ async def commit(session: AsyncSession, guard: Guard) -> None:
             "subclass or an event listener that skips the commit or hides its error."
         )
     guard.inbox.logged_errors.clear()
+    if guard.callbacks:
+        guard.close()  # the rules for handlers do not apply to callbacks
+        for callback in guard.callbacks:
+            await session.run_sync(callback.run)
 
 
 async def wait_for_standby(

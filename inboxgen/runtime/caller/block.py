@@ -10,7 +10,7 @@ from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
 from typing import Any, cast
 
-from sqlalchemy import Connection, exc
+from sqlalchemy import exc
 from sqlalchemy.orm import Session, SessionTransaction
 
 from ..definition import Inbox, Key
@@ -65,7 +65,7 @@ class Block:
         self._dialect = connection.dialect
         self._root = cast("SessionTransaction", session.get_transaction())
         self._transaction = connection.get_transaction() or connection.begin()
-        _require_transaction(self._inbox, connection)
+        self._inbox.require_transaction(connection)
         self._flush_earlier_changes()
         self._savepoint = session.begin_nested()
         self._loaded_values = loaded_values(session)
@@ -216,15 +216,6 @@ class Block:
                 self._savepoint.rollback()
             else:
                 self._savepoint.close()
-
-
-def _require_transaction(inbox: Inbox, connection: Connection) -> None:
-    """Make sure that a savepoint on `connection` will be inside a transaction."""
-    inbox.check_engine(connection.dialect, connection.connection.dbapi_connection)
-    # sqlite3 sends no BEGIN before a SAVEPOINT, whose RELEASE would then commit.
-    driver: Any = connection.connection.driver_connection
-    if connection.dialect.name == "sqlite" and not driver.in_transaction:
-        connection.exec_driver_sql(f"BEGIN {driver.isolation_level}")
 
 
 def _mark_changed_for_zope(session: Session) -> None:

@@ -13,9 +13,8 @@ from ..definition import Inbox
 from ..errors import AtomicityError
 
 _COMMIT_IN_BLOCK = (
-    "commit() was called inside the block. Commit after the block. Give a service that "
-    "must commit its own Session(session.connection(), "
-    'join_transaction_mode="create_savepoint").'
+    "commit() was called inside the block. Commit after the block. Run a service that "
+    "must commit in service_session(session)."
 )
 TRANSACTION_ENDED = (
     "the transaction failed or ended inside the block. Roll back the session. To undo "

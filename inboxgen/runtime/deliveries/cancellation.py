@@ -1,8 +1,10 @@
 """Distinguishes a handler's own CancelledError from the cancellation of its task."""
 
-from asyncio import CancelledError, current_task
+from asyncio import CancelledError
 from collections.abc import Generator
 from contextlib import contextmanager
+
+from ..cancellation import is_being_cancelled
 
 
 class HandlerCancelled(Exception):
@@ -15,17 +17,9 @@ def failing_if_cancelled_within() -> Generator[None]:
     try:
         yield
     except CancelledError as error:
-        if _is_being_cancelled():
+        if is_being_cancelled():
             raise
         raise HandlerCancelled(
             "the handler raised CancelledError. "
             "Check whether it awaits a task or future that was cancelled."
         ) from error
-
-
-def _is_being_cancelled() -> bool:
-    try:
-        task = current_task()
-    except RuntimeError:  # a sync handler, which ran an event loop of its own
-        return False
-    return task is not None and task.cancelling() > 0

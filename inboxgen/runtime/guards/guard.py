@@ -8,13 +8,16 @@ from weakref import ref
 
 from sqlalchemy import Connection, Engine, Insert, Table, Update, exc
 
+from ..callbacks import DELIVERY_KEY
 from ..classifier import Verdict
-from ..databases import Database, cached_by_sql
+from ..databases import COMMENTS, Database, cached_by_sql
 from ..definition import Inbox
 from . import AtomicityError
 
 if TYPE_CHECKING:
     from sqlalchemy.orm import Session
+
+    from ..callbacks.callback import Callback
 
 # The key of the Guard in Session.info and Connection.info. Each inbox has its own.
 # other_sessions.py finds every inbox's guards by it, and can set their `violation`.
@@ -25,13 +28,10 @@ OPEN_GUARDS: set[ref["Guard"]] = set()
 SAVEPOINT = "inbox_marker"
 SET_SAVEPOINT = f"SAVEPOINT {SAVEPOINT}"
 RELEASE_SAVEPOINT = f"RELEASE SAVEPOINT {SAVEPOINT}"
-# Matches the whitespace and comments before a statement.
-COMMENTS = r"(?:\s|--[^\n]*(?:\n|$)|/\*(?:[^*]|\*(?!/))*\*/)*"
 
 COMMIT_BY_HANDLER = (
     "the handler called commit(). Remove the call: the inbox commits after "
-    "the handler returns. Give a service that must commit its own "
-    'Session(session.connection(), join_transaction_mode="create_savepoint").'
+    "the handler returns. Run a service that must commit in service_session(session)."
 )
 TRANSACTION_ENDED = (
     "the transaction failed or ended before its commit, for example by rollback(). Use "
@@ -77,6 +77,8 @@ class Guard:
         self.marker: dict[str, object] = {}
         # The server's id of the transaction, if the claim returned it.
         self.transaction_id: int | None = None
+        # What `after_commit` has registered. It is filled in by the commit.
+        self.callbacks: list[Callback] = []
 
         dialect = connection.dialect
         self.driver = inbox.check_engine(dialect, self.dbapi_connection)
@@ -95,10 +97,12 @@ class Guard:
         self._reference: ref[Guard] = ref(self, OPEN_GUARDS.discard)
         OPEN_GUARDS.add(self._reference)
         session.info[GUARD_KEY] = self
+        session.info[DELIVERY_KEY] = self.callbacks
         self.connection_info[GUARD_KEY] = self
 
     def close(self) -> None:
-        """Stop monitoring the session and the connection."""
+        """Stop monitoring the session and the connection. A second call is safe."""
+        self.session.info.pop(DELIVERY_KEY, None)
         for info in (self.session.info, self.connection_info):
             # The pool may already have given the connection to another delivery.
             if info.get(GUARD_KEY) is self:

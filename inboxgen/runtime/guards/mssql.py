@@ -5,9 +5,10 @@ from typing import Any
 
 from sqlalchemy import Connection, Insert, Update, exc
 
+from ..databases import COMMENTS
 from ..databases.mssql import TRANCOUNT, SQLServer, skip_row_counts
 from . import AtomicityError
-from .guard import COMMENTS, TRANSACTION_ENDED, Guard, GuardedDatabase
+from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
 
 
 class GuardedSQLServer(SQLServer, GuardedDatabase):

@@ -36,7 +36,8 @@ class SavepointGuard(Guard):
         """Stop monitoring the test's connection."""
         super().close()
         for name in _SAVEPOINT_ENDS:
-            event.remove(self.connection, name, self._end_inner_savepoints)
+            if event.contains(self.connection, name, self._end_inner_savepoints):
+                event.remove(self.connection, name, self._end_inner_savepoints)
 
     def check(self) -> None:
         """Raise AtomicityError unless the savepoint is still intact."""

@@ -1,14 +1,13 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
 """The context manager of `transaction: caller`."""
 
-from typing import Any, NoReturn, cast
+from typing import Any, NoReturn
 
 from sqlalchemy.orm import Session, scoped_session
 
 from ..caller.block import Block, Deduplicator
 from ..definition import Key
-
-AnySession = Session | scoped_session[Any]
+from .sessions import AnySession, current_session
 
 
 class Deduplication:
@@ -24,17 +23,13 @@ class Deduplication:
     def __init__(
         self, deduplicator: Deduplicator, session: AnySession, consumer: str, key: Key
     ) -> None:
-        current = cast("object", session)
         # A listener on a scoped session would apply to every session of its factory.
+        self._session = current_session(session)
         if isinstance(session, scoped_session):
             self._scoped = session
-            current = session()
-        if not isinstance(current, Session):
-            raise TypeError(f"session must be of type Session, got {session!r}")
         if not isinstance(key, deduplicator.key_class):
             raise TypeError(f"key must be of type MessageKey, got {key!r}")
         self._deduplicator = deduplicator
-        self._session = current
         self._marker = deduplicator.inbox.values(consumer, key)
 
     def __bool__(self) -> NoReturn:

@@ -6,15 +6,17 @@ from contextlib import AbstractContextManager, contextmanager, nullcontext, supp
 from functools import cache
 from typing import Any, Generic, TypeVar, cast
 
-from sqlalchemy import Engine, orm
+from sqlalchemy import Connection, Engine, orm
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from ..definition import Inbox
 from ..errors import AtomicityError
+from .flavor import core_connection
 
 _S = TypeVar("_S", bound=Session)
 _T = TypeVar("_T")
 Factory = Callable[[], Session]
+AnySession = Session | scoped_session[Any]
 
 
 class LazyFactory(Generic[_S]):
@@ -47,6 +49,45 @@ def unscoped(sessions: Callable[[], _S]) -> Callable[[], _S]:
     """Return a factory of new sessions, which the application's code does not share."""
     # A proxy of a scoped session has this attribute too.
     return getattr(as_scoped(sessions) or sessions, "session_factory", sessions)
+
+
+def current_session(session: AnySession) -> Session:
+    """Return `session`, or the one that a scoped session refers to."""
+    current = session() if isinstance(session, scoped_session) else session
+    if not isinstance(cast("object", current), Session):
+        raise TypeError(f"session must be of type Session, got {session!r}")
+    return current
+
+
+@contextmanager
+def as_current(sessions: object, session: Session) -> Generator[None]:
+    """Make `sessions` refer to `session`, if it is a scoped session."""
+    scoped = as_scoped(sessions)
+    if scoped is None:
+        yield
+        return
+    previous = scoped() if scoped.registry.has() else None
+    scoped.registry.set(session)
+    try:
+        yield
+    finally:
+        if previous is None:
+            scoped.registry.clear()
+        else:
+            scoped.registry.set(previous)
+
+
+def rebind(session: Session, bind: Engine | Connection) -> None:
+    """Send all statements of a new session to `bind`."""
+
+    def get_bind(*_args: object, **_kwargs: object) -> object:
+        if isinstance(bind, Connection):
+            return core_connection(bind)
+        return bind
+
+    session.bind = bind
+    # A subclass such as Flask-SQLAlchemy's chooses an engine regardless of `bind`.
+    vars(session)["get_bind"] = get_bind
 
 
 def ensure_context(inbox: Inbox) -> AbstractContextManager[None]:

@@ -12,7 +12,7 @@ from ..databases import check_driver
 from ..definition import Inbox
 from ..guards.savepoints import SavepointGuard, ensure_transaction
 from .application.rebound import Rebound
-from .sessions import Factory, sessions_for
+from .sessions import Factory, as_current, sessions_for
 from .transactions import Transaction
 
 
@@ -60,7 +60,7 @@ class _Savepoints(Rebound[Session]):
         if self._test_session:
             self._test_session.flush()
         ensure_transaction(self._connection)
-        with self() as session, self.as_current(session):
+        with self() as session, as_current(self.sessions, session):
             session.join_transaction_mode = "create_savepoint"
             session.begin()
             guard = SavepointGuard(session, inbox)

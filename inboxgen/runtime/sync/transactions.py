@@ -100,7 +100,7 @@ def new_transaction(
 
 
 def commit(session: Session, guard: Guard) -> None:
-    """Commit the marker and the effect, and verify that the COMMIT succeeded."""
+    """Commit the marker and the effect, verify the COMMIT, and run its callbacks."""
     guard.may_commit = True
     with guard.database.confirming_commit(guard.session, guard.connection):
         session.commit()
@@ -110,6 +110,10 @@ def commit(session: Session, guard: Guard) -> None:
             "subclass or an event listener that skips the commit or hides its error."
         )
     guard.inbox.logged_errors.clear()
+    if guard.callbacks:
+        guard.close()  # the rules for handlers do not apply to callbacks
+        for callback in guard.callbacks:
+            callback.run(session)
 
 
 def wait_for_standby(session: Session, guard: Guard, marker: RowMapping) -> None:

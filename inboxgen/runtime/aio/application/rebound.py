@@ -7,8 +7,7 @@ from typing import TypeVar
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, AsyncSession
 
 from ...definition import Inbox
-from ..flavor import core_connection
-from ..sessions import as_scoped, open_session, unscoped
+from ..sessions import as_current, open_session, rebind, unscoped
 from ..transactions import Transaction, TransactionSource, new_transaction
 
 _S = TypeVar("_S", bound=AsyncSession)
@@ -30,15 +29,16 @@ class Rebound(TransactionSource[_S]):
     def __call__(self) -> _S:
         """Return a new session with the application's class, options and listeners."""
         session = unscoped(self.sessions)()
-        session.bind = self.bind
-        # A subclass such as Flask-SQLAlchemy's chooses an engine regardless of `bind`.
-        vars(session.sync_session)["get_bind"] = self._get_bind
+        rebind(session, self.bind)
         return session
 
     @asynccontextmanager
     async def transaction(self, inbox: Inbox) -> AsyncGenerator[Transaction[_S]]:
         """Begin a guarded transaction, to which the scoped session refers."""
-        async with new_transaction(inbox, self) as begun, self.as_current(begun[0]):
+        async with (
+            new_transaction(inbox, self) as begun,
+            as_current(self.sessions, begun[0]),
+        ):
             yield begun
 
     @asynccontextmanager
@@ -46,29 +46,7 @@ class Rebound(TransactionSource[_S]):
         """Open a session that commits at the end, like `async_sessionmaker.begin()`."""
         async with (
             open_session(self.inbox, self) as session,
-            self.as_current(session),
+            as_current(self.sessions, session),
             session.begin(),
         ):
             yield session
-
-    @asynccontextmanager
-    async def as_current(self, session: AsyncSession) -> AsyncGenerator[None]:
-        """Make the application's scoped session, if it has one, refer to `session`."""
-        scoped = as_scoped(self.sessions)
-        if scoped is None:
-            yield
-            return
-        previous = scoped() if scoped.registry.has() else None
-        scoped.registry.set(session)
-        try:
-            yield
-        finally:
-            if previous is None:
-                scoped.registry.clear()
-            else:
-                scoped.registry.set(previous)
-
-    def _get_bind(self, *_args: object, **_kwargs: object) -> object:
-        if isinstance(self.bind, AsyncConnection):
-            return core_connection(self.bind)
-        return self.bind.sync_engine

@@ -1,0 +1,73 @@
+"""Defers callbacks, and the commits of services, until the real COMMIT."""
+
+from collections.abc import AsyncGenerator, Callable
+from contextlib import asynccontextmanager
+from functools import partial
+from typing import Any, cast
+
+from sqlalchemy.ext.asyncio import AsyncSession
+
+from ..callbacks import PENDING_KEY
+from ..callbacks.callback import Callback
+from ..callbacks.pending import pending_callbacks
+from ..definition import Inbox
+from .flavor import IS_ASYNC
+from .sessions import (
+    AnySession,
+    Factory,
+    as_current,
+    as_scoped,
+    current_session,
+    rebind,
+    unscoped,
+)
+
+
+def register_callback(
+    inbox: Inbox, session: AnySession, function: Callable[[], object]
+) -> None:
+    """Implement `after_commit`."""
+    current = current_session(session).sync_session
+    callback = Callback(function, inbox.log, can_await=IS_ASYNC)
+    pending_callbacks(inbox, current).add(inbox, current, callback)
+
+
+@asynccontextmanager
+async def open_service_session(
+    inbox: Inbox, session: AnySession, factory: Factory | None
+) -> AsyncGenerator[Any]:
+    """Implement `service_session`."""
+    outer = current_session(session)
+    factory = factory or as_scoped(session) or _default_factory(inbox)
+    inner = _new_session(factory, outer)
+    inbox.check_binds(outer.sync_session)
+    connection = await outer.connection(bind_arguments=dict(inbox.bind))
+    await connection.run_sync(inbox.require_transaction)
+    await outer.flush()
+    rebind(inner, connection)
+    inner.sync_session.join_transaction_mode = "create_savepoint"
+    pending_callbacks(inbox, outer.sync_session).follow(inner.sync_session)
+    try:
+        async with inner, as_current(factory, inner):
+            yield inner
+            await inner.commit()  # keep what the service left uncommitted
+        await outer.flush()  # expiring would discard changes to its objects
+    finally:
+        inner.info.pop(PENDING_KEY, None)
+        outer.expire_all()  # the service may have changed the rows that it has loaded
+
+
+def _default_factory(inbox: Inbox) -> Factory:
+    session_class = inbox.session_class() if inbox.session_class else AsyncSession
+    # With asyncio, reading an expired attribute raises.
+    return partial(session_class, expire_on_commit=not IS_ASYNC)
+
+
+def _new_session(factory: Factory, outer: AsyncSession) -> AsyncSession:
+    inner = cast("object", unscoped(factory)())
+    if not isinstance(inner, AsyncSession) or inner is outer or inner.in_transaction():
+        raise TypeError(
+            f"factory must return a new AsyncSession, got {inner!r}. Pass your "
+            "async_sessionmaker or your scoped session."
+        )
+    return inner

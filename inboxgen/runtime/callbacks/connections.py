@@ -1,0 +1,68 @@
+"""Finds the rollbacks on a connection that its session does not know about."""
+
+import re
+
+from sqlalchemy import Connection, event
+
+from ..databases import COMMENTS
+from .callback import Callback
+
+# The forms with TRAN or TRANSACTION and no TO are SQL Server's.
+_SAVEPOINT_COMMAND = re.compile(rf"""(?ix) {COMMENTS}
+    (?P<command> SAVEPOINT | SAVE | RELEASE | ROLLBACK ) \b
+    (?: \s+ (?: WORK | TRAN | TRANSACTION | TO | SAVEPOINT ) \b )*
+    \s* (?P<name> [^\s;]* )""")
+
+
+class ConnectionWatch:
+    """Drops callbacks when a savepoint from Core or from plain SQL is rolled back."""
+
+    def __init__(
+        self, connection: Connection, callbacks: list[Callback], *, is_guarded: bool
+    ) -> None:
+        self._connection = connection
+        self._callbacks = callbacks
+        self._is_guarded = is_guarded
+        # The name of each savepoint, and the number of callbacks that precede it.
+        self._savepoints: list[tuple[str, int]] = []
+        self.has_sent_commit = False
+        event.listen(connection, "after_cursor_execute", self._executed, named=True)
+        event.listen(connection, "commit", self._before_commit)
+
+    def close(self) -> None:
+        """Remove the listeners from the connection."""
+        event.remove(self._connection, "after_cursor_execute", self._executed)
+        event.remove(self._connection, "commit", self._before_commit)
+
+    def _executed(self, statement: str, **_: object) -> None:
+        match = _SAVEPOINT_COMMAND.match(statement)
+        if match is None:
+            return
+        command = match["command"].upper()
+        name = match["name"].strip("\"'`[]").lower()
+        if command == "RELEASE":
+            self._end_savepoint(name)
+            return
+        if command == "ROLLBACK":
+            del self._callbacks[self._end_savepoint(name) :]
+        if name:  # a savepoint also remains after a rollback to it
+            self._savepoints.append((name, len(self._callbacks)))
+
+    def _end_savepoint(self, name: str) -> int:
+        """Forget a savepoint and those inside it. Count the callbacks before it."""
+        while self._savepoints:
+            innermost, earlier_callbacks = self._savepoints.pop()
+            if innermost == name:
+                return earlier_callbacks
+        return 0  # it was set before the first registration
+
+    def _before_commit(self, connection: Connection) -> None:
+        # PostgreSQL answers the COMMIT of a failed transaction with a silent rollback.
+        # Any other statement raises. A delivery's guard has a check of its own.
+        if connection.dialect.name == "postgresql" and not self._is_guarded:
+            try:
+                connection.exec_driver_sql("SELECT 1").close()
+            except BaseException:
+                connection.invalidate()  # SQLAlchemy would not send a ROLLBACK now
+                raise
+        self.has_sent_commit = True

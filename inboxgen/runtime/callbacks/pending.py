@@ -1,0 +1,142 @@
+"""Keeps a session's callbacks until its transaction ends.
+
+They are in one list, in the order of registration. Each savepoint records the length of
+the list when it begins, and its rollback cuts the list back to that length.
+"""
+
+from typing import Any
+
+from sqlalchemy import Connection, Engine, RootTransaction, event
+from sqlalchemy.orm import Session, SessionTransaction
+
+from ..definition import Inbox
+from ..errors import AtomicityError
+from . import DELIVERY_KEY, PENDING_KEY
+from .callback import Callback
+from .connections import ConnectionWatch
+
+_JOINED = (
+    "after_commit cannot see the COMMIT, because the session has joined its "
+    "connection's transaction. Use a session that begins the transaction itself, or "
+    "one from service_session()."
+)
+_AUTOCOMMIT = (
+    "after_commit has no COMMIT to wait for, because the engine is in AUTOCOMMIT mode. "
+    "Use an engine with transactions."
+)
+_NOT_ACTIVE = (
+    "after_commit was called in a transaction that has failed or is ending. Register "
+    "the callback before the commit, or roll back first."
+)
+
+
+class PendingCallbacks:
+    """The callbacks of one session, and of the services' sessions inside it."""
+
+    def __init__(self, inbox: Inbox, owner: Session) -> None:
+        self._log = inbox.log
+        self._owner = owner
+        self._callbacks: list[Callback] = []
+        self._length_at_begin: dict[SessionTransaction, int] = {}
+        self._committed: SessionTransaction | None = None
+        self._watches: dict[Connection, ConnectionWatch] = {}
+        self.follow(owner)
+        event.listen(owner, "after_begin", self._watch, named=True)
+
+    def follow(self, session: Session) -> None:
+        """Track the transactions of the owner, or of a session in its savepoints."""
+        session.info[PENDING_KEY] = self
+        # These stay on the session: a listener cannot be removed while its event runs.
+        event.listen(session, "after_transaction_create", self._after_create)
+        event.listen(session, "after_commit", self._after_commit)
+        event.listen(session, "after_transaction_end", self._after_end)
+
+    def add(self, inbox: Inbox, session: Session, callback: Callback) -> None:
+        """Register a callback in the current savepoint of `session`, without I/O."""
+        if not session.is_active:
+            raise AtomicityError(_NOT_ACTIVE)
+        if DELIVERY_KEY not in self._owner.info:
+            _require_visible_commit(inbox, self._owner)
+        if not session.in_transaction():
+            session.begin()
+        self._callbacks.append(callback)
+        for connection, *_ in _open_connections(self._owner).values():
+            self._watch(connection)
+
+    def _watch(self, connection: Connection, **_: object) -> None:
+        if self._callbacks and connection not in self._watches:
+            self._watches[connection] = ConnectionWatch(
+                connection, self._callbacks, is_guarded=DELIVERY_KEY in self._owner.info
+            )
+
+    def _after_create(self, _session: Session, transaction: SessionTransaction) -> None:
+        self._length_at_begin[transaction] = len(self._callbacks)
+
+    def _after_commit(self, session: Session) -> None:
+        self._committed = session.get_nested_transaction() or session.get_transaction()
+
+    def _after_end(self, session: Session, transaction: SessionTransaction) -> None:
+        # A transaction that is older than this object precedes all callbacks.
+        earlier_callbacks = self._length_at_begin.pop(transaction, 0)
+        if transaction.parent and not transaction.nested:
+            return  # a flush, which has no savepoint
+        if transaction is not self._committed:
+            del self._callbacks[earlier_callbacks:]
+        self._committed = None
+        if session is self._owner and transaction.parent is None:
+            self._finish()
+
+    def _finish(self) -> None:
+        """Run what is left at the end of the owner's transaction."""
+        # Reset first, because a callback can use the session for another transaction.
+        callbacks, self._callbacks = self._callbacks, []
+        watches, self._watches = self._watches.values(), {}
+        for watch in watches:
+            watch.close()
+        if DELIVERY_KEY in self._owner.info:
+            # The delivery runs them when it has verified the commit.
+            self._owner.info[DELIVERY_KEY].extend(callbacks)
+        elif all(watch.has_sent_commit for watch in watches):
+            for callback in callbacks:
+                callback.run(self._owner)
+        elif callbacks:  # the session joined a transaction after the registration
+            self._log.error("dropped %s callback(s): %s", len(callbacks), _JOINED)
+
+
+def pending_callbacks(inbox: Inbox, session: Session) -> PendingCallbacks:
+    """Return the callbacks of a session, and begin to track it if necessary."""
+    pending: PendingCallbacks | None = session.info.get(PENDING_KEY)
+    return pending or PendingCallbacks(inbox, session)
+
+
+def _require_visible_commit(inbox: Inbox, session: Session) -> None:
+    """Raise AtomicityError unless `session.commit()` is what stores its writes."""
+    bind = inbox.bind_of(session)
+    connections = _open_connections(session)
+    if bind not in connections:
+        if isinstance(bind, Connection) and bind.in_transaction():
+            raise AtomicityError(_JOINED)
+        if _configured_isolation_level(bind) == "AUTOCOMMIT":
+            raise AtomicityError(_AUTOCOMMIT)
+        return
+    connection, transaction, session_commits_it, *_ = connections[bind]
+    if not (session_commits_it and isinstance(transaction, RootTransaction)):
+        raise AtomicityError(_JOINED)
+    if not transaction.is_valid:
+        raise AtomicityError(_NOT_ACTIVE)
+    inbox.check_engine(connection.dialect, connection.connection.dbapi_connection)
+
+
+# The next two functions read private attributes. The public alternatives may connect,
+# which a plain function cannot do with an AsyncSession.
+
+
+def _open_connections(session: Session) -> dict[Engine | Connection, tuple[Any, ...]]:
+    """Return each bind's connection, its transaction, and whether to commit that."""
+    root: Any = session.get_transaction()
+    return root._connections if root else {}
+
+
+def _configured_isolation_level(bind: Engine | Connection) -> object:
+    default = getattr(bind.dialect, "_on_connect_isolation_level", None)
+    return bind.get_execution_options().get("isolation_level", default)

@@ -1,0 +1,74 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Defers callbacks, and the commits of services, until the real COMMIT."""
+
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from functools import partial
+from typing import Any, cast
+
+from sqlalchemy.orm import Session
+
+from ..callbacks import PENDING_KEY
+from ..callbacks.callback import Callback
+from ..callbacks.pending import pending_callbacks
+from ..definition import Inbox
+from .flavor import IS_ASYNC
+from .sessions import (
+    AnySession,
+    Factory,
+    as_current,
+    as_scoped,
+    current_session,
+    rebind,
+    unscoped,
+)
+
+
+def register_callback(
+    inbox: Inbox, session: AnySession, function: Callable[[], object]
+) -> None:
+    """Implement `after_commit`."""
+    current = current_session(session)
+    callback = Callback(function, inbox.log, can_await=IS_ASYNC)
+    pending_callbacks(inbox, current).add(inbox, current, callback)
+
+
+@contextmanager
+def open_service_session(
+    inbox: Inbox, session: AnySession, factory: Factory | None
+) -> Generator[Any]:
+    """Implement `service_session`."""
+    outer = current_session(session)
+    factory = factory or as_scoped(session) or _default_factory(inbox)
+    inner = _new_session(factory, outer)
+    inbox.check_binds(outer)
+    connection = outer.connection(bind_arguments=dict(inbox.bind))
+    inbox.require_transaction(connection)
+    outer.flush()
+    rebind(inner, connection)
+    inner.join_transaction_mode = "create_savepoint"
+    pending_callbacks(inbox, outer).follow(inner)
+    try:
+        with inner, as_current(factory, inner):
+            yield inner
+            inner.commit()  # keep what the service left uncommitted
+        outer.flush()  # expiring would discard changes to its objects
+    finally:
+        inner.info.pop(PENDING_KEY, None)
+        outer.expire_all()  # the service may have changed the rows that it has loaded
+
+
+def _default_factory(inbox: Inbox) -> Factory:
+    session_class = inbox.session_class() if inbox.session_class else Session
+    # With asyncio, reading an expired attribute raises.
+    return partial(session_class, expire_on_commit=not IS_ASYNC)
+
+
+def _new_session(factory: Factory, outer: Session) -> Session:
+    inner = cast("object", unscoped(factory)())
+    if not isinstance(inner, Session) or inner is outer or inner.in_transaction():
+        raise TypeError(
+            f"factory must return a new Session, got {inner!r}. Pass your "
+            "sessionmaker or your scoped session."
+        )
+    return inner
