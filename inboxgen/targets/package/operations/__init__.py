@@ -24,8 +24,9 @@ _EXPORTS = {"purge": ["Purged", "purge"], "seed": ["Seeded", "seed"], "sweep": [
 
 def exports(inbox: Inbox) -> dict[str, list[str]]:
     """Return the names that the package exports from its commands, by module."""
-    commands = MainContext(inbox).commands
-    return {f"operations.{command}": names for command, names in _EXPORTS.items() if command in commands}
+    has_external_effect = any(consumer.is_external for consumer in inbox.consumers)
+    is_enabled = {"purge": inbox.retention, "seed": inbox.seed, "sweep": has_external_effect}
+    return {f"operations.{command}": names for command, names in _EXPORTS.items() if is_enabled[command]}
 
 
 def operation_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
