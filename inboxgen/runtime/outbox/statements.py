@@ -109,6 +109,6 @@ class RelayStatements:
 
     def _has_failed(self, table: sa.FromClause) -> sa.ColumnElement[bool]:
         """Match the failed rows, in the form that this database's index supports."""
-        if self._dialect in _MYSQL_DIALECTS:
+        if self._dialect in (*_MYSQL_DIALECTS, "mssql"):
             return table.c.failed == _ONE
         return table.c.retry_at.is_not(None)
