@@ -20,9 +20,9 @@ def publish_post(message):
 
 @pytest.fixture(autouse=True)
 def recipe(shop):
-    plain, _, scoped = (code for code in snippets("applications.md", "python") if "service_session" in code)
-    names = {"db": db, "publish_post": publish_post}
-    exec(plain + scoped, names)
+    _, scoped = (code for code in snippets("applications.md", "python") if "service_session" in code)
+    names = {"db": db, "publish_post": publish_post, "service_session": shop.package.service_session}
+    exec(scoped, names)
     shop.handle(names["handle"])
 
 
@@ -32,6 +32,20 @@ def test_the_services_commit_is_stored_only_with_the_marker(shop):
     assert shop.committed() == ([], 0)
     assert [shop.deliver() for _ in range(2)] == ["PROCESSED", "DUPLICATE"]
     assert shop.committed() == (["hello"], 1)
+
+
+def test_a_scoped_session_is_its_own_factory(shop):
+    seen = []
+
+    def handle(session, message):
+        with shop.package.service_session(db.session):
+            shop.package.after_commit(db.session, lambda: seen.append(shop.committed()))
+            publish_post(message)
+        assert db.session() is session
+
+    shop.handle(handle)
+    assert shop.deliver() == "PROCESSED"
+    assert seen == [(["hello"], 1)]
 
 
 def test_a_batch_undoes_only_the_message_that_failed(shop):

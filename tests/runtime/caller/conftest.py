@@ -8,6 +8,7 @@ import pytest
 
 from tests.conftest import missing
 from tests.runtime.caller.application import SPEC, Application, Base
+from tests.runtime.caller.modes import Caller, Managed
 from tests.runtime.guards.claim_counts import DRIVERS, MODULES
 from tests.runtime.races.databases import database
 from tests.support.generated import generated
@@ -49,6 +50,11 @@ def app(request, observers, monkeypatch):
         return Application(observers(server), drivername, is_async)
     except NoServer as error:
         missing(str(error))
+
+
+@pytest.fixture(params=[Managed, Caller], ids=["managed", "caller"])
+def mode(request, app):
+    return request.param(app)
 
 
 @pytest.hookimpl(wrapper=True)

@@ -1,63 +1,20 @@
-"""Run the guide's recipe for services that commit, in both transaction modes."""
+"""`service_session` in both transaction modes."""
 
 from contextlib import suppress
+from types import SimpleNamespace
 
 import pytest
 import sqlalchemy as sa
-from sqlalchemy.ext.asyncio import AsyncEngine, async_session, async_sessionmaker
+from sqlalchemy.ext.asyncio import async_session
 from sqlalchemy.orm import sessionmaker
-from sqlalchemy.util import await_only, greenlet_spawn
 
 from tests.product.docs.pages import snippets
 from tests.runtime.caller.application import Entry, Rejected
-from tests.support.generated import ASYNC, SYNC, generated
+from tests.runtime.caller.conftest import on
+from tests.runtime.caller.modes import Managed
 
 
-def recipe(app, service):
-    """Return the guide's handler, which calls `service` with a synchronous session."""
-    plain, awaiting, _ = (code for code in snippets("applications.md", "python") if "service_session" in code)
-    if app.is_async:
-        names = {"credit_account": lambda inner, message: greenlet_spawn(service, inner.sync_session)}
-        exec(awaiting, names)
-        return lambda session: await_only(names["handle"](async_session(session), None))
-    names = {"credit_account": lambda inner, message: service(inner)}
-    exec(plain, names)
-    return lambda session: names["handle"](session, None)
-
-
-def deliver_in_block(app, handle):
-    with app.session() as session:
-        try:
-            with app.block(session) as is_new:
-                if is_new:
-                    handle(session)
-        finally:
-            session.commit()  # even after a failed block, which must have left nothing
-    return is_new
-
-
-def deliver_managed(app, handle):
-    package = generated(ASYNC if app.is_async else SYNC)
-    key = package.MessageKey(message_id=app.message)
-    with app.session() as unused:
-        if app.is_async:
-            sessions = async_sessionmaker(AsyncEngine(unused.bind))
-            delivery = package.runtime.consume(
-                sessions, "credit", key, None, lambda session, _: greenlet_spawn(handle, session.sync_session)
-            )
-            handled = await_only(delivery)
-        else:
-            sessions = sessionmaker(unused.bind)
-            handled = package.runtime.consume(sessions, "credit", key, None, lambda session, _: handle(session))
-    return handled.outcome is package.Outcome.PROCESSED
-
-
-@pytest.fixture(params=[deliver_managed, deliver_in_block], ids=["managed", "caller"])
-def deliver(request):
-    return request.param
-
-
-def test_a_service_commits_and_rolls_back_inside_the_markers_transaction(app, deliver):
+def test_a_service_commits_and_rolls_back_inside_the_markers_transaction(app, mode):
     def service(session):
         app.add(session, "committed")
         session.commit()
@@ -76,18 +33,19 @@ def test_a_service_commits_and_rolls_back_inside_the_markers_transaction(app, de
     def handle(session):
         app.add(session, "before")
         deleted = app.add(session, "deleted")
-        recipe(app, service)(session)
+        with mode.service_session(session) as inner:
+            service(inner)
         with pytest.raises(sa.orm.exc.ObjectDeletedError):
             _ = deleted.name
         session.expunge(deleted)
         app.add(session, "after")
 
-    assert [deliver(app, handle) for _ in range(2)] == [True, False]
+    assert [mode.deliver(handle) for _ in range(2)] == [True, False]
     assert app.committed() == {"credit", "before", "committed", "left uncommitted", "after"}
 
 
 @pytest.mark.parametrize("failing", ["service", "handler"])
-def test_a_failure_after_the_services_commit_leaves_neither_effect_nor_marker(app, deliver, failing):
+def test_a_failure_after_the_services_commit_leaves_neither_effect_nor_marker(app, mode, failing):
     def service(session):
         app.add(session, "effect")
         session.commit()
@@ -95,16 +53,101 @@ def test_a_failure_after_the_services_commit_leaves_neither_effect_nor_marker(ap
             raise Rejected
 
     def handle(session):
-        recipe(app, service)(session)
+        with mode.service_session(session) as inner:
+            service(inner)
         raise Rejected
 
     with pytest.raises(Rejected):
-        deliver(app, handle)
+        mode.deliver(handle)
     assert app.committed() == set()
 
 
 @pytest.mark.parametrize("app", ["sqlite3"], indirect=True)
-def test_the_error_for_a_commit_names_the_recipe(app, deliver):
-    with pytest.raises(Exception, match='join_transaction_mode="create_savepoint"'):
-        deliver(app, lambda session: session.commit())
+def test_the_error_for_a_commit_names_the_function(app, mode):
+    with pytest.raises(Exception, match="service_session"):
+        mode.deliver(lambda session: session.commit())
     assert app.committed() == set()
+
+
+def test_a_services_callbacks_wait_for_the_real_commit(app, mode):
+    def handle(session):
+        mode.send(session, "before")
+        with mode.service_session(session) as inner:
+            app.add(inner, "effect")
+            mode.send(inner, "committed")
+            inner.commit()
+            mode.send(inner, "rolled back")
+            inner.rollback()
+            with mode.service_session(inner) as innermost:
+                mode.send(innermost, "nested")
+            mode.send(inner, "left uncommitted")
+        with suppress(Rejected), mode.service_session(session) as inner:
+            mode.send(inner, "failed service")
+            raise Rejected
+        with pytest.raises(mode.package.AtomicityError, match="cannot see the COMMIT"):
+            mode.send(inner, "too late")
+        assert mode.sent == []
+
+    def fail(session):
+        handle(session)
+        raise Rejected
+
+    with pytest.raises(Rejected):
+        mode.deliver(fail)
+    assert mode.deliver(handle)
+    assert mode.sent == ["before", "committed", "nested", "left uncommitted"]
+
+
+@on("sqlite", "postgresql")
+def test_a_service_can_send_the_first_statement_of_a_transaction(app):
+    managed = Managed(app)
+
+    def handle(session):
+        with managed.service_session(session) as inner:
+            app.add(inner, "effect")
+            managed.send(inner, "receipt")
+        assert app.committed() == set()
+
+    with app.session() as session:
+        handle(session)
+    assert managed.deliver(handle, consumer="")  # as for `effect: natural`
+    assert (managed.sent, app.committed()) == (["receipt"], {"effect"})
+
+
+@pytest.mark.parametrize("app", ["psycopg"], indirect=True)
+def test_a_factory_keeps_its_options_but_not_its_binds(app, mode):
+    def handle(session):
+        with mode.service_session(session, sessionmaker(binds={Entry: app.observer}, autoflush=False)) as inner:
+            assert not inner.autoflush
+            app.add(inner, "effect")
+        assert app.committed() == set()
+
+    assert mode.deliver(handle)
+    assert app.committed() == {"credit", "effect"}
+
+
+@on("sqlite")
+def test_a_factory_must_return_a_new_session(app, mode):
+    with app.session() as session:
+        for factory in (object, lambda: async_session(session) or session):
+            with pytest.raises(TypeError, match="factory must return a new"), mode.service_session(session, factory):
+                pytest.fail("the service ran")
+
+
+@pytest.mark.parametrize("app", ["sqlite3"], indirect=True)
+def test_the_guides_example_sends_one_mail_despite_a_failed_attempt(app, mode):
+    example, _ = (code for code in snippets("applications.md", "python") if "service_session" in code)
+    names = {"Payment": lambda account: Entry(message=app.message, name=account), "send_receipt": mode.sent.append}
+    exec(example.replace("orders_inbox", mode.package.__name__), names)
+
+    def handle(session):
+        names["handle"](session, SimpleNamespace(account="savings"))
+
+    def fail(session):
+        handle(session)
+        raise Rejected
+
+    with pytest.raises(Rejected):
+        mode.deliver(fail)
+    assert [mode.deliver(handle) for _ in range(2)] == [True, False]
+    assert (mode.sent, app.committed()) == (["savings"], {"credit", "savings"})
