@@ -32,6 +32,8 @@ _ORM_ROUND_TRIP = re.compile(
 _LOADED_ROW = re.compile(rf"(get|get_one|merge|query|{_EXECUTE.pattern})\(\)")
 _CORE_WRITE = re.compile(r".*?\b(insert|update|delete)\(\)")
 _MARKER_MODEL = re.compile(r".*inbox>?\.(models\.)?Marker\b")
+_SERVICE_SESSION = re.compile(r".*inbox>?\.(runtime\.)?service_session\(\)")
+_AFTER_COMMIT = re.compile(r".*inbox>?\.(runtime\.)?after_commit")
 _SQL_COMMENT_OR_STRING = re.compile(r"--[^\n]*|/\*.*?\*/|'[^']*'", re.DOTALL)
 _SQL_WRITE = re.compile(
     r"(?:^|[;()])\s*(?:(?:INSERT|REPLACE|MERGE)(?:\s+IGNORE|\s+OR\s+\w+)?(?:\s+INTO)?|UPDATE|DELETE\s+FROM"
@@ -111,6 +113,8 @@ def _has_binds(session: Value) -> bool:
 
 def _joined_session(value: Value) -> Value | None:
     """Return the session that a value belongs to, if its commits only release savepoints on another's connection."""
+    if match := _SERVICE_SESSION.match(value.name):
+        return _origin(value, match[0])
     match = _OPENED.match(value.name)
     if not match:
         return None
@@ -130,6 +134,9 @@ def joined_operation(value: Value) -> str | None:
 def has_replaced_scoped_session(call: Call) -> bool:
     """Return whether a call runs in a context manager that points a scoped session at a session of its own."""
     managers = [site for site in call.context if isinstance(site, Manager)]
+    services = [site.value for site in managers if _SERVICE_SESSION.fullmatch(site.value.name)]
+    if any(scoped_registry(given) is given for service in services for given in service.inputs):
+        return True
     functions = [site.scope.value_of(site.node.func) for site in managers if isinstance(site.node, ast.Call)]
     return any(
         isinstance(function, Function) and ".registry.set(" in ast.unparse(function.node) for function in functions
@@ -158,6 +165,11 @@ def is_write(call: Call, operation: str) -> bool:
     if _EXECUTE.fullmatch(operation) and call.inputs:
         return bool(_CORE_WRITE.match(call.inputs[0].name) or _SQL_WRITE.search(_sql(call)))
     return bool(_ORM_WRITE.fullmatch(operation))
+
+
+def registers_callback(call: Call) -> bool:
+    """Return whether a call is to the `after_commit` of a generated package."""
+    return bool(_AFTER_COMMIT.fullmatch(call.target.name))
 
 
 def changes_loaded_row(operation: str) -> bool:

@@ -174,7 +174,8 @@ def check_tests_is_new(calls: Sequence[Call], transaction: Transaction, block: S
     nodes = {node for statement in statements for node in ast.walk(statement) if isinstance(node, ast.expr)}
     for call in calls:
         operation = _any_operation(call, transaction)
-        if not (operation and (database.is_write(call, operation) or database.changes_loaded_row(operation))):
+        is_write = operation and (database.is_write(call, operation) or database.changes_loaded_row(operation))
+        if not (is_write or database.registers_callback(call)):
             continue
         sites = [*call.context, call.site]
         # An implicit call is not in the tree, but the expression that it belongs to is.
@@ -182,7 +183,8 @@ def check_tests_is_new(calls: Sequence[Call], transaction: Transaction, block: S
         # A closure can test the result too.
         closures = [site.scope for site in sites if site.scope.values is not block.scope.values]
         if is_early and not any(block.value in scope.values.values() for scope in closures):
-            yield Violation("L109", "the block writes without testing `is_new`", block)
+            action = "writes" if is_write else "registers a callback"
+            yield Violation("L109", f"the block {action} without testing `is_new`", block)
             return
 
 

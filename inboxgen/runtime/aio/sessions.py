@@ -65,7 +65,8 @@ def current_session(session: AnySession) -> AsyncSession:
     """Return `session`, or the one that a scoped session refers to."""
     current = session() if isinstance(session, async_scoped_session) else session
     if not isinstance(cast("object", current), AsyncSession):
-        raise TypeError(f"session must be of type AsyncSession, got {session!r}")
+        found = type(session).__name__
+        raise TypeError(f"session must be of type AsyncSession, got {found}")
     return current
 
 

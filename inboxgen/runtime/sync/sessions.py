@@ -55,7 +55,8 @@ def current_session(session: AnySession) -> Session:
     """Return `session`, or the one that a scoped session refers to."""
     current = session() if isinstance(session, scoped_session) else session
     if not isinstance(cast("object", current), Session):
-        raise TypeError(f"session must be of type Session, got {session!r}")
+        found = type(session).__name__
+        raise TypeError(f"session must be of type Session, got {found}")
     return current
 
 

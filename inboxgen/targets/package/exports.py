@@ -41,6 +41,9 @@ def _names_by_module(inbox: Inbox) -> dict[str, list[str]]:
     if inbox.outbox and "publish" not in modules["messages"]:
         modules["outbox"] = ["publish"]
     modules |= _caller_names(inbox) if inbox.caller_transaction else _managed_names(inbox, modules["messages"])
+    for function in ("after_commit", "service_session"):
+        if function not in modules["messages"]:  # not reserved, because an existing spec may use the name
+            modules.setdefault("runtime", []).append(function)
     return modules | operations.exports(inbox)
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from inboxgen.diagnostics.explain import explain
 from tests.generator.lint.conftest import HANDLER, SPEC
-from tests.product.docs.pages import blocks, snippets
+from tests.product.docs.pages import blocks
 
 IMPORTS = """
 import asyncio, smtplib, sqlite3, threading, uuid
@@ -453,7 +453,7 @@ def test_block_may_catch_a_statement_error_if_the_database_allows_it(project, di
 
 def test_block_must_test_its_result_before_it_writes(project):
     code = """
-        from orders_inbox import deduplicate_credit as once
+        from orders_inbox import after_commit, deduplicate_credit as once
 
         def credit(session):
             session.get(Account, 1).balance += 1
@@ -465,6 +465,10 @@ def test_block_must_test_its_result_before_it_writes(project):
                 session.get(Account, 1).paid = True
                 if is_new:
                     notify()
+            with once(session, key) as is_new:  # L109
+                after_commit(session, notify)
+                if is_new:
+                    credit(session)
             with session.begin(), once(session, key):  # L109
                 Session(session.connection(), join_transaction_mode="create_savepoint").add(Order())
             with once(session, key):  # inboxgen: ignore[L109]
@@ -523,10 +527,42 @@ def test_existing_task_may_leave_the_session_that_it_opened(project):
     project.assert_marked_lines_are_reported("shop/tasks.py", "--handler", "task")
 
 
-@pytest.mark.parametrize("variant", ["sync", "async", "scoped"])
-def test_the_recipe_for_services_that_commit_is_accepted(project, variant):
-    plain, awaiting, scoped = (code for code in snippets("applications.md", "python") if "service_session" in code)
+SERVICE_CALLERS = {
+    "sync": """
+        def handle(session, message):
+            with service_session(session) as inner:
+                credit_account(inner, message)
+                session.commit()  # L102
+    """,
+    "async": """
+        async def handle(session, message):
+            async with service_session(session, factory) as inner:
+                await credit_account(inner, message)
+    """,
+    "scoped": """
+        def handle(session, message):
+            with service_session(session, db.session):
+                publish_post(message)
+    """,
+    "own context manager": """
+        @contextmanager
+        def committing_services(session):
+            with Session(session.connection(), join_transaction_mode="create_savepoint") as inner:
+                db.session.registry.set(inner)
+                yield
+
+        def handle(session, message):
+            with committing_services(session):
+                publish_post(message)
+    """,
+}
+
+
+@pytest.mark.parametrize("variant", SERVICE_CALLERS)
+def test_a_service_may_commit_its_own_session(project, variant):
     services = """
+        from orders_inbox import after_commit, service_session
+
         def credit_account(given, message):
             try:
                 given.execute(insert(Order))
@@ -534,13 +570,14 @@ def test_the_recipe_for_services_that_commit_is_accepted(project, variant):
             except IntegrityError:
                 given.rollback()
             requests.post(url)  # L105
+            after_commit(given, lambda: requests.post(url))
+            after_commit(given, partial(requests.post, url))
             given.execute(delete(Marker))  # L108
 
         def publish_post(message):
             credit_account(db.session, message)
     """
-    recipe = {"sync": plain, "async": awaiting, "scoped": plain + scoped}[variant]
-    project.write(HANDLER, IMPORTS + dedent(services) + recipe)
+    project.write(HANDLER, IMPORTS + dedent(services) + dedent(SERVICE_CALLERS[variant]))
     project.assert_marked_lines_are_reported("orders.yaml")
 
 

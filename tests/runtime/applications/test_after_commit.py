@@ -1,6 +1,7 @@
 """`after_commit` with an application's context, batches, the delivery pipeline and `sessions_in`."""
 
 import pytest
+import sqlalchemy as sa
 
 from tests.runtime.applications import flask_shop
 from tests.runtime.applications.conftest import module, publish
@@ -33,6 +34,19 @@ def test_a_retried_batch_runs_each_committed_callback_once(shop, sent, caplog):
     shop.package.consume_publish_batch(shop.package.app_sessions, batch)
     assert sent == ["b", "a", "z"]
     assert "after_commit callback" not in caplog.text
+
+
+def test_a_failing_callback_precedes_the_acknowledgement_and_is_not_counted(shop, caplog):
+    def send():
+        raise shop.package.PermanentFailure("no such address")
+
+    shop.handle(lambda session, _: shop.package.after_commit(session, send))
+    delivery = module(shop.package, "_core.decoding.delivery").Delivery(b"{}", {"message_id": "a"})
+    decision = module(shop.package, "deliveries").handle(shop.package.app_sessions, "publish", delivery)
+    assert "no such address" in caplog.text
+    assert decision.action.name == "ACK"
+    with shop.engine.connect() as connection:
+        assert connection.execute(sa.select(shop.package.models.DeadLetter)).all() == []
 
 
 def test_under_sessions_in_callbacks_run_when_the_delivery_succeeds(shop, sent, caplog):

@@ -65,6 +65,28 @@ def test_a_scoped_session_is_the_handlers_session(package):
     asyncio.run(scenario())
 
 
+def test_a_service_and_its_callback_have_the_applications_class_and_context(package):
+    seen = []
+
+    async def notify():
+        async with package.app_sessions() as session:
+            seen.append((tenant.get(), await titles(session)))
+
+    async def handle(session, message):
+        async with package.service_session(session) as inner:
+            await publish(inner, message)
+            package.after_commit(inner, notify)
+            await inner.commit()
+
+    async def scenario():
+        async with package.app_sessions() as session:
+            await deliver(package, await module(package, "testing").sessions_in(session), handle)
+        await deliver(package, package.app_sessions, handle)
+
+    asyncio.run(scenario())
+    assert seen == [("acme", []), ("acme", ["acme after []"])]
+
+
 def test_only_the_handlers_task_counts(package):
     async def write(other, *_):
         other.add(Article(title="other"))

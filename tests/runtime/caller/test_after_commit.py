@@ -1,4 +1,4 @@
-"""`after_commit` in both transaction modes. tests/runtime/applications has batches, contexts and workers."""
+"""`after_commit` in both transaction modes. tests/runtime/applications has batches, contexts and `sessions_in`."""
 
 import asyncio
 from contextlib import contextmanager, suppress

@@ -2,15 +2,11 @@
 """Publishes a message through the caller's session."""
 
 from collections.abc import Mapping
-from typing import Any, cast
 from uuid import UUID, uuid4
-
-from sqlalchemy.orm import Session, scoped_session
 
 from ...outbox.definition import Outbox
 from ...outbox.writing import build_row, insert_row
-
-AnySession = Session | scoped_session[Any]
+from ..sessions import AnySession, current_session
 
 
 def add_message(
@@ -21,12 +17,7 @@ def add_message(
     headers: Mapping[str, str] | None,
 ) -> UUID:
     """Validate a message, add it to the outbox, and return its id."""
-    current = cast("object", session)
-    if isinstance(session, scoped_session):
-        current = session()
-    if not isinstance(current, Session):
-        found = type(session).__name__
-        raise TypeError(f"session must be of type Session, got {found}")
+    current = current_session(session)
     if message_id is None:
         message_id = uuid4()
     row = build_row(outbox, message, message_id, headers)
