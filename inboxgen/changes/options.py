@@ -140,6 +140,8 @@ def _new_privileges(old: Inbox, new: Inbox, database: Database) -> str:
         return ""
     granted = database.consumer_grants(old)
     grants = "\n".join(f"{grant} TO consumer_user;" for grant in database.consumer_grants(new) if grant not in granted)
+    if not old.outbox:
+        grants += "".join(f"\n{grant} TO relay_user;" for grant in database.relay_grants(new))
     return f"Before deploying the code, grant its database user the new privileges:\n{grants}" if grants else ""
 
 

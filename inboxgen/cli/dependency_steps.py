@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 
-from inboxgen.brokers import client_of
+from inboxgen.brokers import client_of, relay_client
 from inboxgen.dialects.drivers import SQLALCHEMY_FOR_ALL_DRIVERS, SQLALCHEMY_FOR_MSSQL_PYTHON, minimum_sqlalchemy
 from inboxgen.model import Inbox
 from inboxgen.repository.decisions import Action
@@ -22,7 +22,7 @@ _VERSION = r"(\d+(?:\.\d+)*)"
 
 
 def dependency_steps(inbox: Inbox, plan: Plan) -> list[str]:
-    """List the packages to add or upgrade for a new inbox or a new transport."""
+    """List the packages to add or upgrade for a new inbox, transport or publisher."""
     project = project_folders(plan.repository.locate(str(inbox.package)), plan.repository.root)[-1]
     declared = dependencies(project)
     changes = []
@@ -35,7 +35,11 @@ def dependency_steps(inbox: Inbox, plan: Plan) -> list[str]:
     created = {step.path for step in plan.changes if step.action is Action.CREATE}
     if declared and client and client.requires and f"{inbox.package}/transport.py" in created:
         changes += _changes(client.requires, declared)
-    return [f"in your dependencies, {' and '.join(changes)}"] if changes else []
+    publishes_with = relay_client(inbox)
+    has_new_publisher = any(step.path == f"{inbox.package}/publisher.py" for step in plan.changes)
+    if declared and publishes_with and has_new_publisher:
+        changes += _changes(publishes_with.requires, declared)
+    return [f"in your dependencies, {' and '.join(dict.fromkeys(changes))}"] if changes else []
 
 
 def _changes(requirement: str, declared: dict[str, str]) -> list[str]:

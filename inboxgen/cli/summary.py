@@ -10,6 +10,7 @@ from inboxgen.brokers import client_of
 from inboxgen.cli.caller_steps import caller_steps
 from inboxgen.cli.create_all_steps import create_all_steps
 from inboxgen.cli.dependency_steps import dependency_steps
+from inboxgen.cli.outbox_steps import outbox_steps
 from inboxgen.diagnostics.report import paint, printable, text, up_to_date
 from inboxgen.model import FileKind, Inbox
 from inboxgen.repository.core_changes import count_files, split_core
@@ -88,6 +89,7 @@ def next_steps(inbox: Inbox, plan: Plan) -> str:
             files = f"the {len(handlers)} new handlers in {folder}"
             functions = "each consume_... function"
         steps += [f"fill in {files}", begin(inbox, functions)]
+    steps += outbox_steps(inbox, plan)
     steps += _test_steps(inbox, plan, handlers)
     steps += _exclusion_steps(inbox, plan)
     numbered = "".join(f"  {number}. {step}\n" for number, step in enumerate(steps, 1))

@@ -139,6 +139,10 @@ def _repetitions(
 def _shared_placeholders(inbox: Inbox, tables: list[_CheckedTable], database: Database) -> dict[str, str]:
     names = [table.inbox.table.name for table in tables]
     paths = [database.name_literal(database.table_name(table.inbox)) for table in tables]
+    # The outbox has no deduplication key, so only the checks that cover all tables at once apply to it.
+    if outbox := inbox.outbox_table:
+        names.append(outbox.name)
+        paths.append(database.name_literal(database.in_schema(inbox.table, outbox.name)))
     key_columns = dict.fromkeys(column for table in tables for column in table.inbox.dedup_columns)
     return {
         "names": ", ".join(map(database.name_literal, names)),

@@ -8,7 +8,7 @@ from dataclasses import replace
 from inboxgen.dialects.catalog import Probe
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.probe_tables import RepeatedProbe, format_probe
-from inboxgen.model import LETTER_TYPES, Inbox
+from inboxgen.model import LETTER_TYPES, REQUIRED_IN_OUTBOX, Inbox
 from inboxgen.runtime.commands.probe.texts import TENANT
 
 # How long an expired lease may remain before it is reported.
@@ -60,6 +60,12 @@ def _privilege_checks(inbox: Inbox, database: Database) -> Iterator[str]:
         required = tuple(getattr(dead_letters, field) for field in LETTER_TYPES if field != "id")
         yield from _empty_writes(database, table, required, update=True)
         yield f"DELETE FROM {table} WHERE 1 = 0"
+    if inbox.outbox:
+        # The consumers may not read this table.
+        table = database.in_schema(inbox.table, inbox.outbox.table.name)
+        nulls = ", ".join("NULL" for _ in REQUIRED_IN_OUTBOX)
+        no_rows = f"SELECT {nulls} FROM {database.table_name(inbox)} WHERE 1 = 0"
+        yield f"INSERT INTO {table} ({database.columns(REQUIRED_IN_OUTBOX)})\n{no_rows}"
 
 
 def _empty_writes(database: Database, table: str, required: tuple[str, ...], *, update: bool) -> Iterator[str]:

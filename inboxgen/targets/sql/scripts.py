@@ -93,6 +93,7 @@ def _schema_script(inbox: Inbox, dialect: Dialect) -> str:
         _table_description(inbox, dialect),
         _consumer_privileges(inbox, dialect),
         _operator_privileges(inbox, dialect),
+        _relay_privileges(inbox, dialect),
     )
     return script(header, Steps(create_statements(inbox, dialect)), dialect)
 
@@ -190,6 +191,14 @@ def _operator_privileges(inbox: Inbox, dialect: Dialect) -> str:
     if inbox.letters:
         grants += "\n`dead-letters replay` runs handlers, so it also needs all the privileges of the consumers' user."
     return f"A separate database user can run `python -m {inbox.module}`, with these privileges:\n{grants}"
+
+
+def _relay_privileges(inbox: Inbox, dialect: Dialect) -> str:
+    grants = "\n".join(f"{grant} TO relay_user;" for grant in DATABASES[dialect].relay_grants(inbox))
+    if not grants:
+        return ""
+    commands = "`relay`, `outbox` or `stats --prometheus`" if inbox.telemetry else "`relay` or `outbox`"
+    return f"Any database user that runs {commands} needs:\n{grants}"
 
 
 def _paragraphs(*paragraphs: str) -> str:

@@ -63,6 +63,7 @@ broker: {{kind: rabbitmq, client: pika, lock_duration: 30m}}
 retention: 30d
 dead_letters: {{max_failures: 5}}
 telemetry: true
+outbox: {{publishes: {{Credit: {{to: credits}}}}}}
 """
 
 

@@ -1,6 +1,7 @@
 """Publishes through a function of the application."""
 
 from collections.abc import Callable, Sequence
+from contextlib import AbstractAsyncContextManager, nullcontext
 from time import monotonic
 
 from ...outbox.failures import describe_failure
@@ -15,8 +16,13 @@ _TURN_SECONDS = 0.1
 class FunctionPublisher:
     """Calls `send`, which must return only after the receiver has the message."""
 
-    def __init__(self, send: Send) -> None:
+    def __init__(
+        self,
+        send: Send,
+        context: Callable[[], AbstractAsyncContextManager[None]] = nullcontext,
+    ) -> None:
         self._send = send
+        self._context = context  # the application's, which is entered for each message
 
     async def open(self) -> None:
         """Do nothing, because the function manages its own connection."""
@@ -36,6 +42,7 @@ class FunctionPublisher:
 
     async def _try_to_send(self, message: OutgoingMessage) -> str | None:
         try:
-            return await flavor.complete(self._send(message))
+            async with self._context():
+                return await flavor.complete(self._send(message))
         except Exception as error:
             return describe_failure(error)
