@@ -12,6 +12,7 @@ _SAVEPOINT_COMMAND = re.compile(rf"""(?ix) {COMMENTS}
     (?P<command> SAVEPOINT | SAVE | RELEASE | ROLLBACK ) \b
     (?: \s+ (?: WORK | TRAN | TRANSACTION | TO | SAVEPOINT ) \b )*
     \s* (?P<name> [^\s;]* )""")
+_COMMIT_EVENTS = ("commit", "prepare_twophase")
 
 
 class ConnectionWatch:
@@ -27,12 +28,14 @@ class ConnectionWatch:
         self._savepoints: list[tuple[str, int]] = []
         self.has_sent_commit = False
         event.listen(connection, "after_cursor_execute", self._executed, named=True)
-        event.listen(connection, "commit", self._before_commit)
+        for name in _COMMIT_EVENTS:
+            event.listen(connection, name, self._before_commit)
 
     def close(self) -> None:
         """Remove the listeners from the connection."""
         event.remove(self._connection, "after_cursor_execute", self._executed)
-        event.remove(self._connection, "commit", self._before_commit)
+        for name in _COMMIT_EVENTS:
+            event.remove(self._connection, name, self._before_commit)
 
     def _executed(self, statement: str, **_: object) -> None:
         match = _SAVEPOINT_COMMAND.match(statement)
@@ -56,7 +59,7 @@ class ConnectionWatch:
                 return earlier_callbacks
         return 0  # it was set before the first registration
 
-    def _before_commit(self, connection: Connection) -> None:
+    def _before_commit(self, connection: Connection, *_xid: object) -> None:
         # PostgreSQL answers the COMMIT of a failed transaction with a silent rollback.
         # Any other statement raises. A delivery's guard has a check of its own.
         if connection.dialect.name == "postgresql" and not self._is_guarded:

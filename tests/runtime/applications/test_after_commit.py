@@ -44,7 +44,7 @@ def test_a_failing_callback_precedes_the_acknowledgement_and_is_not_counted(shop
     delivery = module(shop.package, "_core.decoding.delivery").Delivery(b"{}", {"message_id": "a"})
     decision = module(shop.package, "deliveries").handle(shop.package.app_sessions, "publish", delivery)
     assert "no such address" in caplog.text
-    assert decision.action.name == "ACK"
+    assert decision.action.name == "ACKNOWLEDGE"
     with shop.engine.connect() as connection:
         assert connection.execute(sa.select(shop.package.models.DeadLetter)).all() == []
 

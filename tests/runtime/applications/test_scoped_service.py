@@ -39,8 +39,8 @@ def test_a_scoped_session_is_its_own_factory(shop):
 
     def handle(session, message):
         with shop.package.service_session(db.session):
-            shop.package.after_commit(db.session, lambda: seen.append(shop.committed()))
             publish_post(message)
+            shop.package.after_commit(db.session, lambda: seen.append(shop.committed()))
         assert db.session() is session
 
     shop.handle(handle)

@@ -268,6 +268,15 @@ def test_a_commit_that_postgresql_would_turn_into_a_rollback_raises(app, caller)
     assert (caller.sent, app.committed()) == ([], {"credit", "effect"})
 
 
+@pytest.mark.parametrize("app", ["pymysql-on-mysql"], indirect=True)
+def test_a_two_phase_commit_runs_callbacks(app, caller):
+    with Session(app.observer, twophase=True) as session:
+        assert app.deliver(session)
+        caller.send(session, "receipt")
+        session.commit()
+    assert caller.sent == ["receipt"]
+
+
 @sync_only
 @pytest.mark.parametrize("join", ["rollback_only", "create_savepoint"])
 def test_a_joined_session_is_rejected(app, mode, join):

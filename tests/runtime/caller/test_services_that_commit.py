@@ -82,10 +82,11 @@ def test_a_services_callbacks_wait_for_the_real_commit(app, mode):
                 mode.send(innermost, "nested")
             mode.send(inner, "left uncommitted")
         with suppress(Rejected), mode.service_session(session) as inner:
+            kept = async_session(inner) or inner
             mode.send(inner, "failed service")
             raise Rejected
         with pytest.raises(mode.package.AtomicityError, match="cannot see the COMMIT"):
-            mode.send(inner, "too late")
+            mode.package.after_commit(kept, print)
         assert mode.sent == []
 
     def fail(session):
