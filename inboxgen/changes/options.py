@@ -6,11 +6,12 @@ from dataclasses import replace
 
 from inboxgen.changes import order, rebuild
 from inboxgen.changes.checks import no_rows
-from inboxgen.changes.conflicts import option_conflicts, table_conflict
+from inboxgen.changes.conflicts import option_conflicts
 from inboxgen.changes.dead_letters import no_letters_before_table_drop
 from inboxgen.changes.kind import ChangeKind
 from inboxgen.changes.migration import Migration
 from inboxgen.changes.outbox import no_unsent_messages
+from inboxgen.changes.side_tables import add_side_table, side_table_conflicts
 from inboxgen.dialects import DATABASES
 from inboxgen.dialects.alter import AltersInPlace
 from inboxgen.dialects.database import Database
@@ -28,7 +29,7 @@ from inboxgen.model import (
     SideTable,
     VersionTable,
 )
-from inboxgen.schema import build_side_table, create_side_table
+from inboxgen.model.indexes import indexes_only_in
 
 _SLUGS = {"state": "claims"}
 _TABLE_SLUGS = {LetterTable: "dead_letters", VersionTable: "versions", OutboxTable: "outbox"}
@@ -61,22 +62,16 @@ def _steps(old: Inbox, new: Inbox, dialect: Dialect) -> Steps:
         statements = [*_removals(old, new, database), *_additions(old, new, database)]
         locks = database.column_locks if _only_in(old, new) or _only_in(new, old) else database.locks
         return database.steps(statements, locks, _new_privileges(old, new, database))
-    added_tables = _tables_only_in(new, old)
     statements = []
-    for table in added_tables:
-        statements += database.create_once(new, table.name, create_side_table(new, table, dialect))
-    # Rebuilding the marker table takes care of its own indexes.
-    for index in database.indexes_only_in(new, old):
-        if any(index.table == table.name for table in added_tables):
-            statements += database.add_index(new, index)
+    for table in _tables_only_in(new, old):
+        statements += add_side_table(new, table, database)
     statements += database.drop_tables([database.quoted(table.name) for table in _tables_only_in(old, new)])
     checks = _removal_checks(old, new, database)
     return rebuild.change(database, old, new, checks, then=statements, conflicts=_table_conflicts(old, new, database))
 
 
 def _table_conflicts(old: Inbox, new: Inbox, database: ChecksOwnership) -> list[str]:
-    tables = (build_side_table(new, table, database.dialect) for table in _tables_only_in(new, old))
-    return [table_conflict(new, table, database) for table in tables]
+    return [query for table in _tables_only_in(new, old) for query in side_table_conflicts(new, table, database)]
 
 
 def _additions(old: Inbox, new: Inbox, database: AltersInPlace) -> list[str]:
@@ -86,11 +81,11 @@ def _additions(old: Inbox, new: Inbox, database: AltersInPlace) -> list[str]:
         conflicts += option_conflicts(new, columns, database)
         statements += database.add_optional(new, columns)
     for table in _tables_only_in(new, old):
-        statements += database.create_once(new, table.name, create_side_table(new, table, database.dialect))
-        statements += database.apply_side_table_layout(new, table)
-    for index in database.indexes_only_in(new, old):
-        conflicts.append(database.index_conflict(new, index))
-        statements += database.add_index(new, index)
+        statements += add_side_table(new, table, database)
+    for index in indexes_only_in(new, old):
+        if index.table == new.table.name:
+            conflicts.append(database.index_conflict(new, index))
+            statements += database.add_index(new, index)
     return database.unless_taken(conflicts, statements)
 
 
@@ -106,7 +101,7 @@ def _removals(old: Inbox, new: Inbox, database: AltersInPlace) -> list[str]:
             checked += database.drop_tables([name])
         else:
             after.append(f"DROP TABLE IF EXISTS {name}")
-    for index in database.indexes_only_in(old, new):
+    for index in indexes_only_in(old, new):
         if index.table == old.table.name:
             checked += database.drop_index(new, index)
     if columns := _only_in(old, new):

@@ -24,6 +24,10 @@ Existing writers keep working, but get a unique violation if they insert the sam
 The downgrade keeps the table and the key.
 """
 
+ADOPT_WITH_OUTBOX = """
+It creates the outbox table unless that exists. The downgrade keeps that table too.
+"""
+
 SWAP = """\
 Migrate first, then deploy the code. Uniqueness is enforced throughout.
 

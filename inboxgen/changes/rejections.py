@@ -107,7 +107,7 @@ _MESSAGES = {
     ),
     "R619": (
         "the inbox would move to {detail} without {other}",
-        "the new code would not find the stored entity versions or dead letters",
+        "the new code would not find the stored entity versions, dead letters or unsent messages",
         "move all the tables in your own revision, leave a view for each, and start a new lock file",
     ),
     "R620": (

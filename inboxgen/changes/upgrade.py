@@ -10,11 +10,13 @@ from inboxgen.changes.columns import names, renamed
 from inboxgen.changes.conflicts import optional_column_conflict
 from inboxgen.changes.detect import Change
 from inboxgen.changes.migration import Migration
+from inboxgen.changes.side_tables import add_side_table, side_table_conflicts
 from inboxgen.changes.staging import moved
 from inboxgen.dialects import DATABASES
 from inboxgen.dialects.alter import AltersInPlace, RebuildsTable
 from inboxgen.dialects.steps import OutsideTransaction, Steps
 from inboxgen.model import Inbox, OptionalColumn, SideTable, Table
+from inboxgen.model.indexes import indexes_only_in
 from inboxgen.model.upgrades import SCHEMA_UPGRADES
 from inboxgen.schema import LEGACY_COMMENT
 
@@ -48,8 +50,13 @@ def adopt_and_upgrade(inbox: Inbox) -> Migration:
         conflicts = _conflicts(database, old, inbox)
         if isinstance(database, AltersInPlace):
             conflicts += database.adopted_key_conflicts(inbox)
-        statements = database.unless_taken(conflicts, [*steps.statements, *_additions(database, old, inbox)])
-        up[dialect] = replace(steps, statements=tuple(statements))
+        statements = [*steps.statements, *_additions(database, old, inbox)]
+        if inbox.outbox:
+            conflicts += side_table_conflicts(inbox, inbox.outbox.table, database)
+            statements += add_side_table(inbox, inbox.outbox.table, database)
+        up[dialect] = replace(steps, statements=tuple(database.unless_taken(conflicts, statements)))
+    if inbox.outbox:
+        adoption = replace(adoption, order=adoption.order + order.ADOPT_WITH_OUTBOX)
     upgrade = upgrade_schema(inbox, missing)
     if upgrade is None:
         return replace(adoption, up=up)
@@ -63,7 +70,7 @@ def _conflicts(database: AltersInPlace | RebuildsTable, old: Inbox, new: Inbox) 
         optional_column_conflict(new.with_table_name(table), columns, database)
         for table, columns in _new_columns(old, new).items()
     ]
-    return [*conflicts, *(database.index_conflict(new, index) for index in database.indexes_only_in(new, old))]
+    return [*conflicts, *(database.index_conflict(new, index) for index in indexes_only_in(new, old))]
 
 
 def _additions(database: AltersInPlace | RebuildsTable, old: Inbox, new: Inbox) -> list[str]:
@@ -71,7 +78,7 @@ def _additions(database: AltersInPlace | RebuildsTable, old: Inbox, new: Inbox) 
     new_columns = _new_columns(old, new)
     for table, columns in new_columns.items():
         statements += database.add_optional(new.with_table_name(table), columns)
-    for index in database.indexes_only_in(new, old):
+    for index in indexes_only_in(new, old):
         statements += database.add_index(new, index)
     if any(isinstance(statement, OutsideTransaction) for statement in statements):
         # The columns were added in an earlier transaction. If that failed and the client continued, these queries
@@ -93,7 +100,7 @@ def _remove(database: AltersInPlace | RebuildsTable, old: Inbox, new: Inbox, pen
         # Downgrading the contract migration re-creates the view of the old name with the columns dropped below.
         statements += database.drop_old_name(pending.old, old, renamed(pending.old, old))
         statements += database.keep_old_name(pending.old, old, names(pending.old, old))
-    for index in database.indexes_only_in(new, old):
+    for index in indexes_only_in(new, old):
         statements += database.drop_index(new, index)
     for table, columns in new_columns.items():
         statements += database.drop_optional(new.with_table_name(table), columns)

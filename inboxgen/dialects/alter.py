@@ -7,7 +7,6 @@ from collections.abc import Iterable, Sequence
 
 from inboxgen.dialects.ownership import ChecksOwnership, ColumnDefinition
 from inboxgen.model import DedupKey, Inbox, KeyColumn
-from inboxgen.model.indexes import TableIndex
 
 Names = Sequence[tuple[str, str]]
 """Pairs of old and new column names."""
@@ -70,10 +69,6 @@ class AltersInPlace(ChecksOwnership):
     @abstractmethod
     def column_conflict(self, inbox: Inbox, columns: Sequence[ColumnDefinition]) -> str:
         """Return the conflict query for columns that one statement adds. Either all or none of them must exist."""
-
-    @abstractmethod
-    def index_conflict(self, inbox: Inbox, index: TableIndex) -> str:
-        """Return the conflict query for `add_index`."""
 
     @abstractmethod
     def key_conflicts(self, inbox: Inbox, key: DedupKey) -> list[str]:

@@ -291,11 +291,6 @@ class Database(Grants, Script, AdoptsTable):
             return (*added_indexes(inbox), outbox_index(table, partial=self.uses_partial_indexes))
         return added_indexes(inbox)
 
-    def indexes_only_in(self, one: Inbox, other: Inbox) -> tuple[TableIndex, ...]:
-        """Return the non-unique indexes that `one` has and `other` lacks."""
-        known = {index.name for index in self.indexes(other)}
-        return tuple(index for index in self.indexes(one) if index.name not in known)
-
     def index_definition(self, inbox: Inbox, index: TableIndex) -> str:
         """Return the part of CREATE INDEX that starts with the index's name."""
         table = self.in_schema(inbox.table, index.table)

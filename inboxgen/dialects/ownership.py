@@ -16,6 +16,7 @@ from inboxgen.dialects.adoption import Value
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.layout import indented
 from inboxgen.model import Inbox
+from inboxgen.model.indexes import TableIndex
 
 # This follows the description. MySQL shows 200 characters of both.
 NAME_IS_TAKEN = "already exists, and this migration did not create it. Rename it, and run the migration again."
@@ -72,6 +73,10 @@ class ChecksOwnership(Database):
     def table_conflict(self, inbox: Inbox, table: TableDefinition) -> str:
         """Return the conflict query for a table with other columns or unique keys."""
 
+    @abstractmethod
+    def index_conflict(self, inbox: Inbox, index: TableIndex) -> str:
+        """Return the conflict query for `add_index` and `index_new_table`."""
+
     def unless_taken(self, conflicts: Sequence[str], statements: Sequence[str]) -> list[str]:
         """Return `statements` after a check that none of the conflict queries finds an object."""
         if not conflicts:
@@ -84,6 +89,10 @@ class ChecksOwnership(Database):
     def create_once(self, inbox: Inbox, name: str, ddl: str) -> list[str]:
         """Create the table `name` in the inbox's schema unless it exists. Check `table_conflict` first."""
         return [ddl.replace("CREATE TABLE ", "CREATE TABLE IF NOT EXISTS ", 1)]
+
+    def index_new_table(self, inbox: Inbox, index: TableIndex) -> list[str]:
+        """Create an index, unless it exists, on a table that has no writers yet. Check `index_conflict` first."""
+        return self.add_index(inbox, index)
 
     def _type_in_catalog(self, column: ColumnDefinition) -> str:
         """Return the type and the collation as this database's conflict queries read them."""

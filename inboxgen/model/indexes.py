@@ -45,6 +45,12 @@ def added_indexes(inbox: Inbox) -> tuple[TableIndex, ...]:
     return tuple(indexes)
 
 
+def indexes_only_in(one: Inbox, other: Inbox) -> tuple[TableIndex, ...]:
+    """Return the added indexes that `one` has and `other` lacks."""
+    known = {index.name for index in added_indexes(other)}
+    return tuple(index for index in added_indexes(one) if index.name not in known)
+
+
 def outbox_index(table: OutboxTable, *, partial: bool) -> TableIndex:
     """Return the index that finds a key's failed messages. Unless it is partial, `failed` keeps them together."""
     if partial:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 
 from inboxgen.model import Api, Message, Naming, OutboxBroker, OutboxSettings, OutboxTable, Table
+from inboxgen.model.message import with_nested
 from inboxgen.spec import shape
 from inboxgen.spec.formats import size
 from inboxgen.spec.messages import check_import_path
@@ -30,6 +31,8 @@ def outbox(spec: shape.Spec, report: Report, markers: Table, messages: Mapping[s
     _check_values(report, settings)
     broker = _broker(spec, report, settings)
     published = routes(settings, report, messages, broker)
+    if spec.transaction == "caller":
+        _reject_unpublished(report, settings, messages)
     if broker is None:
         return None
     _check_celery(spec, report, settings, broker)
@@ -106,6 +109,22 @@ def _broker(spec: shape.Spec, report: Report, settings: shape.Outbox) -> OutboxB
         "add `broker:` with rabbitmq, kafka or celery, or with own to write the `send` function yourself",
     )
     return None
+
+
+def _reject_unpublished(report: Report, settings: shape.Outbox, messages: Mapping[str, Message]) -> None:
+    has_unknown_names = not settings.publishes.keys() <= messages.keys()
+    if has_unknown_names or report.is_invalid("outbox", "publishes") or report.is_invalid("messages"):
+        return
+    used = {message.name for message in with_nested(messages[name] for name in settings.publishes)}
+    for name, message in messages.items():
+        if message.name not in used:
+            report.key(
+                ("messages", name),
+                "E326",
+                f"`{name}` is not published, so it cannot be combined with `transaction: caller`",
+                "your application receives and decodes its own messages",
+                f"remove `{name}`, or add it to `outbox.publishes`",
+            )
 
 
 def _check_celery(spec: shape.Spec, report: Report, settings: shape.Outbox, broker: OutboxBroker) -> None:

@@ -22,6 +22,9 @@ WORK_CLASSES = {"Claim", "LeaseLost", "NotApplied", "Swept", "sweep"}
 LETTER_CLASSES = {"DeadLetter", "Delivery", "Failure", "PastFailures", "Undecodable"}
 """Additional reserved message names when `dead_letters` is enabled."""
 
+OUTBOX_CLASSES = {"messages", "outbox", "publish", "publisher", "sender"}
+"""Additional reserved message names when the spec has an `outbox`."""
+
 TYPES = {"Any", "Decimal", "Reference", "UUID", "bool", "bytes", "int", "str"}
 """Type names that a field would shadow in the annotations of later fields."""
 

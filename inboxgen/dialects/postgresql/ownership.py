@@ -56,6 +56,9 @@ class Ownership(AltersInPlace):
     def index_conflict(self, inbox: Inbox, index: TableIndex) -> str:
         return self._other_relation(inbox, index, "NOT indisunique")
 
+    def index_new_table(self, inbox: Inbox, index: TableIndex) -> list[str]:
+        return [f"CREATE INDEX IF NOT EXISTS {self.index_definition(inbox, index)}"]
+
     def key_conflicts(self, inbox: Inbox, key: DedupKey) -> list[str]:
         index = TableIndex(key.name, inbox.table.name, key.columns)
         constraint = self._constraint(inbox, key.name)

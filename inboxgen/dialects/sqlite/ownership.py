@@ -10,6 +10,7 @@ from inboxgen.dialects.literals import text
 from inboxgen.dialects.ownership import NAME_IS_TAKEN, ColumnDefinition, TableDefinition
 from inboxgen.dialects.sqlite.script import CHECK_TABLE
 from inboxgen.model import Inbox
+from inboxgen.model.indexes import TableIndex
 
 
 class Ownership(RebuildsTable):
@@ -37,6 +38,18 @@ class Ownership(RebuildsTable):
         if len(table.primary_key) > 1:  # An id is the rowid, which has no index.
             keys.append(table.primary_key)
         return self._other_table(table, actual, [",".join(key) for key in keys])
+
+    def index_conflict(self, inbox: Inbox, index: TableIndex) -> str:
+        name = text(index.name)
+        return (
+            f"SELECT {text(f'Index {index.name}')} FROM sqlite_master\n"
+            f"WHERE name = {name} COLLATE NOCASE AND (\n"
+            f"    tbl_name <> {text(index.table)} OR {text(','.join(index.columns))} IS NOT\n"
+            f"    (SELECT group_concat(name) FROM pragma_index_info({name}))\n)"
+        )
+
+    def index_new_table(self, inbox: Inbox, index: TableIndex) -> list[str]:
+        return [f"CREATE INDEX IF NOT EXISTS {self.index_definition(inbox, index)}"]
 
     def existing_column(self, table: str, names: Sequence[str]) -> str:
         return (

@@ -62,6 +62,7 @@ _OUTBOX_COMMENTS = {
     "claimed_until": "Set on the first row of the batch that a relay is sending.",
     "retry_at": "The remaining columns are NULL until an attempt fails. `failed` is then 1.",
 }
+_OUTBOX_STRING = "OUTBOX_STRING"
 _CUSTOM_TYPES = ("BinaryText", "BinaryUuid")
 
 
@@ -151,14 +152,18 @@ class ModelsContext:
         columns = [replace(self._using_constant(self._id_column(table.id), "id"), field=table.id)]
         for name, type_ in OUTBOX_TYPES.items():
             column = self._column(name, name, type_, nullable=name not in REQUIRED_IN_OUTBOX)
+            if column.type == self.type_constants.get(_OUTBOX_STRING):
+                column = replace(column, type=_OUTBOX_STRING)
             columns.append(replace(column, comment=_OUTBOX_COMMENTS.get(name, "")))
         return columns
 
     @cached_property
     def type_constants(self) -> dict[str, str]:
-        """The marker's column types that differ by database, by the name of their module-level constant."""
-        columns = self._inline_marker_columns
-        return {_constant_name(column.field): column.type for column in columns if "with_variant" in column.type}
+        """The shared column types that differ by database, by the name of their module-level constant."""
+        types = {_constant_name(column.field): column.type for column in self._inline_marker_columns}
+        if self.inbox.outbox_table:
+            types[_OUTBOX_STRING] = column_type(self.inbox, OUTBOX_TYPES["type"])
+        return {name: expression for name, expression in types.items() if "with_variant" in expression}
 
     @property
     def timestamp_type(self) -> str:
@@ -182,7 +187,7 @@ class ModelsContext:
         return {index: index_predicates(index, *dialects) for index, dialects in self._index_dialects.items()}
 
     @property
-    def conditional_indexes(self) -> dict[TableIndex, tuple[str, ...]]:
+    def index_variants(self) -> dict[TableIndex, tuple[str, ...]]:
         """The indexes that only some of the spec's databases have, each with SQLAlchemy's names for those."""
         return {
             index: tuple(dict.fromkeys(name for database in databases_of(dialects) for name in database.url_names))

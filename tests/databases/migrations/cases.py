@@ -95,3 +95,10 @@ DEAD_LETTER_CASES = {
         ("remove_key_column_with_dead_letters", "remove_key_column", _DEAD_LETTERS),
     )
 }
+
+_WITHOUT_OUTBOX = CASES["add_consumer"].before + "messages: {Credited: {account: uuid}}\n"
+_WITH_OUTBOX = _WITHOUT_OUTBOX + "outbox: {broker: own, publishes: {Credited: {to: credits}}}\n"
+OUTBOX_CASES = {
+    "add_outbox": Case("add_outbox", _WITHOUT_OUTBOX, _WITH_OUTBOX),
+    "remove_outbox": Case("remove_outbox", _WITH_OUTBOX, _WITHOUT_OUTBOX, settled=1),
+}

@@ -26,6 +26,10 @@ _DEAD_LETTER = (
     " (consumer, message_key, state, reason, attempts, first_at, last_at, identity, headers, body)"
     """ VALUES ('late', '{{"tenant": "a"}}', 'dead', 'failed', 3, {now}, {now}, 'digest', '{{}}', 'body')"""
 )
+UNSENT_MESSAGE = (
+    "INSERT INTO orders_outbox (id, aggregatetype, type, payload, created_at)"
+    " VALUES ('7b0c1a52-5d0e-4c58-9f43-2f6a4f1e9a10', 'credits', 'Credited', '{{}}', {now})"
+)
 
 
 @dataclass(frozen=True)
@@ -35,7 +39,7 @@ class Obstacle:
     Attributes:
         case: The name of the spec change.
         revision: The revision's position in that change. 0 is the downgrade of the first one, which drops the inbox.
-        write: The statement, which writes rows for the consumer `late`.
+        write: The statement, which writes an unsent message, or rows for the consumer `late`.
         reason: A part of the refusal.
         ending: The refusal's last words.
         override: The `-x` argument that skips the check.
@@ -83,10 +87,10 @@ class Obstacle:
 
     def remove(self, where: Database) -> None:
         """Delete what `write` has written."""
-        where.run(f"DELETE FROM {self._table} WHERE consumer = 'late'")
+        where.run(f"DELETE FROM {self._written_rows}")
 
     def is_stored(self, where: Database) -> bool:
-        return bool(where.rows(f"SELECT 1 FROM {self._table} WHERE consumer = 'late'"))
+        return bool(where.rows(f"SELECT 1 FROM {self._written_rows}"))
 
     def script(self, engine: str, method: str, options: str = "") -> str:
         """Return the SQL file, or the offline script for Alembic's `options`."""
@@ -105,8 +109,11 @@ class Obstacle:
         return " ".join(error.split())
 
     @property
-    def _table(self) -> str:
-        return DEAD_LETTER_TABLE if DEAD_LETTER_TABLE in self.write else "inbox"
+    def _written_rows(self) -> str:
+        if self.write == UNSENT_MESSAGE:
+            return "orders_outbox"
+        table = DEAD_LETTER_TABLE if DEAD_LETTER_TABLE in self.write else "inbox"
+        return f"{table} WHERE consumer = 'late'"
 
 
 def server_error(traceback: str) -> str:
@@ -122,6 +129,8 @@ OBSTACLES = {
     "drop_inbox": Obstacle(_OPTIONS, 0, _MARKER, "inbox holds markers", _SKIP, "drop_inbox"),
     "drop_inbox_with_dead_letter": Obstacle(_OPTIONS, 0, _DEAD_LETTER, "unprocessed messages", _SKIP, "drop_inbox"),
     "drop_dead_letters": Obstacle(_OPTIONS, 1, _DEAD_LETTER, "unprocessed messages", "code that has dead_letters."),
+    "drop_inbox_with_outbox": Obstacle("remove_outbox", 0, UNSENT_MESSAGE, "unsent messages", _SKIP, "drop_inbox"),
+    "drop_outbox": Obstacle("remove_outbox", 1, UNSENT_MESSAGE, "unsent messages", "code that has the outbox."),
     "drop_claims": Obstacle(_OPTIONS, 1, _CLAIM, "incomplete claims", "delete them first."),
     "narrow_trailing_spaces": Obstacle(_NARROWING, 1, _PADDED_MARKER, "is longer than 100", "keep the type."),
     "narrow_with_dead_letter": Obstacle(_NARROWING, 1, _DEAD_LETTER, "may not fit", _SKIP, "keep_dead_letters"),

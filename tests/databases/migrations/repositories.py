@@ -13,7 +13,7 @@ from pathlib import Path
 from inboxgen.cli import run
 from inboxgen.repository.handlers import signatures
 from inboxgen.repository.lock import parse_lock
-from tests.databases.migrations.cases import CASES, DEAD_LETTER_CASES, Case
+from tests.databases.migrations.cases import CASES, DEAD_LETTER_CASES, OUTBOX_CASES, Case
 from tests.support.shared_folders import shared_folder
 
 SPEC = "orders.yaml"
@@ -94,7 +94,7 @@ class Repository:
 @cache
 def repository(name: str) -> Repository:
     """Return a case's releases, which are generated once per test run. Callers must not modify them."""
-    case = (CASES | DEAD_LETTER_CASES)[name]
+    case = (CASES | DEAD_LETTER_CASES | OUTBOX_CASES)[name]
     root = shared_folder(f"releases/{name}", partial(_write_releases, case))
     return Repository(tuple(Release(folder, _head(folder)) for folder in _release_folders(case, root)))
 

@@ -34,6 +34,7 @@ SERVERS = ("postgresql", "mariadb", "mysql")
 POSTGRESQL = ("postgresql",)
 NEW_KEY = "ix_inbox_message_id_tenant_consumer"
 SHORT_KEY = "ix_inbox_message_id_consumer"
+OUTBOX_INDEX = "ix_orders_outbox_failed"
 UNFINISHED = "ix_orders_unfinished"
 
 
@@ -49,6 +50,10 @@ class Conflict:
 
 CONFLICTS = {
     "versions": Conflict("add_options", "orders_versions", "CREATE TABLE orders_versions (id int PRIMARY KEY)"),
+    "outbox": Conflict("add_outbox", "orders_outbox", "CREATE TABLE orders_outbox (id int PRIMARY KEY, payload text)"),
+    "outbox_index": Conflict(
+        "add_outbox", OUTBOX_INDEX, f"CREATE INDEX {OUTBOX_INDEX} ON inbox (id)", ("sqlite", "postgresql")
+    ),
     "view": Conflict("add_options", "orders_dead_letters", "CREATE VIEW orders_dead_letters AS SELECT 1 AS id"),
     "one_of_two_columns": Conflict("add_options", "inbox.fingerprint", "ALTER TABLE inbox ADD fingerprint varchar(80)"),
     "same_columns_in_use": Conflict(

@@ -30,6 +30,11 @@ broker:
   margin: 1d
 retention: 70d
 dead_letters: true
+outbox:
+  publishes: {OrderPlaced: {to: orders, key: order_id}}
+  broker: kafka
+  max_size: 512KiB
+  source: /orders
 telemetry: true
 decoder: own
 mssql: {online: true}
