@@ -57,6 +57,8 @@ class ClassifierContext:
         """Every spelling of the inbox's tables in a statement. SQLAlchemy quotes a schema only where necessary."""
         schema = self.fixed_schema
         names = [table.name for table in (self.inbox.table, self.inbox.versions, self.inbox.letters) if table]
+        if self.inbox.outbox:
+            names.append(self.inbox.outbox.table.name)
         spellings = []
         for database in databases_of(self.inbox.dialects):
             for name in map(database.quoted, names):

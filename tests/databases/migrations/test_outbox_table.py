@@ -1,9 +1,13 @@
 """The revisions and the model of the outbox table. `obstacles.py` and `test_ownership.py` have further cases."""
 
+from uuid import uuid4
+
 import pytest
 from alembic.autogenerate import compare_metadata
 from alembic.migration import MigrationContext
 from sqlalchemy import MetaData, create_engine, inspect
+from sqlalchemy.exc import DBAPIError
+from sqlalchemy.orm import Session
 from sqlalchemy.pool import NullPool
 
 from inboxgen.changes import detect
@@ -84,6 +88,14 @@ def test_create_all_makes_the_table_of_the_revision(where, tmp_path):
 
 
 @on_each_database
+def test_missing_table_is_not_the_fault_of_the_message(where):
+    package = generated(WITH_OUTBOX)
+    with Session(engine_of(where)) as session, pytest.raises(DBAPIError) as raised:
+        package.publish(session, package.Credited(account=uuid4()))
+    assert package.classify(raised.value) is package.Verdict.TRANSIENT
+
+
+@on_each_database
 def test_adoption_creates_the_outbox(where, tmp_path):
     dialect = Dialect(where.engine)
     run(where, create_inbox(load_text(tmp_path, WITHOUT_OUTBOX), dialect))
@@ -104,5 +116,6 @@ def test_unsent_message_outlives_other_changes(where, tmp_path):
     assert "keep a relay of the previous release" in tree.generate(spec=WITHOUT_OUTBOX + table)
     tree.migrate(where.owner)
     assert UNSENT.is_stored(where)
+    where.run(f"ALTER DATABASE {where.owner.database} SET lock_timeout = '5s'")
     verified = tree.inboxgen("verify", SPEC, "--url", where.owner.render_as_string(hide_password=False))
     assert verified.code == 0, verified.output

@@ -7,6 +7,8 @@ import pytest
 from inboxgen.dialects import DATABASES
 from inboxgen.dialects.checks import all_probes
 from inboxgen.model import Dialect
+from tests.databases.migrations.cases import OUTBOX_CASES
+from tests.databases.migrations.repositories import repository
 from tests.generator.changes.trees import ALL_TREES, named_tree
 from tests.support.trees import inbox
 
@@ -25,6 +27,14 @@ def test_probe_queries_and_fixes_parse(syntax_errors, example):
         assert not syntax_errors(probe.query), probe.query
         if probe.name in ("key", "key-name", "collation", "other-key", "trigger", "constraint"):
             assert not syntax_errors(probe.fix), probe.fix
+
+
+@pytest.mark.parametrize("case", OUTBOX_CASES)
+def test_outbox_revisions_parse(syntax_errors, case):
+    release = repository(case).migrating[-1]
+    for sql in (release.sql_file("mssql"), release.sql_file("mssql", down=True)):
+        assert "orders_outbox" in sql
+        assert not syntax_errors(sql)
 
 
 def test_examples_and_changes_parse(syntax_errors):

@@ -69,7 +69,7 @@ def test_valid_settings_survive_the_lock_file(tmp_path, spec):
         (outbox(source="my shop"), "E209", "URI reference"),
         (outbox(broker="sqs"), "E205", "celery or own"),
         (outbox(broker=None), "E202", "the spec has none"),
-        (outbox(broker=None) | {"broker": {"kind": "sqs"}}, "E202", "no publisher for sqs"),
+        (outbox(broker=None) | {"broker": {"kind": "nats"}}, "E202", "no publisher for nats"),
         (outbox(broker=None) | {"broker": {"kind": "kafak"}}, "E205", "did you mean `kafka`"),
         (outbox(celery_app="shop:app"), "E325", "requires `outbox.broker: celery`"),
         (outbox(broker="celery", celery_app="shop.async:app"), "E209", "keyword"),
