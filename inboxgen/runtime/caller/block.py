@@ -4,11 +4,10 @@ A marker is a row that records that a consumer has processed a message, and the 
 its INSERT. The claim and the block share a savepoint, so both are kept or neither is.
 """
 
-import sys
 from collections.abc import Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
-from typing import Any, cast
+from typing import cast
 
 from sqlalchemy import exc
 from sqlalchemy.orm import Session, SessionTransaction
@@ -20,6 +19,7 @@ from .guard import TRANSACTION_ENDED, Guard
 from .loaded_objects import loaded_values, restore_objects
 from .lost_work import fail_connection_commit, fail_session_commit, restore_as_failed
 from .nesting import innermost_block
+from .zope_sessions import mark_changed_for_zope
 
 _CLAIM_SAVEPOINT = "inbox_claim"
 # The marker that rejected a claim can be purged before it is read.
@@ -75,7 +75,7 @@ class Block:
     def enter(self) -> bool:
         """Claim the message, and return whether it is new."""
         try:
-            _mark_changed_for_zope(self._session)
+            mark_changed_for_zope(self._session)
             return self._claim()
         except BaseException as error:
             self.exit(error)
@@ -216,12 +216,3 @@ class Block:
                 self._savepoint.rollback()
             else:
                 self._savepoint.close()
-
-
-def _mark_changed_for_zope(session: Session) -> None:
-    """Make zope.sqlalchemy commit the marker. It notices only the ORM's writes."""
-    if zope := sys.modules.get("zope.sqlalchemy"):
-        for listener in session.dispatch.after_flush:
-            events: Any = getattr(listener, "__self__", None)
-            if isinstance(events, zope.ZopeTransactionEvents):
-                events.mark_changed(session)

@@ -11,7 +11,7 @@ from ..databases import Database
 from ..definition import Inbox
 
 DEFAULT_MAX_SIZE = 256 * 1024
-# The sizes of the table's columns.
+# In characters. The table's columns have room for them.
 MAX_KEY_LENGTH = 255
 MAX_ERROR_LENGTH = 1000
 

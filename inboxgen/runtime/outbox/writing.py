@@ -7,6 +7,7 @@ from uuid import UUID
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.orm import Session
 
+from ..caller.zope_sessions import mark_changed_for_zope
 from ..decoding.json_text import write_json
 from .definition import MAX_KEY_LENGTH, Outbox, Route
 from .encoders import from_uuid
@@ -46,6 +47,7 @@ def insert_row(session: Session, outbox: Outbox, row: Mapping[str, object]) -> N
     # Pending changes must take their row locks before the message takes its `seq`.
     # Otherwise two writers of one row could commit in the opposite order.
     session.flush()
+    mark_changed_for_zope(session)
     connection.execute(outbox.inserts[database], row)
 
 
@@ -61,7 +63,7 @@ def _route_of(outbox: Outbox, message: object) -> Route:
 
 
 def _ordering_key(route: Route, fields: Mapping[str, object]) -> str | None:
-    if route.key is None or fields[route.key] is None:
+    if route.key is None:
         return None
     key = str(fields[route.key])
     subject = f"the key {route.type}.{route.key}"

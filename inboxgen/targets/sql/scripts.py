@@ -57,6 +57,14 @@ _STATEMENT_COMMENTS = {
     "add letter": "Insert the dead-letter row if there is none.",
     "change letter": "Update the failure count and the last error.",
     "delete letter": "Delete the dead-letter row of a redelivered message, in the handler's transaction.",
+    "publish": "Add a message to the outbox, in the transaction of the handler or the application.",
+    "read new": "Relay: read the oldest rows that no failed row holds back. Each of its statements commits by itself.",
+    "read retries": "Relay: read the failed rows whose retry is due.",
+    "claim batch": "Relay: claim the first row of the batch, so that other relays wait. Its lists have only that row.",
+    "read bodies": "Relay: read the large bodies that the batch's query left out.",
+    "delete sent": "Relay: delete the rows that the broker has confirmed (two shown).",
+    "postpone": "Relay: record a failure, and the time of the next attempt.",
+    "release batch": "Relay: end the claim, if its row was not deleted.",
 }
 _ASYNCPG_NOTE = (
     " Where it can, asyncpg adds RETURNING txid_current() to the claim instead, and compares that with"

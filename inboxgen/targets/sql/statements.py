@@ -22,19 +22,24 @@ from inboxgen.runtime.guards.mysql import with_savepoint
 from inboxgen.runtime.guards.sqlite import LIST_DATABASES
 from inboxgen.runtime.letters.table import STATUS_FIELDS
 from inboxgen.runtime.markers import store_result
+from inboxgen.runtime.outbox.definition import Outbox
+from inboxgen.runtime.outbox.statements import RelayStatements
+from inboxgen.schema import build_outbox_table
 from inboxgen.targets.sql.compiler import EXAMPLE_BATCH_SIZE, Placeholder, readable_sql
 from inboxgen.targets.sql.runtime_objects import build_inbox, build_letters, build_versions
 
 # The dead-letter columns that a further failure changes, and those that the first one leaves to the database or NULL.
 _CHANGED_BY_FAILURE = ("state", "reason", "attempts", "error_class", "error", "retries")
 _NOT_INSERTED = {"id", "fingerprint"}
+_PUBLISHED_COLUMNS = ("id", "aggregatetype", "aggregateid", "type", "payload", "headers")
+_RELAY_BATCH_SIZE = 500  # Importing it from the relay would load the ORM. A test compares the two.
 
 
 def runtime_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     """Return each statement's SQL by name, with `:name` parameters and no terminator."""
     statements = _Statements(inbox, dialect)
     if inbox.caller_transaction:
-        return statements.in_caller_transaction()
+        return statements.in_caller_transaction() | statements.outbox()
     sql = statements.markers() | statements.savepoints() | statements.checks() | statements.leases()
     if inbox.versions:
         sql |= statements.versions(inbox.versions)
@@ -42,7 +47,7 @@ def runtime_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
         sql |= statements.batches()
     if inbox.letters:
         sql |= statements.letters(inbox.letters)
-    return sql
+    return sql | statements.outbox()
 
 
 class _Statements:
@@ -171,6 +176,24 @@ class _Statements:
                 "delete letter": letters.delete(identity),
             }
         )
+
+    def outbox(self) -> dict[str, str]:
+        if not self._inbox.outbox:
+            return {}
+        dialect = self._dialect
+        table = build_outbox_table(self._inbox, self._inbox.outbox.table, dialect)
+        insert = Outbox(self._core, table, routes={}).inserts[self._database]
+        relay = RelayStatements(table, self._database, DATABASES[dialect].sqlalchemy, _RELAY_BATCH_SIZE)
+        return {
+            "publish": readable_sql(insert, dialect, columns=_PUBLISHED_COLUMNS),
+            "read new": readable_sql(relay.read_new, dialect),
+            "read retries": readable_sql(relay.read_retries, dialect),
+            "claim batch": readable_sql(relay.claim, dialect),
+            "read bodies": readable_sql(relay.read_bodies, dialect),
+            "delete sent": readable_sql(relay.delete, dialect),
+            "postpone": readable_sql(relay.postpone, dialect),
+            "release batch": readable_sql(relay.release, dialect),
+        }
 
     def _sweeps(self, leases: Leases) -> dict[str, str]:
         inbox, database = self._inbox, self._database

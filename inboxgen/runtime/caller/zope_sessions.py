@@ -1,0 +1,15 @@
+"""Supports sessions whose transactions zope.sqlalchemy manages."""
+
+import sys
+from typing import Any
+
+from sqlalchemy.orm import Session
+
+
+def mark_changed_for_zope(session: Session) -> None:
+    """Make zope.sqlalchemy commit the session. It notices only the ORM's writes."""
+    if zope := sys.modules.get("zope.sqlalchemy"):
+        for listener in session.dispatch.after_flush:
+            events: Any = getattr(listener, "__self__", None)
+            if isinstance(events, zope.ZopeTransactionEvents):
+                events.mark_changed(session)
