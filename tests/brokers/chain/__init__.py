@@ -1,0 +1,1 @@
+"""A chain of inbox, outbox, three relays, broker and inbox, under faults."""
