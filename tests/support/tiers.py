@@ -49,6 +49,7 @@ FAST_ON_SQLITE = (
     "runtime/external",
     "runtime/guards",
     "runtime/operations",
+    "runtime/publishing",
 )
 SERVER_FIXTURES = {"postgresql_url", "mariadb_url", "mysql_url", "mssql_url"}
 ANY_DATABASE_FIXTURE = "engine_url"

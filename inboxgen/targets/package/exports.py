@@ -38,7 +38,7 @@ def _names_by_module(inbox: Inbox) -> dict[str, list[str]]:
         modules["key"].append("KafkaCoordinates")
     if has_references(inbox.messages):
         modules["messages"].append("Reference")
-    if inbox.outbox and "publish" not in modules["messages"]:
+    if inbox.outbox:
         modules["outbox"] = ["publish"]
     modules |= _caller_names(inbox) if inbox.caller_transaction else _managed_names(inbox, modules["messages"])
     for function in ("after_commit", "service_session"):

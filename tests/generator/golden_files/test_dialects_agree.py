@@ -361,7 +361,22 @@ def test_statements_match_the_spec(example: str, dialect: Dialect) -> None:
         sent.remove("SELECT @@TRANCOUNT")
     if dialect is POSTGRESQL:
         sent.remove("SELECT pg_logical_emit_message(true, 'inboxgen', '')")
-    assert [read_shape(sql, dialect) for sql in sent] == expected_shapes(inbox(example), dialect)
+    shapes = [read_shape(sql, dialect) for sql in sent]
+    if inbox(example).outbox:
+        table = f"{inbox(example).name}_outbox"
+        check_outbox_statements([shape for shape in shapes if shape.table == table])
+        shapes = [shape for shape in shapes if shape.table != table]
+    assert shapes == expected_shapes(inbox(example), dialect)
+
+
+def check_outbox_statements(shapes: list[Shape]) -> None:
+    """The relay's queries neither take nor skip locks, and it changes a row only if both `seq` and `id` match."""
+    insert, *relay = shapes
+    stored = ("id", "aggregatetype", "aggregateid", "type", "payload", "headers")
+    assert insert == Shape("INSERT", insert.table, (*stored, "created_at"), (), stored)
+    assert {shape.verb for shape in relay} == {"SELECT", "UPDATE", "DELETE"}
+    assert {shape.modifiers for shape in relay} == {()}
+    assert {shape.compared[:2] for shape in relay if shape.verb != "SELECT"} == {("seq", "id")}
 
 
 @pytest.mark.parametrize(("example", "dialect"), [case for case in CASES if not inbox(case[0]).table.was])

@@ -15,7 +15,7 @@ from sqlalchemy.orm import sessionmaker
 from sqlalchemy.schema import CreateIndex, CreateTable, SetTableComment
 
 from inboxgen.model import MYSQL_DIALECTS, Dialect
-from tests.support.features import if_newer, run_batch
+from tests.support.features import core_module, if_newer, run_batch
 from tests.support.scripts import body, without_defaults
 from tests.support.sequences import cache_sequences
 from tests.support.sql_reader import split
@@ -240,3 +240,35 @@ def test_a_failure_is_stored_by_the_golden_statements(engine_url: URL) -> None:
     dialect = "mariadb" if getattr(engine.dialect, "is_mariadb", False) else engine.dialect.name
     letters = [sql for sql in golden("dead_letters", dialect, "statements.sql") if "_dead_letters" in sql]
     assert letters and list(dict.fromkeys(sql for sql in sent if "_dead_letters" in sql)) == letters
+
+
+def _without_lists(sql: str) -> str:
+    """Remove the items after IN. SQLAlchemy writes an empty list differently for each database."""
+    sql = sql.replace("UNHEX(?)", "?").replace(" OR (1 = 1)", "")
+    return re.sub(r"IN \((\?(, \?)*|NULL|SELECT .*? WHERE 1!=1)\)", "IN ()", sql)
+
+
+def test_a_message_is_published_and_relayed_by_the_golden_statements(engine_url: URL) -> None:
+    module = package("outbox")
+    engine = create_engine(engine_url)
+    sent: list[str] = []
+
+    def send(message: Any) -> None:
+        if message.to == "credits":
+            raise ConnectionError
+
+    try:
+        module.models.Base.metadata.create_all(engine)
+        event.listen(engine, "before_cursor_execute", lambda *call: sent.append(normal(call[2])))
+        sessions = sessionmaker(engine)
+        with sessions.begin() as session:
+            module.publish(session, module.Credited(account="a", amount=1))
+            module.publish(session, module.Noted(note="large" * 10_000))
+        module.outbox.relay_once(sessions, send)
+    finally:
+        engine.dispose()
+    dialect = "mariadb" if getattr(engine.dialect, "is_mariadb", False) else engine.dialect.name
+    shown = [sql for sql in golden("outbox", dialect, "statements.sql") if "outbox_outbox" in sql]
+    limit = f"LIMIT {core_module(module, 'outbox.relay').BATCH_SIZE}"
+    sent = [sql.replace("LIMIT ?", limit).replace("OFFSET ?", "OFFSET 0") for sql in sent]
+    assert set(map(_without_lists, sent)) == set(map(_without_lists, shown))
