@@ -2,15 +2,18 @@
 
 import asyncio
 from collections.abc import Sequence
+from contextlib import suppress
 
-from aiormq.exceptions import AMQPError, DeliveryError, PublishError
+from aiormq.exceptions import DeliveryError, PublishError
 
 from ...brokers.rabbitmq.aio_pika_client import Client
 from ...brokers.rabbitmq.codec import properties_of
 from ...text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
-from .amqp import REJECTED, UNROUTABLE, address_of, content_of
-from .wire import UNCONFIRMED
+from .amqp import address_of, content_of
+from .reasons import REJECTED, UNCONFIRMED, UNROUTABLE
+
+_ABANDON_SECONDS = 5  # longer than the timeouts of Client.close
 
 
 class WaveClient(Client):
@@ -25,13 +28,30 @@ class WaveClient(Client):
         finally:
             for task in tasks:
                 task.cancel()
-        if UNCONFIRMED in errors:
-            await self.close()  # The connection may have gone silent.
+        # Keep a blocked connection: each abandoned one would hold on to its buffer.
+        if UNCONFIRMED in errors and not await self._is_blocked():
+            await self.close()  # It may have gone silent.
         return errors
+
+    async def close(self) -> None:
+        """Disconnect, or abandon a connection from which the broker does not read."""
+        # Even after one cancellation, aiormq waits for its buffer to be written.
+        with suppress(TimeoutError):
+            async with asyncio.timeout(_ABANDON_SECONDS):
+                await super().close()
+
+    async def _is_blocked(self) -> bool:
+        try:
+            async with asyncio.timeout(0):
+                await self._aiormq.ready()
+        except TimeoutError:
+            return True
+        return False
 
     async def _publish_one(self, message: OutgoingMessage) -> str | None:
         exchange, routing_key = address_of(message)
         try:
+            await self._aiormq.ready()  # waits while the broker has an alarm
             await self._channel.basic_publish(
                 message.body,
                 exchange=exchange,
@@ -44,10 +64,8 @@ class WaveClient(Client):
             return UNROUTABLE
         except DeliveryError:
             return REJECTED
-        except (AMQPError, OSError) as error:
-            return describe(error)
         except Exception as error:
-            return type(error).__name__  # Its text can quote a header.
+            return describe(error)
         return None
 
 

@@ -1,11 +1,10 @@
-"""Converts the outbox's messages for RabbitMQ, and describes its rejections."""
+"""Converts the outbox's messages for RabbitMQ."""
+
+import re
 
 from ...brokers.rabbitmq.amqp import Content
 from ..message import OutgoingMessage
-from .wire import CONTENT_TYPE, headers_of
 
-UNROUTABLE = "unroutable: create the queue, or bind one to the exchange"
-REJECTED = "rejected by a queue that is full or unavailable"
 _PERSISTENT = 2
 
 
@@ -20,7 +19,17 @@ def content_of(message: OutgoingMessage) -> Content:
     properties = {
         "message_id": message.id,
         "type": message.type,
-        "content_type": CONTENT_TYPE,
+        "content_type": "application/json",
         "delivery_mode": _PERSISTENT,
     }
-    return Content(message.body, headers_of(message, "cloudEvents_"), properties)
+    return Content(message.body, _headers_of(message), properties)
+
+
+def _headers_of(message: OutgoingMessage) -> dict[str, str]:
+    """Give a CloudEvent's attributes AMQP's prefix. They are stored with Kafka's."""
+    if "ce_specversion" not in message.headers:
+        return message.headers
+    return {
+        re.sub("^ce_", "cloudEvents_", name): value
+        for name, value in message.headers.items()
+    }

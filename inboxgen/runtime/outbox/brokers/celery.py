@@ -7,10 +7,8 @@ from typing import Any
 
 from ...deliveries.decisions import Unusable
 from ...text import describe
-from ..failures import describe_failure
 from ..message import CONFIRM_SECONDS, OutgoingMessage
-from .amqp import REJECTED
-from .wire import headers_of
+from .reasons import REJECTED
 
 _TRANSPORT_OPTIONS = {
     "max_retries": 0,  # the relay connects again
@@ -24,7 +22,6 @@ _TRANSPORT_OPTIONS = {
 }
 # Celery and its libraries have no type annotations.
 amqp_errors: Any = import_module("amqp.exceptions")
-celery_errors: Any = import_module("celery.exceptions")
 celery_tasks: Any = import_module("celery.app.task")
 
 
@@ -68,7 +65,9 @@ class CeleryPublisher:
         except Exception as error:
             # A late confirmation must not be taken for that of the next task.
             self._discard_connection()
-            return [_describe(error)]
+            cause = error.__cause__ or error  # Celery wraps some of the client's errors
+            is_rejected = isinstance(cause, amqp_errors.MessageNacked)
+            return [REJECTED if is_rejected else describe(error)]
         return [None]
 
     def close(self) -> None:
@@ -87,7 +86,7 @@ class CeleryPublisher:
     def _send_task(self, message: OutgoingMessage) -> None:
         headers = {
             name: value
-            for name, value in headers_of(message, "ce-").items()
+            for name, value in message.headers.items()
             if name not in self._reserved_headers
         }
         options = {
@@ -113,17 +112,3 @@ def _reserved_headers(app: Any) -> set[str]:
     protocol = app.amqp.as_task_v2("id", "name").headers
     # A worker also copies each header to the request's attribute of the same name.
     return {*protocol, *dir(celery_tasks.Context), "compression"}
-
-
-def _describe(error: Exception) -> str:
-    """Describe an error, with its text only if that cannot quote the message."""
-    if isinstance(error, amqp_errors.MessageNacked):
-        return REJECTED
-    from_broker = (
-        amqp_errors.AMQPError,
-        celery_errors.OperationalError,
-        celery_errors.QueueNotFound,
-    )
-    if isinstance(error, from_broker):
-        return describe(error)
-    return describe_failure(error)

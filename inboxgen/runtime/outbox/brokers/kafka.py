@@ -13,7 +13,7 @@ from ...brokers.kafka.configuration import CLIENT_LOG, settings_of
 from ...brokers.kafka.tls import check_certificates
 from ...deliveries.decisions import Unusable
 from ..message import CONFIRM_SECONDS, OutgoingMessage
-from .wire import CONTENT_TYPE, UNCONFIRMED
+from .reasons import UNCONFIRMED
 
 _DEFAULTS: dict[str, object] = {
     "logger": CLIENT_LOG,
@@ -70,7 +70,7 @@ class WaveProducer:
                     message.to,
                     message.body,
                     message.key,
-                    headers={**message.headers, "content-type": CONTENT_TYPE},
+                    headers={**message.headers, "content-type": "application/json"},
                     on_delivery=partial(report, index),
                 )
             except KafkaException as error:

@@ -12,8 +12,8 @@ import pika
 from ...brokers.rabbitmq.pika_client import Client
 from ...text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
-from .amqp import REJECTED, UNROUTABLE, address_of, content_of
-from .wire import UNCONFIRMED
+from .amqp import address_of, content_of
+from .reasons import REJECTED, UNCONFIRMED, UNROUTABLE
 
 
 class WaveClient(Client):
@@ -62,7 +62,7 @@ class WaveClient(Client):
                     exchange, routing_key, body, properties, mandatory=True
                 )
         except Exception as error:
-            self._record_close(type(error).__name__)  # Its text can quote a header.
+            self._record_close(describe(error))
         finally:
             watchdog.cancel()
 
