@@ -10,11 +10,13 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import NamedTuple
 from urllib.parse import urlsplit
+from uuid import uuid4
 
 import pytest
 
 from inboxgen.runtime.brokers.tls import CONTEXT_SETTINGS
 from tests.brokers.contract.adapter import Message
+from tests.brokers.contract.publishing import Sender, open_publisher, outgoing
 from tests.brokers.contract.service import message
 from tests.brokers.transport.certificates import certificates
 from tests.brokers.transport.nats import PlainClient, private_server
@@ -99,12 +101,16 @@ class Deployment:
         self.url = f"{address}?{query}".rstrip("?")
         self.module = "\n".join(line for line in self.module.splitlines() if text not in line)
 
-    def start(self):
+    def configure(self):
+        """Write the module for the service's next processes, and return the broker's URL."""
         self.service.environment["CONTRACT_CONNECTION_SETTINGS"] = "{}"
         if self.module:
             self._module_file.write_text(self.module.replace(DOCUMENTED_FOLDER, self._folder))
             self.service.environment["CONTRACT_CONNECTION_MODULE"] = str(self._module_file)
-        return self.service.start(broker_url=self.url.replace(DOCUMENTED_FOLDER, self._folder))
+        return self.url.replace(DOCUMENTED_FOLDER, self._folder)
+
+    def start(self):
+        return self.service.start(broker_url=self.configure())
 
     def startup_error(self):
         """Start a worker that must fail, and return its last line."""
@@ -138,6 +144,29 @@ def test_messages_retries_and_dead_letters_use_tls(tls):
     assert tls.service.controls.calls("retried") == 2
     assert not worker.has_reconnected()
     assert worker.stop() == 0
+
+
+@pytest.mark.adapters("rabbitmq*", "kafka")
+def test_relay_uses_the_workers_settings(tls, kind, tmp_path):
+    sender = Sender(tls.service, tmp_path)
+    sender.publish("sent", uuid4())
+    sender.start_relay("--broker", tls.configure())
+    sender.wait_until_sent()
+    assert not tls.service.source.is_settled()
+
+    tls.omit(f"{DOCUMENTED_FOLDER}/client.")
+    rejected = sender.start_relay("--broker", tls.configure())
+    assert rejected.wait() == 3
+    assert SETTINGS[kind][1] in rejected.log().splitlines()[-1]
+
+
+@pytest.mark.adapters("rabbitmq*")
+def test_relay_without_a_connection_function_takes_the_files_from_its_url(adapter, source):
+    client = "pika" if adapter.api == "sync" else "aio-pika"
+    query = re.search(rf"\| {client} \| `(.*cafile.+)`", (PAGES / "rabbitmq.md").read_text())[1]
+    url = f"amqps://guest:guest@localhost:{source.node.tls_port}/%2F?{query}"
+    with open_publisher(adapter, url.replace(DOCUMENTED_FOLDER, str(certificates()))) as publisher:
+        assert publisher.send(outgoing(source.name)) == [None]
 
 
 @pytest.mark.adapters(*ADAPTERS)

@@ -1,0 +1,1 @@
+"""An existing Celery application, which knows nothing about inboxgen."""

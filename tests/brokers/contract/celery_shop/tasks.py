@@ -1,0 +1,8 @@
+"""A task that names its own queue."""
+
+from tests.brokers.contract.celery_shop.app import QUEUE, app
+
+
+@app.task(name="shop.mail", queue=f"{QUEUE}-mail", bind=True, shared=False)
+def mail(task, note):
+    return {"note": note, "headers": task.request.headers}
