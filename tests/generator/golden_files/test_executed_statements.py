@@ -244,7 +244,7 @@ def test_a_failure_is_stored_by_the_golden_statements(engine_url: URL) -> None:
 
 def _without_lists(sql: str) -> str:
     """Remove the items after IN. SQLAlchemy writes an empty list differently for each database."""
-    sql = sql.replace("UNHEX(?)", "?").replace(" OR (1 = 1)", "")
+    sql = re.sub(r"UNHEX\((\?|NULL)\)", "?", sql).replace(" OR (1 = 1)", "")
     return re.sub(r"IN \((\?(, \?)*|NULL|SELECT .*? WHERE 1!=1)\)", "IN ()", sql)
 
 
