@@ -45,10 +45,7 @@ class RelayStatements:
         self.read_retries = batch.where(is_due).order_by(row.retry_at, row.seq)
 
         # The id too: after a failover, a new row can have the `seq` of a sent one.
-        is_listed = sa.and_(
-            row.seq.in_(sa.bindparam("seqs", expanding=True)),
-            row.id.in_(sa.bindparam("ids", expanding=True)),
-        )
+        is_listed = self._is_in(row.seq, "seqs") & self._is_in(row.id, "ids")
         self.read_bodies = sa.select(row.seq, row.payload).where(is_listed)
         update = sa.update(table).where(is_listed)
         self.delete = sa.delete(table).where(is_listed)
@@ -69,6 +66,14 @@ class RelayStatements:
             error=sa.bindparam("reason"),
             retry_at=later,
         )
+
+    def _is_in(self, column: sa.Column[Any], name: str) -> sa.ColumnElement[bool]:
+        """Match the rows whose column is in the list parameter `name`."""
+        if self._dialect == "postgresql":
+            # A parameter for each row would take most of the relay's CPU time.
+            array = sa.cast(sa.bindparam(name), sa.ARRAY(column.type))
+            return column == sa.any_(array)
+        return column.in_(sa.bindparam(name, expanding=True))
 
     def _select_rows(self, now: sa.ColumnElement[Any]) -> sa.Select[Any]:
         """Select what a batch needs, except for paused destinations."""
@@ -100,15 +105,28 @@ class RelayStatements:
         """
         row = self._table.c
         failure = self._table.alias("failure")
+        if self._dialect == "sqlite":
+            # It would run EXISTS for each row. CASE avoids the NULL checks of NOT IN.
+            failed_keys = sa.select(failure.c.aggregateid, failure.c.aggregatetype)
+            key = sa.tuple_(row.aggregateid, row.aggregatetype)
+            is_failed_key = key.in_(failed_keys.where(self._has_failed(failure)))
+            return sa.case((is_failed_key, _ONE), else_=_ZERO) == _ZERO
         is_held = sa.exists().where(
             self._has_failed(failure),
             failure.c.aggregateid == row.aggregateid,
             failure.c.aggregatetype == row.aggregatetype,
         )
-        return row.aggregateid.is_(None) | ~is_held
+        if self._dialect == "postgresql":
+            # Under OR, it hashes the failed keys instead of planning a join.
+            return row.aggregateid.is_(None) | ~is_held
+        return ~is_held
 
     def _has_failed(self, table: sa.FromClause) -> sa.ColumnElement[bool]:
         """Match the failed rows, in the form that this database's index supports."""
         if self._dialect in (*_MYSQL_DIALECTS, "mssql"):
             return table.c.failed == _ONE
+        if self._dialect == "postgresql":
+            # Without statistics, it uses the index for a range, not for IS NOT NULL.
+            earliest, latest = sa.text("'-infinity'"), sa.text("'infinity'")
+            return table.c.retry_at.between(earliest, latest)
         return table.c.retry_at.is_not(None)

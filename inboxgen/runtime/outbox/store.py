@@ -8,7 +8,6 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from ..deliveries.decisions import Unusable
 from ..text import printable
 from .definition import MAX_ERROR_LENGTH, Outbox
 from .message import OutgoingMessage
@@ -18,33 +17,6 @@ from .waves import Waves
 _MAX_BATCH_BYTES = 16 * 1024 * 1024
 _MAX_RETRY_SECONDS = 30
 _MAX_ERROR_LENGTH = MAX_ERROR_LENGTH // 2  # SQL Server counts some characters twice
-_READS_SNAPSHOTS = sa.text(
-    "SELECT is_read_committed_snapshot_on FROM sys.databases WHERE name = DB_NAME()"
-)
-
-
-class UnsupportedDatabase(Unusable):
-    """The database lacks a setting that the relay requires."""
-
-
-def prepare_connection(connection: sa.Connection, outbox: Outbox) -> None:
-    """Make each statement commit by itself, so that a frozen relay holds no lock.
-
-    Raises UnsupportedDatabase if the database cannot read past an open writer.
-    """
-    if outbox.inbox.backend(connection.dialect).database.has_read_committed:
-        # A default of READ UNCOMMITTED would also apply in autocommit mode.
-        connection.execution_options(isolation_level="READ COMMITTED")
-    connection.execution_options(isolation_level="AUTOCOMMIT")
-    if connection.dialect.name != "mssql":
-        return
-    with connection.begin():
-        if not connection.scalar(_READS_SNAPSHOTS):
-            raise UnsupportedDatabase(
-                "the relay requires READ_COMMITTED_SNAPSHOT, or every open transaction "
-                "that has published would block it. Run: ALTER DATABASE CURRENT SET "
-                "READ_COMMITTED_SNAPSHOT ON"
-            )
 
 
 class Store:

@@ -13,10 +13,11 @@ from time import monotonic
 from sqlalchemy import Dialect, Engine
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
+from ...outbox.connections import UnsupportedDatabase, prepare_connection
 from ...outbox.definition import Outbox
 from ...outbox.failures import describe_failure
 from ...outbox.message import CONFIRM_SECONDS
-from ...outbox.store import Store, UnsupportedDatabase, prepare_connection
+from ...outbox.store import Store
 from ...outbox.waves import Waves
 from ...text import describe
 from ...worker.health import Health

@@ -1,0 +1,43 @@
+"""Sets up the relay's connection to the database."""
+
+import sqlalchemy as sa
+
+from ..commands.pooling import announced_pid
+from ..deliveries.decisions import Unusable
+from .definition import Outbox
+
+# A pooler announces its own process id. There, the setting would affect other clients.
+_PLAN_EVERY_TIME = sa.text(
+    "SELECT set_config('plan_cache_mode', 'force_custom_plan', false) "
+    "WHERE pg_backend_pid() = CAST(:pid AS bigint)"
+)
+_READS_SNAPSHOTS = sa.text(
+    "SELECT is_read_committed_snapshot_on FROM sys.databases WHERE name = DB_NAME()"
+)
+
+
+class UnsupportedDatabase(Unusable):
+    """The database lacks a setting that the relay requires."""
+
+
+def prepare_connection(connection: sa.Connection, outbox: Outbox) -> None:
+    """Make each statement commit by itself, so that a frozen relay holds no lock.
+
+    Raises UnsupportedDatabase if the database cannot read past an open writer.
+    """
+    if outbox.inbox.backend(connection.dialect).database.has_read_committed:
+        # A default of READ UNCOMMITTED would also apply in autocommit mode.
+        connection.execution_options(isolation_level="READ COMMITTED")
+    connection.execution_options(isolation_level="AUTOCOMMIT")
+    dialect = connection.dialect.name
+    with connection.begin():
+        if dialect == "postgresql":
+            # A plan that was cached for the empty table takes seconds on a backlog.
+            pid = announced_pid(connection.connection.driver_connection)
+            connection.execute(_PLAN_EVERY_TIME, {"pid": pid})
+        elif dialect == "mssql" and not connection.scalar(_READS_SNAPSHOTS):
+            raise UnsupportedDatabase(
+                "the relay requires READ_COMMITTED_SNAPSHOT, or every open transaction "
+                "that has published would block it. Run: ALTER DATABASE CURRENT SET "
+                "READ_COMMITTED_SNAPSHOT ON"
+            )

@@ -1,0 +1,136 @@
+"""Rejected messages, and outages of the broker and the database."""
+
+from datetime import timedelta
+
+import pytest
+import sqlalchemy as sa
+
+from tests.runtime.relay.conftest import on
+from tests.runtime.relay.table import FUTURE, PAST, Broker, Table, wait_until
+
+DUE = {"failed": 1, "attempts": 1, "retry_at": PAST}
+TWENTY = [f"-{number}" for number in range(20)]
+
+
+def test_a_failure_holds_back_only_its_destination_and_key(table):
+    table.add("a1", "b1", "-1", "a2", "b2")
+    counts = []
+    broker = table.drain(Broker(rejects=["a1", "-1"]), count=lambda *count: counts.append(count))
+    assert broker.received == ["b1", "b2"]
+    assert counts == [("credits", "sent", 2), ("credits", "failed", 2)]
+
+    table.retry_at(FUTURE)
+    table.add("a3", "b3", "-2")
+    table.add("a4", to="audit")
+    assert table.drain(Broker()).received == ["b3", "-2", "a4"]
+
+    table.retry_at(PAST)
+    assert table.drain(Broker()).waves == [["a1"], ["-1"], ["a2"], ["a3"]]
+
+
+def test_a_retry_that_becomes_due_is_not_overtaken(table):
+    table.add("a1", "b1", "a2")
+    broker = Broker(rejects=["a1"], before=lambda _: table.retry_at(PAST))
+    assert table.drain(broker, batch_size=1).received == ["b1"]
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize(("attempts", "seconds"), [(0, 1), (3, 8), (100_000, 30)])
+def test_retries_slow_down_and_never_end(table, attempts, seconds):
+    def now():
+        with table.engine.connect() as connection:
+            return connection.scalar(sa.select(table.outbox.inbox.backend(connection.dialect).database.now()))
+
+    table.add("a1", **(DUE | {"attempts": attempts} if attempts else {}))
+    before = now()
+    table.drain(Broker(rejects=["a1"]))
+    (stored,) = table.rows()
+    assert (stored.attempts, stored.error) == (attempts + 1, "rejected")
+    failed_at = stored.retry_at.replace(tzinfo=before.tzinfo) - timedelta(seconds=seconds)
+    assert before <= failed_at <= now()
+
+
+def test_any_error_text_can_be_stored(table):
+    table.add("a1")
+    broker = Broker()
+    broker.send = lambda _: ["\0\ud800\n%s :x" + "\U0001f600" * 5000]
+    table.drain(broker)
+    assert table.rows()[0].error.startswith("\\x00\\ud800\\n%s :x\U0001f600")
+
+
+def test_a_destination_with_ten_failures_is_paused(table):
+    table.add(*TWENTY)
+    table.add("a1", to="audit")
+    assert table.drain(Broker(rejects=TWENTY), batch_size=10).waves == [TWENTY[:10], ["a1"]]
+
+
+@on("sqlite")
+def test_a_destination_with_a_slow_failure_is_paused(table, tune):
+    tune(_SLOW_FAILURE_SECONDS=-1)
+    table.add("a1", "b1", "b2")
+    table.add("c1", "c2", to="audit")
+    assert table.drain(Broker(rejects=["a1"])).received == ["b1", "c1", "c2"]
+
+
+@on("sqlite")
+def test_a_claim_at_a_paused_destination_is_respected(table):
+    table.add(*TWENTY)
+    table.add("a1", claimed_until=FUTURE)
+    table.add("b1", to="audit")
+    assert not table.drain(Broker(rejects=TWENTY)).received
+
+
+@on("sqlite")
+def test_failing_retries_starve_neither_new_messages_nor_other_retries(table):
+    table.add(*TWENTY, **DUE)
+    table.add("a1")
+    assert table.drain(Broker(rejects=TWENTY[:10])).received == ["a1"]
+    table.execute(table.table.update().where(table.table.c.attempts == 2).values(retry_at=PAST + timedelta(days=1)))
+    assert table.drain(Broker(rejects=TWENTY[:10])).received == TWENTY[10:]
+
+
+@on("sqlite")
+def test_a_message_that_makes_the_publisher_raise_is_isolated(table):
+    def raise_for_a1(names):
+        if "a1" in names:
+            raise ValueError
+
+    table.add("a1", "b1")
+    with table.running(Broker(before=raise_for_a1)):
+        wait_until(lambda: table.waiting() == ["a1"])
+
+
+@on("sqlite")
+def test_a_relay_without_a_broker_claims_nothing_and_recovers(table, caplog):
+    def refuse():
+        raise ConnectionError("no broker")
+
+    broker = Broker()
+    with table.running(broker) as health:
+        wait_until(health.check)
+        broker.open = refuse
+        wait_until(lambda: not health.check())
+        table.add("a1")
+        logged = caplog.text.count("no broker")
+        wait_until(lambda: caplog.text.count("no broker") > logged + 1)
+        assert [(stored.claimed_until, stored.failed) for stored in table.rows()] == [(None, None)]
+        del broker.open
+        wait_until(health.check)
+    assert broker.received == ["a1"]
+    assert not broker.is_open
+
+
+@on("postgresql")
+def test_a_connection_that_is_lost_before_the_delete_causes_a_duplicate(table):
+    def disconnect_once(_names):
+        if not broker.received:
+            backends = "pg_stat_activity WHERE datname = current_database() AND application_name = 'relay'"
+            table.execute(sa.text(f"SELECT pg_terminate_backend(pid, 60000) FROM {backends}"))
+            table.execute(table.table.update().values(claimed_until=PAST))
+
+    engine = sa.create_engine(table.engine.url, connect_args={"application_name": "relay"}, poolclass=sa.NullPool)
+    broker = Broker(before=disconnect_once)
+    table.add("a1")
+    with Table(engine).running(broker):
+        wait_until(lambda: not table.waiting())
+    assert broker.received == ["a1", "a1"]
