@@ -44,7 +44,7 @@ def open_database(tmp_path):
     """Provide a function that creates an empty database."""
     with ExitStack() as stack:
 
-        def open_database(on, level, async_driver=None):
+        def open_database(on, level, async_driver=None, **options):
             url = URL.create("sqlite", database=str(tmp_path / "shop.sqlite"))
             if on in SERVERS:
                 create, driver = SERVERS[on]
@@ -52,7 +52,7 @@ def open_database(tmp_path):
                     url = stack.enter_context(create()).set(drivername=driver)
                 except NoServer as error:
                     missing(str(error))
-            return stack.enter_context(closing(Database(url, level, async_driver)))
+            return stack.enter_context(closing(Database(url, level, async_driver, **options)))
 
         yield open_database
 

@@ -13,7 +13,6 @@ from sqlalchemy.util import greenlet_spawn
 from tests.product.interleavings.explorer.access import PRIVATE, classify_statement
 from tests.product.interleavings.explorer.actors import COMMIT, Action, Crash
 
-MAX_ACTORS = 3
 # The package checks for MySQL's storage engine and for Citus once. A pause there would shift a schedule's steps.
 _SENT_ONCE = ("SHOW CREATE TABLE", "SELECT current_setting('citus.version'")
 # Each row has a waiting connection, and one that it waits for.
@@ -44,12 +43,12 @@ class Database:
     With `async_driver`, which must be one for PostgreSQL, the actors get async engines.
     """
 
-    def __init__(self, url, level, async_driver=None):
+    def __init__(self, url, level, async_driver=None, actors=3):
         self.engine = sa.create_engine(url)
         self.name = self.engine.name
         seat_url = url.set(drivername=f"postgresql+{async_driver}") if async_driver else url
         seat_class = AsyncSeat if async_driver else Seat
-        self.seats = [seat_class(seat_url, level) for _ in range(MAX_ACTORS)]
+        self.seats = [seat_class(seat_url, level) for _ in range(actors)]
         self._observer = sa.create_engine(url, isolation_level="AUTOCOMMIT").connect()
         if self.name == "sqlite":
             self._observer.exec_driver_sql(f"PRAGMA journal_mode = {level}")
