@@ -58,9 +58,12 @@ def find_drift(connection: sa.Connection, inbox: Inbox, dialect: Dialect, schema
                 name = f"{schema}.{table.name}" if schema else table.name
                 differences.append(Difference(Drift.MISSING, f"table {name} is missing or not visible to this user"))
                 continue
-            # Without this privilege, a catalog can hide columns that exist.
-            source = sa.table(table.name, schema=schema)
-            connection.execute(sa.select(sa.text("*")).select_from(source).where(sa.false())).close()
+            # Without this privilege, a catalog can hide columns that exist. On the outbox, consumers have only INSERT,
+            # which reveals them too.
+            is_outbox = inbox.outbox_table and table.name == inbox.outbox_table.name
+            if not is_outbox:
+                source = sa.table(table.name, schema=schema)
+                connection.execute(sa.select(sa.text("*")).select_from(source).where(sa.false())).close()
             comparison = _Comparison(inspector, inbox, table, schema)
             if other_table := comparison.other_table():
                 differences.append(other_table)

@@ -84,7 +84,7 @@ def test_create_all_makes_the_table_of_the_revision(where, tmp_path):
     with engine_of(where).connect() as connection:
         context = MigrationContext.configure(connection, opts={"compare_server_default": True})
         changes = compare_metadata(context, models.Base.metadata)
-    assert [change[0] for change in changes if change[0] != "remove_table"] == ["add_index"]
+    assert [change[0] for change in changes] == ["add_index"]
 
 
 @on_each_database
@@ -119,3 +119,27 @@ def test_unsent_message_outlives_other_changes(where, tmp_path):
     where.run(f"ALTER DATABASE {where.owner.database} SET lock_timeout = '5s'")
     verified = tree.inboxgen("verify", SPEC, "--url", where.owner.render_as_string(hide_password=False))
     assert verified.code == 0, verified.output
+
+
+@pytest.mark.parametrize("where", ["postgresql", "mariadb", "mysql"], indirect=True)
+def test_drift_is_found_with_the_privileges_of_a_consumer(where, tmp_path):
+    dialect = Dialect(where.engine)
+    inbox = load_text(tmp_path, WITH_OUTBOX)
+    run(where, create_inbox(inbox, dialect))
+    where.grant("inbox", "SELECT, INSERT")
+    where.grant("orders_outbox", "INSERT")
+    where.run("ALTER TABLE orders_outbox DROP COLUMN error")
+    with create_engine(where.runtime, poolclass=NullPool).connect() as connection:
+        (found,) = find_drift(connection, inbox, dialect, None)
+    assert found.description == "column orders_outbox.error is missing"
+
+
+@pytest.mark.parametrize("where", ["postgresql"], indirect=True)
+def test_outbox_in_a_schema_with_ef_core_names(where, tmp_path):
+    spec = WITH_OUTBOX.replace("sqlite, ", "") + "naming: ef-core\ntable: {schema: Messaging}\n"
+    where.run('CREATE SCHEMA "Messaging"')
+    run(where, create_inbox(load_text(tmp_path, spec), Dialect.POSTGRESQL))
+    assert where.rows('SELECT aggregateid FROM "Messaging"."OrdersOutbox"') == []
+    with engine_of(where).connect() as connection:
+        context = MigrationContext.configure(connection, opts={"include_schemas": True})
+        assert compare_metadata(context, generated(spec).models.Base.metadata) == []
