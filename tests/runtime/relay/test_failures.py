@@ -102,6 +102,8 @@ def test_a_message_that_makes_the_publisher_raise_is_isolated(table):
 
 @on("sqlite")
 def test_a_relay_without_a_broker_claims_nothing_and_recovers(table, caplog):
+    caplog.set_level("INFO")
+
     def refuse():
         raise ConnectionError("no broker")
 
@@ -117,6 +119,7 @@ def test_a_relay_without_a_broker_claims_nothing_and_recovers(table, caplog):
         del broker.open
         wait_until(health.check)
     assert broker.received == ["a1"]
+    assert caplog.messages.count("relay: connected again") == 1
     assert not broker.is_open
 
 

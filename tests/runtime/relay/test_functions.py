@@ -1,8 +1,6 @@
 """The application's own `send`, and `relay_once`."""
 
 import asyncio
-import re
-from smtplib import SMTPDataError
 from threading import Event
 
 import pytest
@@ -11,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 from sqlalchemy.orm import Session
 
 from tests.runtime.relay.conftest import on
-from tests.runtime.relay.table import FUTURE, Table, module
+from tests.runtime.relay.table import FUTURE, PAST, Broker, Table, module
 
 
 def test_send_gets_what_was_published(table):
@@ -58,14 +56,14 @@ def test_an_engine_that_sends_begin_itself_commits(table):
 
 
 @on("sqlite")
-def test_an_error_is_reported_without_the_content_that_it_quotes(table, caplog):
-    def send(message):
-        raise SMTPDataError(554, message.body)
+def test_an_error_is_logged_and_stored(table, caplog):
+    def send(_message):
+        raise ValueError("no such mailbox")
 
-    table.add("secret1")
+    table.add("a1")
     assert table.relay_once(send) == 0
     (stored,) = table.rows()
-    assert re.fullmatch(r"SMTPDataError \(code 554\) at test_functions.py:\d+", stored.error)
+    assert stored.error == "ValueError: no such mailbox"
     assert caplog.messages == [f"relay: cannot send {stored.id} to credits: {stored.error}; will be retried"]
 
 
@@ -77,6 +75,31 @@ def test_a_coroutine_is_not_a_confirmation_in_a_sync_package(table):
     table.add("a1")
     assert table.relay_once(send) == 0
     assert "`api: sync`" in table.rows()[0].error
+
+
+def test_a_session_is_not_a_factory():
+    with pytest.raises(TypeError, match="must be of type sessionmaker"):
+        module("outbox").relay_once(Session(), print)
+
+
+@pytest.mark.parametrize(
+    ("table", "driver"),
+    [
+        ("postgresql", "psycopg2"),
+        ("postgresql", "pg8000"),
+        ("mysql", "mysqldb"),
+        ("mysql", "mysqlconnector"),
+        ("mariadb", "mariadbconnector"),
+    ],
+    indirect=["table"],
+)
+def test_other_drivers(table, driver):
+    engine = sa.create_engine(table.engine.url.set(drivername=f"{table.engine.name}+{driver}"), poolclass=sa.NullPool)
+    table.add("a1", "b1", "a2")
+    table.add("b2", padding=9000)
+    assert Table(engine).drain(Broker(rejects=["a1"])).received == ["b1", "b2"]
+    table.retry_at(PAST)
+    assert Table(engine).drain(Broker()).received == ["a1", "a2"]
 
 
 @pytest.fixture

@@ -4,8 +4,8 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
 from time import monotonic
 
-from ...outbox.failures import describe_failure
 from ...outbox.message import OutgoingMessage
+from ...text import describe
 from . import flavor
 
 Send = Callable[[OutgoingMessage], object]
@@ -43,6 +43,7 @@ class FunctionPublisher:
     async def _try_to_send(self, message: OutgoingMessage) -> str | None:
         try:
             async with self._context():
-                return await flavor.complete(self._send(message))
+                await flavor.complete(self._send(message))
         except Exception as error:
-            return describe_failure(error)
+            return describe(error)
+        return None

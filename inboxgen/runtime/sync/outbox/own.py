@@ -5,8 +5,8 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from time import monotonic
 
-from ...outbox.failures import describe_failure
 from ...outbox.message import OutgoingMessage
+from ...text import describe
 from . import flavor
 
 Send = Callable[[OutgoingMessage], object]
@@ -44,6 +44,7 @@ class FunctionPublisher:
     def _try_to_send(self, message: OutgoingMessage) -> str | None:
         try:
             with self._context():
-                return flavor.complete(self._send(message))
+                flavor.complete(self._send(message))
         except Exception as error:
-            return describe_failure(error)
+            return describe(error)
+        return None

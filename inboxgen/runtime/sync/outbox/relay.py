@@ -15,7 +15,6 @@ from sqlalchemy import Connection, Dialect, Engine
 
 from ...outbox.connections import UnsupportedDatabase, prepare_connection
 from ...outbox.definition import Outbox
-from ...outbox.failures import describe_failure
 from ...outbox.message import CONFIRM_SECONDS
 from ...outbox.store import Store
 from ...outbox.waves import Waves
@@ -118,6 +117,11 @@ class Relay:
         self._reconnect_seconds = min(2 * seconds, _MAX_RECONNECT_SECONDS)
         tasks.wait(self._stop, seconds * uniform(0.5, 1))
 
+    def _end_outage(self) -> None:
+        if self._reconnect_seconds > _MIN_RECONNECT_SECONDS:
+            self._outbox.inbox.log.info("relay: connected again")
+            self._reconnect_seconds = _MIN_RECONNECT_SECONDS
+
     def _poll(self, connection: Connection, health: Health) -> None:
         """Alternate between retries and new messages, so that neither kind starves."""
         store = self._new_store(connection.dialect)
@@ -131,7 +135,7 @@ class Relay:
                     next_retry_poll = started + _RETRY_POLL_SECONDS
             new = self._relay_batch(connection, store, retries=False)
             health.record_poll()
-            self._reconnect_seconds = _MIN_RECONNECT_SECONDS
+            self._end_outage()
             if not retried and not new:
                 rest = min(_IDLE_FACTOR * (monotonic() - started), _MAX_IDLE_SECONDS)
                 tasks.wait(self._stop, max(self._poll_seconds, rest))
@@ -165,7 +169,7 @@ class Relay:
                 errors = self._publisher.send(wave)
             except Exception as error:
                 # If one message is the cause, it must not block the others forever.
-                waves.record(wave, [describe_failure(error)] * len(wave))
+                waves.record(wave, [describe(error)] * len(wave))
                 return
             waves.record(wave, errors)
             if errors.count(None) < len(errors):
@@ -192,6 +196,8 @@ def relay_once(outbox: Outbox, sessions: Factory, send: Send) -> int:
 
     If `send` raises, the error is logged and stored, and the row waits for its retry.
     """
+    if not callable(sessions):
+        raise TypeError(f"sessions must be of type sessionmaker, got {sessions!r}")
     inbox = outbox.inbox
     relay = Relay(outbox, FunctionPublisher(send))
     with open_session(inbox, sessions) as session:
