@@ -270,5 +270,6 @@ def test_a_message_is_published_and_relayed_by_the_golden_statements(engine_url:
     dialect = "mariadb" if getattr(engine.dialect, "is_mariadb", False) else engine.dialect.name
     shown = [sql for sql in golden("outbox", dialect, "statements.sql") if "outbox_outbox" in sql]
     limit = f"LIMIT {core_module(module, 'outbox.relay').BATCH_SIZE}"
+    sent = [sql for sql in sent if "plan_cache_mode" not in sql]  # a setting of the connection
     sent = [sql.replace("LIMIT ?", limit).replace("OFFSET ?", "OFFSET 0") for sql in sent]
     assert set(map(_without_lists, sent)) == set(map(_without_lists, shown))
