@@ -2,7 +2,6 @@
 
 from collections.abc import AsyncGenerator, Callable
 from contextlib import asynccontextmanager
-from functools import partial
 from typing import Any, cast
 
 from sqlalchemy.ext.asyncio import AsyncSession
@@ -60,7 +59,7 @@ async def open_service_session(
 def _default_factory(inbox: Inbox) -> Factory:
     session_class = inbox.session_class() if inbox.session_class else AsyncSession
     # With asyncio, reading an expired attribute raises.
-    return partial(session_class, expire_on_commit=not IS_ASYNC)
+    return lambda: session_class(expire_on_commit=not IS_ASYNC)
 
 
 def _new_session(factory: Factory, outer: AsyncSession) -> AsyncSession:

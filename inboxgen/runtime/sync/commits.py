@@ -3,7 +3,6 @@
 
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
-from functools import partial
 from typing import Any, cast
 
 from sqlalchemy.orm import Session
@@ -61,7 +60,7 @@ def open_service_session(
 def _default_factory(inbox: Inbox) -> Factory:
     session_class = inbox.session_class() if inbox.session_class else Session
     # With asyncio, reading an expired attribute raises.
-    return partial(session_class, expire_on_commit=not IS_ASYNC)
+    return lambda: session_class(expire_on_commit=not IS_ASYNC)
 
 
 def _new_session(factory: Factory, outer: Session) -> Session:
