@@ -86,10 +86,15 @@ command several times: more relays add availability, but not throughput.
     def _load_publisher(self, url: str | None) -> Publisher:
         try:
             return self.new_publisher(url)
-        except ImportError as error:
-            if client := self.arguments.client:
+        except Exception as error:
+            client = self.arguments.client
+            if client is None:  # The import has run the application's code.
+                raise UsageError(
+                    f"cannot import sender.py: {describe(error)}"
+                ) from None
+            if isinstance(error, ImportError):
                 raise client.not_installed(error) from None
-            raise UsageError(f"cannot import sender.py: {error}") from None
+            raise
 
     async def _relay_until_signal(
         self, publisher: Publisher, engine: AsyncEngine, options: Namespace
