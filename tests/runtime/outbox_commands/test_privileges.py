@@ -78,3 +78,10 @@ def test_probe_finds_an_outbox_that_can_lose_messages(outbox):
     run(outbox.engine, [f"ALTER TABLE {name} {change}"])
     (problem,) = findings(outbox, outbox.engine.url, check)
     assert name in problem
+
+
+def test_missing_table(outbox):
+    outbox.table.drop(outbox.engine)
+    result = outbox.run("outbox", "status")
+    assert result.code == 3
+    assert re.search(r"exist\W+Check that the migrations have run.*GRANT with TO", result.err)

@@ -23,7 +23,11 @@ def add_outbox_arguments(parser: ArgumentParser) -> None:
         "action", choices=("status", "drop"), metavar="ACTION", help="status or drop"
     )
     parser.add_argument(
-        "id", nargs="?", type=UUID, metavar="ID", help="an id printed by `status`"
+        "id",
+        nargs="?",
+        type=UUID,
+        metavar="ID",
+        help="a message's id; `status` lists those that fail",
     )
     parser.add_argument(
         "--max-age",
@@ -62,7 +66,7 @@ def check_outbox_arguments(options: Namespace) -> None:
     if has_id and has_age:
         raise UsageError("pass either an ID or --older-than, not both")
     if options.action == "drop" and not (has_id or has_age):
-        raise UsageError("`drop` needs an ID. Run `outbox status` to find it.")
+        raise UsageError("`drop` needs an ID. `outbox status` lists failing messages.")
     if options.prometheus and options.action != "status":
         raise UsageError("--prometheus is an option of `status`")
     if options.body and not has_id:

@@ -2,6 +2,7 @@
 """Connects a command to the database that its options and the spec select."""
 
 import os
+import re
 from argparse import ArgumentParser, Namespace
 from collections.abc import Mapping
 from typing import Any
@@ -22,6 +23,8 @@ from ..application.rebound import Rebound
 from ..sessions import Factory, LazyFactory, engine_of, sessions_for, unscoped
 from .flavor import as_engine
 
+# PostgreSQL points at a place in the statement, which means nothing on one line.
+_ERROR_POSITION = re.compile(r" LINE \d+: .*? \^")
 _APP_USAGE = (
     "Commands connect through the spec's `app.sessions`, unless you pass --url."
 )
@@ -124,7 +127,7 @@ class Connector:
         fault = self.inbox.classifier.diagnose(error)
         if fault is Fault.OTHER and not isinstance(error, exc.DBAPIError):
             return None
-        message = driver_message(error)
+        message = _ERROR_POSITION.sub("", driver_message(error))
         # The classifier only recognizes the consumers' statements, so it can report a
         # missing table as OTHER here.
         may_be_undeployed = fault in (Fault.UNDEPLOYED, Fault.OTHER)
@@ -133,6 +136,8 @@ class Connector:
                 ". Check that the migrations have run and that the database user has "
                 f"the required privileges. {self.grants[dialect]}"
             )
+            if self.grants[dialect]:
+                message += " (end each GRANT with TO and the user's name)"
         return message.strip()
 
     def _example_scheme(self, url: str) -> str:
