@@ -8,8 +8,7 @@ from importlib import import_module
 from inspect import iscoroutine
 from uuid import uuid4
 
-from sqlalchemy import create_engine, func, select, update
-from sqlalchemy.orm import Session
+from sqlalchemy import create_engine, func, insert, select
 
 from inboxgen.runtime.outbox.message import OutgoingMessage
 from tests.brokers.contract.packages import Variant, package_for
@@ -93,10 +92,10 @@ class Sender:
         writing = import_module(f"{self._package}._core.outbox.writing")
         message = import_module(f"{self._package}.messages").Noted(id=name, behavior=None)
         row = writing.build_row(self._outbox, message, message_id, None)
-        with Session(self._engine) as session, session.begin():
-            writing.insert_row(session, self._outbox, row)
-            # The package is shared, but each test has a destination of its own.
-            session.execute(update(self._outbox.table).values(aggregatetype=self._destination))
+        # The package is shared, but each test has a destination of its own.
+        row |= {"aggregatetype": self._destination, "created_at": func.now()}
+        with self._engine.begin() as connection:
+            connection.execute(insert(self._outbox.table).values(row))
 
     def start_relay(self, *options):
         receiver = self._receiver

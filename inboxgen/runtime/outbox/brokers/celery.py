@@ -67,7 +67,7 @@ class CeleryPublisher:
             self._discard_connection()
             cause = error.__cause__ or error  # Celery wraps some of the client's errors
             is_rejected = isinstance(cause, amqp_errors.MessageNacked)
-            return [REJECTED if is_rejected else describe(error)]
+            return [REJECTED if is_rejected else describe(cause)]
         return [None]
 
     def close(self) -> None:
