@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from contextlib import suppress
 from importlib import import_module
+from logging import Logger
 from typing import Any
 
 from ...deliveries.decisions import Unusable
@@ -28,14 +29,17 @@ celery_tasks: Any = import_module("celery.app.task")
 class CeleryPublisher:
     """Sends the task that a message's destination names, with the message's id.
 
-    `url` replaces the broker URL of `app`.
+    `url` replaces the broker URL of `app`. `log` gets a warning about each task that
+    `app` lacks.
     """
 
-    def __init__(self, url: str | None, app: Any) -> None:
+    def __init__(self, url: str | None, app: Any, log: Logger | None = None) -> None:
         if not url and not app.conf.broker_write_url:
             raise Unusable("the Celery app has no broker_url. Set it, or pass --broker")
         self._url = url
         self._app = app
+        self._log = log
+        self._unknown_tasks: set[str] = set()
         self._connection: Any = None
         self._reserved_headers = _reserved_headers(app)
 
@@ -104,7 +108,19 @@ class CeleryPublisher:
         if message.to in self._app.tasks:
             self._app.tasks[message.to].apply_async(**options)
         else:
+            self._warn_of_unknown_task(message.to)
             self._app.send_task(message.to, **options)
+
+    def _warn_of_unknown_task(self, name: str) -> None:
+        if self._log is None or name in self._unknown_tasks:
+            return
+        self._unknown_tasks.add(name)
+        self._log.warning(
+            "relay: outbox.celery_app has no task %r. It is sent anyway, but a worker "
+            "discards a task that it does not know. Unless another service has this "
+            "task, correct `to` in the spec.",
+            name,
+        )
 
 
 def _reserved_headers(app: Any) -> set[str]:
