@@ -2,6 +2,7 @@
 """The definition of the app_async inbox, and the results of its deliveries."""
 
 from collections.abc import Awaitable, Callable
+from contextlib import AbstractAsyncContextManager
 from enum import Enum
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
@@ -9,8 +10,9 @@ from sqlalchemy.ext.asyncio import AsyncSession
 
 from ._core.aio.application.context import AppContext
 from ._core.aio.application.named_sessions import lazy_session_class, lazy_sessions
+from ._core.aio.commits import open_service_session, register_callback
 from ._core.aio.consume import Marking
-from ._core.aio.sessions import LazyFactory
+from ._core.aio.sessions import AnySession, Factory, LazyFactory
 from ._core.definition import Inbox
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
@@ -88,3 +90,23 @@ async def consume(
     """Run `handler` unless a consumer of this name has processed the message."""
     marking: Marking[AppSession, object] = Marking(INBOX, sessions, consumer, key)
     return as_handled(await marking.consume(message, handler))
+
+
+def after_commit(session: AnySession, callback: Callable[[], object]) -> None:
+    """Call `callback` after the session's transaction has really committed.
+
+    A rollback, also of the current savepoint, drops it. Its failure is only logged, and
+    a crash loses it. Raises AtomicityError if the session cannot see the COMMIT.
+    """
+    register_callback(INBOX, session, callback)
+
+
+def service_session(
+    session: AnySession, factory: Factory | None = None
+) -> AbstractAsyncContextManager[AppSession]:
+    """Open a session whose `commit()` only releases a savepoint inside `session`.
+
+    `factory` creates it. If that is a scoped session, it refers to the new session
+    until the `with` statement ends.
+    """
+    return open_service_session(INBOX, session, factory)

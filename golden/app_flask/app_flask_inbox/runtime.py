@@ -2,6 +2,7 @@
 """The definition of the app_flask inbox, and the results of its deliveries."""
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from enum import Enum
 from typing import NamedTuple, TypeVar
 
@@ -15,8 +16,9 @@ from ._core.guards.sqlite import GuardedSQLite
 from ._core.outcomes import Report
 from ._core.sync.application.context import AppContext
 from ._core.sync.application.named_sessions import lazy_sessions
+from ._core.sync.commits import open_service_session, register_callback
 from ._core.sync.consume import Marking
-from ._core.sync.sessions import LazyFactory
+from ._core.sync.sessions import AnySession, Factory, LazyFactory
 from .classifier import CLASSIFIER
 from .key import MessageKey
 from .models import Marker
@@ -78,3 +80,23 @@ def consume(
     """Run `handler` unless a consumer of this name has processed the message."""
     marking: Marking[Session, object] = Marking(INBOX, sessions, consumer, key)
     return as_handled(marking.consume(message, handler))
+
+
+def after_commit(session: AnySession, callback: Callable[[], object]) -> None:
+    """Call `callback` after the session's transaction has really committed.
+
+    A rollback, also of the current savepoint, drops it. Its failure is only logged, and
+    a crash loses it. Raises AtomicityError if the session cannot see the COMMIT.
+    """
+    register_callback(INBOX, session, callback)
+
+
+def service_session(
+    session: AnySession, factory: Factory | None = None
+) -> AbstractContextManager[Session]:
+    """Open a session whose `commit()` only releases a savepoint inside `session`.
+
+    `factory` creates it. If that is a scoped session, it refers to the new session
+    until the `with` statement ends.
+    """
+    return open_service_session(INBOX, session, factory)

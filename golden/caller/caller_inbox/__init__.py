@@ -16,6 +16,7 @@ from .consumers import deduplicate_credit
 from .key import MessageKey
 from .models import Marker
 from .operations.purge import Purged, purge
+from .runtime import after_commit, service_session
 
 __all__ = [
     "AtomicityError",
@@ -24,7 +25,9 @@ __all__ = [
     "Purged",
     "RefusedWithoutMarker",
     "Verdict",
+    "after_commit",
     "classify",
     "deduplicate_credit",
     "purge",
+    "service_session",
 ]

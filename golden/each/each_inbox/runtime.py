@@ -2,13 +2,16 @@
 """The definition of the each inbox, and the results of its deliveries."""
 
 from collections.abc import Awaitable, Callable
+from contextlib import AbstractAsyncContextManager
 from datetime import timedelta
 from enum import Enum
 from typing import NamedTuple, TypeVar
 
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 
+from ._core.aio.commits import open_service_session, register_callback
 from ._core.aio.consume import Marking
+from ._core.aio.sessions import AnySession, Factory
 from ._core.definition import Inbox
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
@@ -88,3 +91,23 @@ async def consume(
     """Run `handler` unless a consumer of this name has processed the message."""
     marking: Marking[AsyncSession, object] = Marking(INBOX, sessions, consumer, key)
     return as_handled(await marking.consume(message, handler))
+
+
+def after_commit(session: AnySession, callback: Callable[[], object]) -> None:
+    """Call `callback` after the session's transaction has really committed.
+
+    A rollback, also of the current savepoint, drops it. Its failure is only logged, and
+    a crash loses it. Raises AtomicityError if the session cannot see the COMMIT.
+    """
+    register_callback(INBOX, session, callback)
+
+
+def service_session(
+    session: AnySession, factory: Factory | None = None
+) -> AbstractAsyncContextManager[AsyncSession]:
+    """Open a session whose `commit()` only releases a savepoint inside `session`.
+
+    `factory` creates it. If that is a scoped session, it refers to the new session
+    until the `with` statement ends.
+    """
+    return open_service_session(INBOX, session, factory)

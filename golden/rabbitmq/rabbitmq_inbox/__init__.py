@@ -25,6 +25,8 @@ from .runtime import (
     Outcome,
     PermanentFailure,
     RefusedWithoutMarker,
+    after_commit,
+    service_session,
 )
 
 __all__ = [
@@ -38,11 +40,13 @@ __all__ = [
     "PermanentFailure",
     "RefusedWithoutMarker",
     "Verdict",
+    "after_commit",
     "classify",
     "consume_credit",
     "consume_email",
     "note_delivery",
     "record_failure",
+    "service_session",
 ]
 
 # Handled is a named tuple, but existing programs also use it as a dataclass. This lets

@@ -22,6 +22,8 @@ from .runtime import (
     Outcome,
     PermanentFailure,
     RefusedWithoutMarker,
+    after_commit,
+    service_session,
 )
 
 __all__ = [
@@ -33,9 +35,11 @@ __all__ = [
     "PermanentFailure",
     "RefusedWithoutMarker",
     "Verdict",
+    "after_commit",
     "classify",
     "consume_credit",
     "consume_email",
+    "service_session",
 ]
 
 # Handled is a named tuple, but existing programs also use it as a dataclass. This lets

@@ -1,0 +1,52 @@
+-- Migrate first, then deploy the code. This revision creates the inbox.
+--
+-- Stop the consumers before a downgrade.
+--
+-- Writers are blocked until the commit.
+--
+-- Each row is a marker: it records that a consumer has processed a message. Keep it for as long as the message
+-- can be redelivered, or the message may be processed twice.
+-- id: a surrogate key that keeps inserts sequential. The unique key rejects duplicates.
+-- processed_at: equal to received_at, or for an external effect NULL until it completes.
+-- message_id: a UUID as its 32 hex digits.
+--
+-- The consumers need write access to the database file and its directory.
+--
+-- Run with `sqlite3 DATABASE < FILE`. Do not paste it into a prompt, which continues after an error.
+-- This script does not update Alembic's version. Afterwards, run `alembic stamp e243874bb863`.
+
+-- Delete the next line for a client other than sqlite3.
+.bail on
+
+BEGIN IMMEDIATE;
+
+CREATE TABLE "inbox" (
+    "id" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT,
+    "message_id" CHAR(32) NOT NULL,
+    "consumer" VARCHAR(200) COLLATE "BINARY" NOT NULL,
+    "received_at" DATETIME NOT NULL,
+    "processed_at" DATETIME
+);
+
+CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer");
+
+CREATE TABLE "outbox_caller_outbox" (
+    "seq" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT,
+    "id" VARCHAR(36) NOT NULL,
+    "aggregatetype" VARCHAR(255) COLLATE "BINARY" NOT NULL,
+    "aggregateid" VARCHAR(255) COLLATE "BINARY",
+    "type" VARCHAR(255) COLLATE "BINARY" NOT NULL,
+    "payload" TEXT NOT NULL,
+    "headers" TEXT,
+    "created_at" DATETIME NOT NULL,
+    "claimed_until" DATETIME,
+    "retry_at" DATETIME,
+    "failed" BIGINT,
+    "attempts" BIGINT,
+    "error" VARCHAR(4000) COLLATE "BINARY"
+);
+
+CREATE INDEX "ix_outbox_caller_outbox_failed" ON "outbox_caller_outbox" ("aggregateid", "retry_at")
+    WHERE "retry_at" IS NOT NULL;
+
+COMMIT;
