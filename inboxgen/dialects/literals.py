@@ -26,7 +26,7 @@ def stored(key: KeyType, value: str) -> int | UUID | bytes | str:
             return value.encode()
         case Kind.DIGEST:
             return hashlib.sha256(value.encode()).digest()
-        case Kind.STRING | Kind.ASCII | Kind.WORD | Kind.TEXT | Kind.LONG_TEXT | Kind.INSTANT:
+        case _:
             return value
 
 
