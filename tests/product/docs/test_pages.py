@@ -22,6 +22,8 @@ def example_specs():
             continue  # The error reference shows invalid specs on purpose.
         spec = ""
         for number, snippet in enumerate(snippets(page, "yaml")):
+            if snippet.startswith("groups:"):
+                continue  # Prometheus rules
             spec = spec + snippet if snippet.startswith("# Add to") else snippet
             yield pytest.param(spec, id=f"{page}-{number}")
 

@@ -101,11 +101,11 @@ class Shop:
 
 @pytest.fixture
 def open_shop(sqlite_url, monkeypatch):
-    """Provide a function that opens an example, or else the package with every field type."""
+    """Provide a function that opens an example, or else the package of `spec`."""
     shops = []
 
-    def open_one(example=None, url=sqlite_url):
-        shops.append(Shop(package(example) if example else generated(EVERY_TYPE), url, monkeypatch))
+    def open_one(example=None, url=sqlite_url, spec=EVERY_TYPE):
+        shops.append(Shop(package(example) if example else generated(spec), url, monkeypatch))
         return shops[-1]
 
     yield open_one
