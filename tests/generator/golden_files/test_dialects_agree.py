@@ -106,8 +106,8 @@ def expected_table(of: Inbox, dialect: Dialect) -> Table:
 
 def expected_side_tables(of: Inbox, dialect: Dialect) -> tuple[Table, ...]:
     """Return the expected side tables."""
-    versions = (expected_versions(of, dialect),) if of.versions else ()
-    return (expected_letters(of, dialect), *versions) if of.letters else versions
+    tables = ((of.letters, expected_letters), (of.versions, expected_versions), (of.outbox, expected_outbox))
+    return tuple(expected(of, dialect) for is_enabled, expected in tables if is_enabled)
 
 
 def expected_versions(of: Inbox, dialect: Dialect) -> Table:
@@ -159,6 +159,32 @@ def expected_letters(of: Inbox, dialect: Dialect) -> Table:
     primary = Key("" if dialect is SQLITE else f"pk_{name}", "primary", ("id",))
     unique = Key(f"uq_{name}_identity", "constraint", ("identity",))
     return Table(of.table.schema or "", name, columns, (primary, unique), engine)
+
+
+def expected_outbox(of: Inbox, dialect: Dialect) -> Table:
+    """Return the expected outbox table."""
+    ascii_json = "VARCHAR(MAX)" if dialect is MSSQL else LONG_TEXT[dialect]
+    columns = (
+        Column("seq", "INT" if dialect is SQLITE else "BIGINT", nullable=False, identity=True),
+        Column("id", "UUID" if dialect is POSTGRESQL else "VARCHAR(36)", nullable=False),
+        text(Kind.STRING, 255, "aggregatetype", dialect),
+        replace(text(Kind.STRING, 255, "aggregateid", dialect), nullable=True),
+        text(Kind.STRING, 255, "type", dialect),
+        Column("payload", ascii_json, nullable=False),
+        Column("headers", ascii_json, nullable=True),
+        Column("created_at", INSTANT[dialect], nullable=False),
+        Column("claimed_until", INSTANT[dialect], nullable=True),
+        Column("retry_at", INSTANT[dialect], nullable=True),
+        Column("failed", "BIGINT", nullable=True),
+        Column("attempts", "BIGINT", nullable=True),
+        replace(text(Kind.STRING, 4000, "error", dialect), nullable=True),
+    )
+    name = f"{of.name}_outbox"
+    engine = "InnoDB" if dialect in MYSQL_DIALECTS else ""
+    primary = Key("" if dialect is SQLITE else f"pk_{name}", "primary", ("seq",))
+    indexed = ("aggregateid", "retry_at") if dialect in (POSTGRESQL, SQLITE) else ("failed", "aggregateid")
+    failed = Key(f"ix_{name}_failed", "non-unique", indexed)
+    return Table(of.table.schema or "", name, columns, (primary, failed), engine)
 
 
 # Parsers disagree on these statements, so they are compared as text.

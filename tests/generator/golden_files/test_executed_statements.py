@@ -10,7 +10,7 @@ from typing import Any
 from uuid import uuid4
 
 import pytest
-from sqlalchemy import URL, ClauseElement, create_engine, event
+from sqlalchemy import URL, ClauseElement, create_engine, create_mock_engine, event
 from sqlalchemy.orm import sessionmaker
 from sqlalchemy.schema import CreateIndex, CreateTable, SetTableComment
 
@@ -54,6 +54,8 @@ def test_the_models_create_the_golden_schema(example: str, dialect: str) -> None
     made = golden(example, dialect, "schema.sql")
     created = []
     for table in package(example).models.Base.metadata.tables.values():
+        # The outbox's model chooses its index when the table is created.
+        table.create(create_mock_engine(f"{dialect}://", lambda *_: None))
         indexes = sorted(table.indexes, key=lambda index: not index.unique)
         ddl = [compiled(element, dialect) for element in (CreateTable(table), *map(CreateIndex, indexes))]
         if dialect == Dialect.POSTGRESQL and table.comment:
