@@ -14,6 +14,11 @@ CORE_FOLDER = "_core"
 # Every copy has this file, which tells it apart from a user's folder of the same name.
 CORE_ATTRIBUTES = f"{CORE_FOLDER}/.gitattributes"
 
+# With `runtime: library`: the runtime's import name, its distribution, and the generated module that checks it.
+RUNTIME_PACKAGE = "inboxgen_runtime"
+RUNTIME_DISTRIBUTION = "inboxgen-runtime"
+REQUIRES_MODULE = "_requires.py"
+
 
 def shorten(name: str, max_bytes: int = MAX_IDENTIFIER_BYTES) -> str:
     """Truncate a name longer than `max_bytes` in UTF-8, ending it with a hash so that it stays unique."""

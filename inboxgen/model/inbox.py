@@ -161,6 +161,7 @@ class Inbox:
         own_decoder: The user's code decodes message bodies.
         max_retry_age: How long a message is retried after failures that do not count towards `max_failures`.
         caller_transaction: The application begins and commits the transaction, so there are no handlers.
+        installed_runtime: The package imports `inboxgen_runtime`, and has no `_core` folder.
         mssql_online: New revisions build indexes online on SQL Server.
         history: What earlier specs have left in the database, derived from the lock file.
         missing_upgrades: Keys of `SCHEMA_UPGRADES`, derived from the lock file. Upgrades are missing only in the
@@ -197,6 +198,7 @@ class Inbox:
     limits: Limits = DEFAULT_LIMITS
     layout: Layout = DEFAULT_LAYOUT
     caller_transaction: bool = False
+    installed_runtime: bool = False
     app: App | None = None
     mssql_online: bool = False
     seed: Seed | None = None

@@ -60,6 +60,7 @@ def build(spec: Spec, report: Report, file_name: str) -> Inbox:
         max_retry_age=dead_letters.max_retry_age(spec, report),
         transport=transport.transport(spec, report),
         caller_transaction=spec.transaction == "caller",
+        installed_runtime=spec.runtime == "library",
         mssql_online=bool(spec.mssql and spec.mssql.online),
         telemetry=spec.telemetry,
         app=app(spec, report),

@@ -9,7 +9,7 @@ from inboxgen.dialects import DATABASES
 from inboxgen.dialects.drivers import DRIVERS, supported_drivers
 from inboxgen.model import Api, Dialect, Migrations
 from inboxgen.model.inbox import Layout
-from inboxgen.names import snake_case
+from inboxgen.names import RUNTIME_PACKAGE, snake_case
 from inboxgen.spec.paths import absolute, is_module_name, parent_package, relative, repository_root, stays_inside
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.shape import Spec
@@ -102,6 +102,7 @@ def package(spec: Spec, report: Report) -> PurePosixPath:
         return PurePosixPath(f"{snake_case(spec.inbox)}_inbox")
     loc = ("package",)
     path = PurePosixPath(spec.package)
+    shadows_runtime = spec.runtime == "library" and path.name.lower() == RUNTIME_PACKAGE
     if _check_path(spec.package, loc, report):
         if not is_module_name(path.name):
             report.value(
@@ -114,7 +115,7 @@ def package(spec: Spec, report: Report) -> PurePosixPath:
                     else "end the path with a Python identifier that is not a keyword"
                 ),
             )
-        elif path.name.lower() in _RESERVED_PACKAGES or path.parts[0].lower() == "golden":
+        elif path.name.lower() in _RESERVED_PACKAGES or shadows_runtime or path.parts[0].lower() == "golden":
             report.value(
                 loc,
                 "E324",

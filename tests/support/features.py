@@ -6,17 +6,18 @@ With `api: async`, a result must be awaited.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from importlib import import_module
 from inspect import iscoroutinefunction
 from types import ModuleType
 from typing import Any
+
+from tests.support.library import runtime_module
 
 Handler = Callable[..., Any]
 
 
 def core_module(package: ModuleType, name: str) -> ModuleType:
-    """Import a module from the package's copy of `aio/` or `sync/`."""
-    return import_module(f"{package.__name__}._core.{'aio' if _is_async(package) else 'sync'}.{name}")
+    """Import a module from `aio/` or `sync/` of the package's runtime."""
+    return runtime_module(package, f"{'aio' if _is_async(package) else 'sync'}.{name}")
 
 
 def find_marker(package: ModuleType, sessions: Any, consumer: str, key: Any) -> Any:

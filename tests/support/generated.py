@@ -22,6 +22,7 @@ from sqlalchemy import Executable
 
 from inboxgen.spec import load
 from inboxgen.targets.package import package_files
+from tests.support.library import install_runtime
 
 ROOT = Path(__file__).parents[2]
 
@@ -84,9 +85,10 @@ def _rendered(spec: str, legacy: tuple[str, ...] = ()) -> tuple[tuple[str, str],
 
 @cache
 def packages_folder() -> Path:
-    """Return the directory of the packages, which is on the import path."""
+    """Return the directory of the packages and the installed runtime, which is on the import path."""
     folder = Path(tempfile.mkdtemp(prefix="inboxgen-generated-"))
     atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    install_runtime(folder)
     sys.path.append(str(folder))
     return folder
 

@@ -6,6 +6,8 @@ from typing import TYPE_CHECKING, Any
 
 from inboxgen.brokers import client_of
 from inboxgen.model import FileKind, Inbox, OutboxBroker, RenderedFile
+from inboxgen.names import REQUIRES_MODULE, RUNTIME_DISTRIBUTION
+from inboxgen.runtime.version import exact_version
 from inboxgen.targets.package import external, operations
 from inboxgen.targets.package.batches import BatchesContext
 from inboxgen.targets.package.caller import caller_modules
@@ -52,12 +54,20 @@ def package_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
         kind: {f"{module}.py": _render_module(module, shared, context) for module, context in modules.items()}
         for kind, modules in modules_by_kind.items()
     }
-    texts_by_kind[FileKind.GENERATED] |= core_files(texts_by_kind[FileKind.GENERATED])
+    texts_by_kind[FileKind.GENERATED] |= _runtime_files(inbox, texts_by_kind[FileKind.GENERATED])
     return tuple(
         RenderedFile(f"{inbox.package}/{path}", text, kind)
         for kind, texts in texts_by_kind.items()
         for path, text in texts.items()
     )
+
+
+def _runtime_files(inbox: Inbox, modules: dict[str, str]) -> dict[str, str]:
+    """Return the copy of the runtime that `modules` need, or the module that checks the installed one."""
+    if not inbox.installed_runtime:
+        return core_files(modules)
+    check = render("package/_requires.py.j2", inbox=inbox, distribution=RUNTIME_DISTRIBUTION, version=exact_version())
+    return {REQUIRES_MODULE: check}
 
 
 def _generated_modules(inbox: Inbox) -> dict[str, Context]:

@@ -12,6 +12,7 @@ from jinja2 import BaseLoader, Environment, FileSystemLoader, PackageLoader, Str
 from inboxgen.model import Api, Inbox
 from inboxgen.targets.rendering.compiled import compiled_templates
 from inboxgen.targets.rendering.formatting import format_python
+from inboxgen.targets.rendering.library_imports import with_library_imports
 from inboxgen.targets.rendering.sync_variant import AsyncVariant, SyncVariant
 
 if TYPE_CHECKING:
@@ -28,6 +29,8 @@ def render(template: str, context: DataclassInstance | None = None, /, *, inbox:
         variables |= template_variables(context)
     text = _environment(inbox.api).get_template(template).render(variables, inbox=inbox)
     if template.endswith(".py.j2"):
+        if inbox.installed_runtime:
+            text = with_library_imports(text, inbox.module)
         return format_python(text, inbox.python, inbox.module)
     return text
 

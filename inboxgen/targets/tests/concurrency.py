@@ -55,6 +55,8 @@ def concurrency_test_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
     """Render `tests/test_<package>.py`, and copy the runtime modules that it imports."""
     template = "caller" if inbox.caller_transaction else "concurrency"
     text = render(f"tests/{template}.py.j2", ConcurrencyContext(inbox), inbox=inbox)
+    if inbox.installed_runtime:
+        return (RenderedFile(inbox.test_path, text, FileKind.GENERATED),)
     copies = core_files({"test.py": text.replace(f"from {inbox.module}.", "from .")})
     texts = {inbox.test_path: text, **{f"{inbox.package}/{path}": copy for path, copy in copies.items()}}
     return tuple(RenderedFile(path, text, FileKind.GENERATED) for path, text in texts.items())

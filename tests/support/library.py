@@ -1,0 +1,34 @@
+"""Make `inboxgen_runtime` importable without pip, for packages with `runtime: library`."""
+
+from __future__ import annotations
+
+from importlib import import_module
+from pathlib import Path
+from types import ModuleType
+
+from inboxgen.names import CORE_FOLDER, RUNTIME_DISTRIBUTION, RUNTIME_PACKAGE
+from inboxgen.runtime.version import exact_version
+from inboxgen.targets.package.core import RUNTIME
+from tests.support.shared_folders import shared_folder
+
+LIBRARY = "runtime: library\n"
+
+
+def install_runtime(folder: Path, version: str | None = None) -> None:
+    """Put the runtime and its metadata into `folder`. The package is a link to the source, so do not modify it."""
+    version = version or exact_version()
+    metadata = folder / f"{RUNTIME_PACKAGE}-{version}.dist-info" / "METADATA"
+    metadata.parent.mkdir(parents=True)
+    metadata.write_text(f"Metadata-Version: 2.1\nName: {RUNTIME_DISTRIBUTION}\nVersion: {version}\n")
+    (folder / RUNTIME_PACKAGE).symlink_to(RUNTIME, target_is_directory=True)
+
+
+def runtime_folder() -> Path:
+    """Return a folder for the import path that has only the runtime."""
+    return shared_folder(".runtime", install_runtime)
+
+
+def runtime_module(package: ModuleType, name: str) -> ModuleType:
+    """Import a module of the runtime that `package` uses, whether it is installed or copied."""
+    runtime = RUNTIME_PACKAGE if hasattr(package, "_requires") else f"{package.__name__}.{CORE_FOLDER}"
+    return import_module(f"{runtime}.{name}")
