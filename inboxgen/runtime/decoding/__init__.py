@@ -4,3 +4,20 @@ A `Format` splits a `Delivery` into `Item`s, one for each message. An item gives
 `Value` at which each path of the spec starts, and `field_types` converts those values.
 The generated `decoding` module joins these parts in a `Decoder` for the layers above.
 """
+
+from typing import Any
+
+
+class Undecodable(ValueError):
+    """The message is malformed. Retrying cannot help, so dead-letter it."""
+
+    # Dead letters store the qualified name of their error's class: the public one.
+    # In an installed runtime, it is this package, so pickle finds the class there too.
+    __module__ = __name__.replace("._core.", ".")
+
+    path = ""  # The path that failed, if the error is about one value.
+    found: object = None  # That value. The error's text omits it, because it is logged.
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        # The user's decoder can return values that cannot be pickled.
+        return type(self), self.args, vars(self) | {"found": None}

@@ -1,22 +1,24 @@
 """The errors that decoding raises."""
 
 import re
+from typing import Any
 
-
-class Undecodable(ValueError):
-    """The message is malformed. Retrying cannot help, so dead-letter it."""
-
-    # Dead letters store the qualified name of their error's class: the public one.
-    __module__ = __name__.removesuffix(".errors").replace("._core.", ".")
-
-    path = ""  # The path that failed, if the error is about one value.
-    found: object = None  # That value. The error's text omits it, because it is logged.
+from . import Undecodable as Undecodable
 
 
 class TooLarge(Undecodable):
     """The delivery exceeds a limit on its decompressed size or its number of items."""
 
     __module__ = f"{Undecodable.__module__}.errors"  # as in existing dead letters
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        # pickle would look for the class in `__module__`, which may not exist.
+        _, arguments, state = super().__reduce__()
+        return _unpickle_too_large, arguments, state
+
+
+def _unpickle_too_large(*arguments: object) -> TooLarge:
+    return TooLarge(*arguments)
 
 
 def user_error_text(error: Exception) -> str:
