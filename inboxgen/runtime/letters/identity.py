@@ -1,17 +1,36 @@
 """Decides which deliveries share a row of the dead-letter table."""
 
+import re
 from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import Protocol
 
 from ..definition import Key
-from .body_counter import BodyCounter
 from .headers import producer_headers, write_headers
 from .keys import identify
 from .shared_bodies import PREFIX_LENGTH
 
 _Headers = Mapping[str, object]
 _Parts = Mapping[str, object]
+
+_MAX_EARLIER_BODIES = 100
+
+
+class BodyCounter:
+    """A number in a JSON body, which a producer changes when it resends a message."""
+
+    def __init__(self, field: str) -> None:
+        self._pattern = re.compile(rb'("%b"\s*:\s*)([0-9]{1,9})' % field.encode())
+
+    def remove(self, body: bytes) -> bytes:
+        """Return the part of a body that is the same in every delivery."""
+        return self._pattern.sub(rb"\1", body, count=1)
+
+    def earlier_bodies(self, body: bytes) -> Iterator[bytes]:
+        """Yield the body with each lower number, latest first."""
+        if counter := self._pattern.search(body):
+            for number in reversed(range(min(int(counter[2]), _MAX_EARLIER_BODIES))):
+                yield self._pattern.sub(rb"\g<1>%d" % number, body, count=1)
 
 
 class SubstituteKey(Protocol):

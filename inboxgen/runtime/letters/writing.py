@@ -11,12 +11,16 @@ from .headers import changed_headers
 from .letter import Letter, Row, Values, broke_atomicity, has_body
 from .lookup import take_row
 from .shared_bodies import share_body
-from .size_limit import fits
 from .status import TOO_LARGE, WORKER_CRASHED, LetterStatus, Transition
 from .store import DeadLetters
 from .table import LetterTable
 
 _K = TypeVar("_K", bound=Key)
+
+# In bytes. PostgreSQL and SQLite accept no more than about this in one row.
+_MAX_STATEMENT_SIZE = 1_000_000_000
+_SMALL_STATEMENT_SIZE = 1_000_000  # below every default of max_allowed_packet
+_STATEMENT_OVERHEAD = 32_000  # allows for the SQL and the error's text
 
 
 def write_letter(
@@ -116,7 +120,7 @@ def _content_to_write(
     elif row is not None and has_body(row):
         return values, True
     values |= letter.content
-    if fits(connection, letter):
+    if _fits(connection, letter):
         return values, True
     return values | _no_content(letters), False
 
@@ -127,6 +131,20 @@ def _has_other_metadata(letters: DeadLetters[_K], row: Row, letter: Letter) -> b
     if letters.header_reader and letters.header_reader.paths_differ(row, letter):
         return True
     return bool(changed_headers(row, letter.raw_headers))
+
+
+def _fits(connection: sa.Connection, letter: Letter) -> bool:
+    """Return whether one statement can carry the message."""
+    values = letter.content.values()
+    length = sum(len(value) for value in values if isinstance(value, str | bytes))
+    size = 2 * length + _STATEMENT_OVERHEAD  # a driver may escape every byte
+    if size > _SMALL_STATEMENT_SIZE and connection.dialect.name in ("mysql", "mariadb"):
+        # A larger packet ends the connection, which would look like an outage.
+        limit: int = connection.exec_driver_sql(
+            "SELECT @@max_allowed_packet"
+        ).scalar_one()
+        return size <= limit
+    return size <= _MAX_STATEMENT_SIZE
 
 
 def _no_content(letters: LetterTable) -> Values:

@@ -1,7 +1,8 @@
-"""Runs a message that may have crashed a worker while no other handler runs.
+"""Attributes a worker's crashes to the message that caused them.
 
-Another crash can then be attributed to that message. Waiting is done by polling, which
-keeps the usual case, without a suspect, free of signaling between the loops.
+A message that may have crashed a worker runs while no other handler does, so another
+crash is its own. Waiting is done by polling, which keeps the usual case, without a
+suspect, free of signaling between the loops.
 """
 
 import time
@@ -9,9 +10,16 @@ from math import inf
 from threading import Lock
 from typing import NamedTuple
 
+from ..decoding.delivery import Delivery
+from ..deliveries.counters import failures_of
+from ..deliveries.settings import DeliverySettings
+from .protocol import Message, Raw
+
 # A handler that runs for longer is no longer waited for: it may never return.
 MAX_WAIT_SECONDS = 30
 CHECK_SECONDS = 0.01
+# Another message's crash adds one delivery, and the release before its retry another.
+_BYSTANDER_DELIVERIES = 2
 
 
 class _Place(NamedTuple):
@@ -99,3 +107,25 @@ class Isolation:
 
     def _is_taken_from(self, loop: object) -> bool:
         return self._owner not in (None, loop) and time.monotonic() < self._turn_ends
+
+
+def with_own_crashes(
+    message: Message[Raw], settings: DeliverySettings, *, counts_exactly: bool
+) -> Delivery:
+    """Return the delivery, with only those crashes that count against it.
+
+    `counts_exactly` says that the receiver's counts never include another's crash.
+    """
+    delivery = message.delivery
+    if settings.has_table:
+        if message.is_suspect and not delivery.lost:
+            # The dead-letter table counts in advance, but only for a redelivery.
+            return delivery._replace(lost=1)
+        return delivery
+    if not delivery.lost or counts_exactly or message.has_exact_count:
+        return delivery
+    # The broker's count may include crashes that other messages caused.
+    last_attempt = settings.max_failures - 1 - failures_of(delivery._replace(lost=0))
+    if 0 <= last_attempt < delivery.lost <= last_attempt + _BYSTANDER_DELIVERIES:
+        return delivery._replace(lost=last_attempt)
+    return delivery

@@ -53,7 +53,7 @@ def test_raw_output_is_not_written_to_a_terminal(harness_on, call, monkeypatch):
 
 def test_a_body_that_was_too_large_is_neither_exported_nor_replayed(harness_on, call, monkeypatch):
     harness = harness_on("sqlite")
-    monkeypatch.setattr(f"{harness.package.__name__}._core.letters.size_limit._MAX_STATEMENT_SIZE", 1)
+    monkeypatch.setattr(f"{harness.package.__name__}._core.letters.writing._MAX_STATEMENT_SIZE", 1)
     failure = harness.record(harness.package.PermanentFailure())
     assert failure.exhausted
     harness.id, harness.body = "", b""  # Such a row has neither.

@@ -151,7 +151,7 @@ def test_a_framework_retries_a_message_that_the_table_cannot_hold(start, monkeyp
     delivery = service.package.delivery({"id": "a"})
     service.errors["a"] = service.package.runtime.PermanentFailure()
     with monkeypatch.context() as patch:
-        patch.setattr(service.package.core("letters.size_limit"), "_MAX_STATEMENT_SIZE", 1)
+        patch.setattr(service.package.core("letters.writing"), "_MAX_STATEMENT_SIZE", 1)
         (decision,) = service.decide("single", delivery)
     assert decision.action.name == "RETRY"
     assert decision.delay > 0

@@ -4,9 +4,8 @@ from argparse import ArgumentParser, Namespace
 from functools import partial
 
 from ...commands.outbox.arguments import add_outbox_arguments, check_outbox_arguments
-from ...commands.outbox.backlog import report_backlog
+from ...commands.outbox.backlog import outbox_gauges, report_backlog
 from ...commands.outbox.dropping import OldRows, drop_message
-from ...commands.outbox.gauges import outbox_gauges
 from ...commands.output import show_progress
 from ...commands.results import CommandError, CommandResult
 from ...outbox.definition import Outbox

@@ -5,11 +5,11 @@ from typing import Any
 
 from redis.asyncio import ConnectionPool, Redis
 from redis.asyncio.connection import parse_url
-from redis.exceptions import NoPermissionError, ResponseError
+from redis.exceptions import AskError, NoPermissionError, ResponseError
 
 from ...deliveries.decisions import Unusable
 from ...worker.protocol import Subscription
-from .cluster import check_node
+from .entries import dead_letter_stream
 from .tls import check_scheme, tls_defaults
 
 TIMEOUT_SECONDS = 5
@@ -35,7 +35,7 @@ def connect(url: str, user_settings: dict[str, Any]) -> Any:
 async def prepare_group(redis: Any, subscription: Subscription, log: Logger) -> None:
     """Create the group at the start of the stream if it is missing."""
     stream, group = subscription.source, subscription.name
-    await check_node(redis, stream, group)
+    await _check_cluster_node(redis, stream, group)
     # A full server or a restricted user can use a group, but cannot create one.
     if not await _has_group(redis, stream, group):
         # A misspelled stream would stay empty forever.
@@ -43,6 +43,38 @@ async def prepare_group(redis: Any, subscription: Subscription, log: Logger) -> 
             raise Unusable(f"no stream {stream}: add a message, or give --declare")
         await _create_group(redis, stream, group)
     await _report_trimmed(redis, stream, group, log)
+
+
+async def _check_cluster_node(redis: Any, stream: str, group: str) -> None:
+    """Raise Unusable if another cluster node has the stream or its dead letters."""
+    dead_letters = dead_letter_stream(stream, group)
+    stream_node = await _redirection(redis, stream, group)
+    dead_letter_node = await _redirection(redis, dead_letters, group)
+    if stream_node != dead_letter_node:
+        raise Unusable(
+            f"Redis Cluster keeps {stream} and {dead_letters} on different nodes, but "
+            "the worker uses only one. Give the stream a name with a hash tag, such as "
+            f"{{{stream}}}, and put its node in the broker URL. That is another "
+            "stream: switch the producers to it, and drain or move the old entries."
+        )
+    if stream_node is not None:
+        raise Unusable(
+            f"Redis Cluster keeps {stream} on {stream_node}, but the worker uses only "
+            "the node in the broker URL. Run this consumer with that node's URL."
+        )
+
+
+async def _redirection(redis: Any, key: str, group: str) -> str | None:
+    """Return the address of a key's node, unless it is the connected one."""
+    try:
+        # Unlike the CLUSTER commands, this needs no further permission.
+        await redis.xpending_range(key, group, "-", "+", 1)
+    except AskError as error:  # includes MOVED
+        redirection: Any = error  # its attributes have no type annotations
+        return f"{redirection.host}:{redirection.port}"
+    except ResponseError:
+        pass  # the key need not exist, and its first use reports any other problem
+    return None
 
 
 async def _has_group(redis: Any, stream: str, group: str) -> bool:

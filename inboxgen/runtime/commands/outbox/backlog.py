@@ -1,4 +1,4 @@
-"""Reports the messages that wait in the outbox.
+"""Reports the messages that wait in the outbox, as text or as Prometheus gauges.
 
 Payloads can hold secrets, so no query reads a payload, its key or its headers.
 """
@@ -7,12 +7,20 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from ...outbox.definition import Outbox
 from ...queries import read, read_clock, skip_uncommitted
 from ...text import printable
 from .. import output
+from ..exposition import Gauges, format_gauge
 from ..results import CommandResult
 
 _MAX_LISTED_ERRORS = 10
+# The metric name and help text for each value in a row.
+_GAUGES = {
+    "waiting": ("outbox_waiting_messages", "Messages in the outbox."),
+    "failing": ("outbox_failing_messages", "Messages whose last attempt failed."),
+    "age_seconds": ("outbox_oldest_age_seconds", "Age of the oldest message."),
+}
 
 
 def count_backlog(connection: sa.Connection, table: sa.Table) -> list[dict[str, Any]]:
@@ -52,6 +60,23 @@ def report_backlog(
         )
     data = {"destinations": destinations, "errors": errors}
     return CommandResult(data, "\n".join(lines), ok=not is_late)
+
+
+def outbox_gauges(connection: sa.Connection, outbox: Outbox) -> Gauges:
+    """Read the gauges of each destination. Zeros keep a series from disappearing."""
+    zeros = dict.fromkeys(_GAUGES, 0)
+    rows = {
+        route.to: {"destination": route.to, **zeros} for route in outbox.routes.values()
+    }
+    rows |= {row["destination"]: row for row in count_backlog(connection, outbox.table)}
+    lines: list[str] = []
+    for name, (metric, help_text) in _GAUGES.items():
+        samples = [
+            ({"inbox": outbox.inbox.name, "destination": destination}, row[name])
+            for destination, row in rows.items()
+        ]
+        lines += format_gauge(metric, help_text, samples)
+    return Gauges(list(rows.values()), "\n".join(lines))
 
 
 def select_summaries(table: sa.Table) -> sa.Select[Any]:

@@ -8,9 +8,8 @@ from typing import Generic
 
 from ...decoding.delivery import Delivery, describe_error
 from ...deliveries.decisions import NOT_ATTEMPTED, Action, Decision
-from ...worker.crashes import with_own_crashes
 from ...worker.health import Health
-from ...worker.isolation import CHECK_SECONDS, Isolation
+from ...worker.isolation import CHECK_SECONDS, Isolation, with_own_crashes
 from ...worker.protocol import Message, Raw
 from . import flavor as tasks
 from .channel import Channel
