@@ -34,7 +34,7 @@ def format_changed_files(plan: Plan, color: bool = False) -> str:
     if plan.before == plan.after and not plan.changes:
         return up_to_date(plan.spec)
     shown = plan.repository.shown
-    steps, cores = split_core(plan)
+    steps, cores = split_core(plan.steps)
     lines = [(step.action, shown(step.path)) for step in steps]
     lines += [(core.action, f"{shown(core.folder)}/ ({count_files(len(core.steps))})") for core in cores]
     lines.append((Action.UPDATE if plan.before else Action.CREATE, shown(plan.lock_path)))

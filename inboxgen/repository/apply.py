@@ -15,11 +15,11 @@ from pathlib import Path
 
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.model import FileKind
-from inboxgen.repository.decisions import Action
+from inboxgen.repository.decisions import Action, Step
 from inboxgen.repository.diagnostics import rejection
 from inboxgen.repository.fingerprint import fingerprint
 from inboxgen.repository.lock import Entry, Lock, format_lock
-from inboxgen.repository.plan import Plan, Step
+from inboxgen.repository.plan import Plan
 
 
 def apply(plan: Plan) -> bool:

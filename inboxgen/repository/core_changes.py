@@ -2,14 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
 
 from inboxgen.repository.core_folder import core_folders
-from inboxgen.repository.decisions import Action
-
-if TYPE_CHECKING:
-    from inboxgen.repository.plan import Plan, Step
+from inboxgen.repository.decisions import Action, Step
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,11 +18,11 @@ class CoreChange:
     steps: tuple[Step, ...]
 
 
-def split_core(plan: Plan) -> tuple[tuple[Step, ...], tuple[CoreChange, ...]]:
+def split_core(steps: Sequence[Step]) -> tuple[tuple[Step, ...], tuple[CoreChange, ...]]:
     """Return the changes outside `_core`, and those inside."""
-    cores = [_core_change(plan, folder) for folder in core_folders(step.path for step in plan.steps)]
+    cores = [_core_change(steps, folder) for folder in core_folders(step.path for step in steps)]
     inside = {step.path for core in cores for step in core.steps}
-    outside = tuple(step for step in plan.changes if step.path not in inside)
+    outside = tuple(step for step in steps if step.is_change and step.path not in inside)
     return outside, tuple(core for core in cores if core.steps)
 
 
@@ -34,8 +31,8 @@ def count_files(count: int) -> str:
     return "1 file" if count == 1 else f"{count} files"
 
 
-def _core_change(plan: Plan, folder: str) -> CoreChange:
+def _core_change(steps: Sequence[Step], folder: str) -> CoreChange:
     prefix = f"{folder}/"
-    actions = {step.action for step in plan.steps if step.path.startswith(prefix)}
+    actions = {step.action for step in steps if step.path.startswith(prefix)}
     action = actions.pop() if len(actions) == 1 else Action.UPDATE
-    return CoreChange(folder, action, tuple(step for step in plan.changes if step.path.startswith(prefix)))
+    return CoreChange(folder, action, tuple(step for step in steps if step.is_change and step.path.startswith(prefix)))

@@ -8,6 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import StrEnum
 
+from inboxgen.model import FileKind
+
 
 class Action(StrEnum):
     """The action that a run takes for a path."""
@@ -19,6 +21,23 @@ class Action(StrEnum):
     FORGET = "forget"  # The file is already gone, so only its lock file entry is removed.
     REJECT = "reject"
     REPORT = "report"  # An unused user-owned file is reported once and left in place.
+
+
+@dataclass(frozen=True, slots=True)
+class Step:
+    """The action for one path. `old` and `new` have LF line endings, and are None if there is no content."""
+
+    path: str
+    action: Action
+    kind: FileKind
+    old: str | None = None
+    new: str | None = None
+    crlf: bool = False
+
+    @property
+    def is_change(self) -> bool:
+        """Whether the step writes or deletes its file."""
+        return self.action in (Action.CREATE, Action.UPDATE, Action.DELETE)
 
 
 class Wanted(StrEnum):

@@ -9,7 +9,8 @@ from dataclasses import dataclass
 
 from inboxgen.diagnostics.report import paint
 from inboxgen.repository.core_changes import CoreChange, count_files, split_core
-from inboxgen.repository.plan import Plan, Step
+from inboxgen.repository.decisions import Step
+from inboxgen.repository.plan import Plan
 
 _CONTEXT_LINES = 3
 _STYLES = {"---": "bold", "+++": "bold", "@": "cyan", "+": "green", "-": "red"}
@@ -32,7 +33,7 @@ def changes(plan: Plan, *, shows_core: bool = False) -> tuple[Change, ...]:
     Unless `shows_core` is set, the copy of the runtime comes last, as one line.
     """
     shown = plan.repository.shown
-    steps, cores = (plan.changes, ()) if shows_core else split_core(plan)
+    steps, cores = (plan.changes, ()) if shows_core else split_core(plan.steps)
     ordered = sorted(steps, key=lambda step: (not step.path.endswith(".sql"), step.kind != "frozen", step.path))
     return (
         *(_change(step, shown(step.path)) for step in ordered),

@@ -14,7 +14,7 @@ from inboxgen.model import FileKind, RenderedFile
 from inboxgen.repository.comments import removed_comments
 from inboxgen.repository.core_changes import split_core
 from inboxgen.repository.core_folder import foreign_modules
-from inboxgen.repository.decisions import Action, Disk, Recorded, Row, Wanted, decide
+from inboxgen.repository.decisions import Action, Disk, Recorded, Row, Step, Wanted, decide
 from inboxgen.repository.diagnostics import rejection, signature_diagnostic, stale_folder, staleness
 from inboxgen.repository.fingerprint import (
     Comments,
@@ -46,18 +46,6 @@ class Options:
 
 
 DEFAULT_OPTIONS = Options()
-
-
-@dataclass(frozen=True, slots=True)
-class Step:
-    """The action for one path. `old` and `new` have LF line endings, and are None if there is no content."""
-
-    path: str
-    action: Action
-    kind: FileKind
-    old: str | None = None
-    new: str | None = None
-    crlf: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +81,7 @@ class Plan:
     @property
     def changes(self) -> tuple[Step, ...]:
         """The steps that write or delete."""
-        return tuple(step for step in self.steps if step.action in (Action.CREATE, Action.UPDATE, Action.DELETE))
+        return tuple(step for step in self.steps if step.is_change)
 
     @property
     def unused_handlers(self) -> tuple[str, ...]:
@@ -128,7 +116,7 @@ class Plan:
         shown = self.repository.shown
         lock_path = shown(self.lock_path)
         found = [staleness("S302", lock_path, self.spec)] if self.before.interrupted else []
-        steps, cores = split_core(self)
+        steps, cores = split_core(self.steps)
         found += [staleness(_STALE_CODES[step.action], shown(step.path), self.spec) for step in steps]
         found += [stale_folder(_STALE_CODES[core.action], shown(core.folder), self.spec) for core in cores]
         # These two hashes only let `check` skip rendering. The rendered files have been compared by now.

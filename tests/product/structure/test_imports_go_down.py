@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import re
 from collections.abc import Iterator
+from graphlib import TopologicalSorter
 from pathlib import Path
 
 import inboxgen
@@ -69,6 +70,16 @@ def test_imports_go_down() -> None:
         if LAYER[other] < LAYER[component(module)]
     ]
     assert upward == []
+
+
+def test_repository_has_no_import_cycle() -> None:
+    """Imports that only type checkers follow count too."""
+    imports = {
+        module.stem: re.findall(r"from inboxgen\.repository\.(\w+)", module.read_text(encoding="utf-8"))
+        for module in (PACKAGE / "repository").glob("*.py")
+    }
+    order = list(TopologicalSorter(imports).static_order())  # raises CycleError
+    assert order.index("core_changes") < order.index("plan")
 
 
 def test_every_component_has_its_layer() -> None:
