@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from inboxgen.targets.package.core import RUNTIME, core_files
+from tests.support.generated import ROOT
 from tests.support.trees import text_files
 
 SPEC = "inbox: orders\ndialects: [postgresql]\nconsumers: [credit]\nmigrations: none\n"
@@ -30,6 +31,12 @@ def test_modules_are_copied_unchanged():
     modules = {path: text for path, text in text_files(CORE).items() if path.endswith(".py")}
     assert "classifier.py" in modules
     assert modules == {path: (RUNTIME / path).read_text() for path in modules}
+
+
+def test_it_carries_the_whole_license():
+    lines = (CORE / "__init__.py").read_text().splitlines()
+    comments = "\n".join(line.removeprefix("#").strip() for line in lines if line.startswith("#"))
+    assert (ROOT / "LICENSE").read_text().strip() in comments
 
 
 def test_only_needed_modules_are_copied():
