@@ -108,6 +108,8 @@ BEHAVIOR_CHANGES: dict[str, KeepLegacy] = {
     "plain_table_comment": KeepLegacy.FOREVER,
     # Downgrade scripts stay next to their upgrade scripts, where existing deployment scripts look for them.
     "downgrade_folder": KeepLegacy.FOREVER,
+    # Existing programs may import the submodules of `errors`, and `CommandError` or `Refusal` from `operations`.
+    "undocumented_aliases": KeepLegacy.FOREVER,
 }
 """Templates choose between the two behaviors with `inbox.keeps_legacy(name)`."""
 

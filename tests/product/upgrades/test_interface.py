@@ -7,11 +7,12 @@ import yaml
 
 from tests.product.upgrades.interface import breaks, of_generator, of_package, parameters
 from tests.product.upgrades.trees import RELEASED
-from tests.support.generated import SYNC, generated
+from tests.support.generated import SYNC, generated, package_sources
 
 LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 RELEASES = {path.parent.name: yaml.load(path.read_text(), LOADER) for path in sorted(RELEASED.glob("*/interface.yaml"))}
 PACKAGES = [(release, example) for release, recorded in RELEASES.items() for example in recorded["packages"]]
+OLDER_TREE = ("undocumented_aliases",)
 CLIENTS = {
     "app_async": "dramatiq",
     "app_sessions": "celery",
@@ -37,13 +38,22 @@ def test_generated_package(release, example):
     if example in CLIENTS:
         pytest.importorskip(CLIENTS[example])
     recorded = RELEASES[release]["packages"][example]
-    package = generated("\n".join(recorded["spec"]))
+    package = generated("\n".join(recorded["spec"]), legacy=OLDER_TREE)
     assert breaks(recorded["names"], of_package(package)) == []
 
 
 def test_the_error_of_the_commands_keeps_both_its_names():
-    package = generated(f"{SYNC}retention: 30d\n")
+    package = generated(f"{SYNC}retention: 30d\n", legacy=OLDER_TREE)
     assert package.operations.Refusal is package.operations.CommandError is package._core.commands.results.CommandError
+
+
+def test_a_new_tree_lacks_only_the_undocumented_aliases():
+    spec = f"{SYNC}retention: 30d\n"
+    new, older = generated(spec), generated(spec, legacy=OLDER_TREE)
+    assert breaks(of_package(older), of_package(new)) == ["missing: errors.postgresql.read"]
+    assert new.errors.Fault is new.faults.Fault
+    assert not hasattr(new.operations, "Refusal")
+    assert [path for path, text in package_sources(spec).items() if "sys.modules[" in text] == []
 
 
 def test_handled_is_both_a_dataclass_and_a_tuple():

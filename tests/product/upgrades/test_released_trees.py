@@ -190,6 +190,15 @@ def test_modules_that_moved_are_removed_unless_edited(released, tmp_path):
     assert {path for path in tree.files() if path.startswith("orders_inbox/")} <= recorded
 
 
+def test_a_released_tree_keeps_its_undocumented_aliases(tmp_path):
+    tree = Tree.copy_of(ALL_TABLES_0_4, tmp_path)
+    modules = [tree.root / "orders_inbox" / name for name in ("errors.py", "operations/__init__.py")]
+    released = [module.read_text() for module in modules]
+    tree.generate()
+    assert [module.read_text() for module in modules] == released
+    assert "undocumented_aliases" in tree.lock.features.legacy
+
+
 @pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
 @pytest.mark.parametrize(("is_new", "start"), [(False, "A handled message"), (True, "Processed messages")])
 def test_only_a_new_tree_gets_the_plain_comment(is_new, start, url, tmp_path):
