@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 from jinja2 import BaseLoader, Environment, FileSystemLoader, PackageLoader, StrictUndefined
 
 from inboxgen.model import Api, Inbox
+from inboxgen.names import CORE_FOLDER, RUNTIME_PACKAGE
 from inboxgen.targets.rendering.compiled import compiled_templates
 from inboxgen.targets.rendering.formatting import format_python
-from inboxgen.targets.rendering.library_imports import with_library_imports
 from inboxgen.targets.rendering.sync_variant import AsyncVariant, SyncVariant
 
 if TYPE_CHECKING:
@@ -30,9 +30,18 @@ def render(template: str, context: DataclassInstance | None = None, /, *, inbox:
     text = _environment(inbox.api).get_template(template).render(variables, inbox=inbox)
     if template.endswith(".py.j2"):
         if inbox.installed_runtime:
-            text = with_library_imports(text, inbox.module)
+            text = _with_library_imports(text, inbox.module)
         return format_python(text, inbox.python, inbox.module)
     return text
+
+
+def _with_library_imports(text: str, package: str) -> str:
+    """Redirect the imports from the `_core` of `package` to the installed runtime.
+
+    The application may have a `_core` of its own. Text from the spec has no line breaks, so it cannot match.
+    """
+    core_import = rf"^( *from )(\.+|{re.escape(package)}\.){CORE_FOLDER}\b"
+    return re.sub(core_import, rf"\1{RUNTIME_PACKAGE}", text, flags=re.MULTILINE)
 
 
 def template_variables(context: DataclassInstance) -> dict[str, Any]:
