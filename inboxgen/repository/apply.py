@@ -74,9 +74,20 @@ def _write_lock(plan: Plan, lock: Lock) -> None:
 def _apply_step(step: Step, path: Path, root: Path) -> None:
     if step.action is Action.DELETE:
         path.unlink(missing_ok=True)
+        if path.suffix == ".py":
+            _remove_bytecode(path)
         _remove_empty_folders(path.parent, root)
     elif step.new is not None:
         _write(path, step.new, crlf=step.crlf, durable=step.kind is FileKind.IMMUTABLE)
+
+
+def _remove_bytecode(module: Path) -> None:
+    """Remove what Python cached for a deleted module, which would keep its directory from being removed."""
+    cache = module.with_name("__pycache__")
+    with suppress(OSError):  # The cache may be missing, hold other modules, or belong to a container's user.
+        for compiled in cache.glob(f"{module.stem}.*.pyc"):
+            compiled.unlink()
+        cache.rmdir()
 
 
 def _remove_temporary(path: Path, root: Path) -> None:
