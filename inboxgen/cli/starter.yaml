@@ -22,6 +22,7 @@ consumers: [orders_consumer]
 
 # api: async                      # generate asyncio code; default: sync
 # package: src/orders_inbox       # default: orders_inbox next to this file
+# runtime: library                # install the runtime as a dependency; default: copy, into the package's _core/
 # tests: tests/integration        # the directory of the generated test; default: tests
 # golden: db/golden               # the directory of the SQL files; default: golden
 # app: {sessions: "shop.db:SessionLocal"}   # your session factory or engine
