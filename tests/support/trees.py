@@ -13,6 +13,7 @@ from types import ModuleType
 from inboxgen.cli import run
 from inboxgen.model import Inbox
 from inboxgen.spec import load
+from tests.support.library import runtime_folder
 from tests.support.shared_folders import shared_folder
 
 SPECS = Path(__file__).parents[2] / "examples"
@@ -47,10 +48,10 @@ def generate(spec: bytes, name: str, folder: Path) -> None:
 
 def package(example: str) -> ModuleType:
     """Import an example's generated package."""
-    folder = str(tree(example) / inbox(example).package.parent)
-    if folder not in sys.path:
-        sys.path.append(folder)
-        importlib.invalidate_caches()
+    for folder in (tree(example) / inbox(example).package.parent, runtime_folder()):
+        if str(folder) not in sys.path:
+            sys.path.append(str(folder))
+            importlib.invalidate_caches()
     return importlib.import_module(inbox(example).module)
 
 

@@ -16,6 +16,7 @@ from sqlalchemy.schema import CreateIndex, CreateTable, SetTableComment
 
 from inboxgen.model import MYSQL_DIALECTS, Dialect
 from tests.support.features import core_module, if_newer, run_batch
+from tests.support.library import runtime_module
 from tests.support.scripts import body, without_defaults
 from tests.support.sequences import cache_sequences
 from tests.support.sql_reader import split
@@ -93,7 +94,7 @@ def test_the_statements_compile_to_the_golden_ones(example: str, dialect: str) -
     if dialect == Dialect.MSSQL:
         assert compiled(backend.confirm_claim, dialect) in shown
     if dialect == Dialect.POSTGRESQL:
-        assert compiled(module._core.databases.postgresql.WRITE_WAL, dialect) in shown
+        assert compiled(runtime_module(module, "databases.postgresql").WRITE_WAL, dialect) in shown
         assert inbox(example).caller_transaction or compiled(backend.find_after_claim, dialect) in shown
 
 

@@ -15,6 +15,7 @@ from sqlalchemy import URL
 from inboxgen.model import Inbox
 from tests.conftest import ENGINES
 from tests.databases.alembic.projects import alembic
+from tests.support.library import runtime_folder
 from tests.support.matrix import FULL_MATRIX
 from tests.support.trees import inbox, tree
 
@@ -66,6 +67,8 @@ def run_concurrency_test(
     environment["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"  # users lack these plugins, which load slowly
     # PyMySQL loads the system's certificates for every connection, even though it does not verify the server.
     environment["SSL_CERT_FILE"] = os.devnull
+    if inbox.installed_runtime:
+        environment["PYTHONPATH"] = str(runtime_folder())
     if url is not None:
         environment[variable] = url.render_as_string(hide_password=False)
         only = f"{variable} and {only}" if only else variable

@@ -4,12 +4,14 @@ Run: python -m tests.product.examples.lint smallest async_api path/to/spec.yaml
 """
 
 import argparse
+import os
 import shutil
 import subprocess
 import sys
 from pathlib import Path
 
 from inboxgen.spec import load
+from tests.support.library import runtime_folder
 from tests.support.trees import SPECS, generate
 
 RULES = "E4,E7,E9,F,I,UP,B,SIM,RUF"
@@ -37,7 +39,8 @@ def main() -> int:
             sources += [folder / inbox.package, *folder.glob("tests/*.py"), *folder.glob("migrations/versions/*.py")]
     if sources and not arguments.no_mypy:
         mypy = [sys.executable, "-m", "mypy", "--strict", "--config-file="]
-        exit_codes.append(subprocess.call([*mypy, *sources], cwd=OUTPUT))
+        environment = os.environ | {"MYPYPATH": str(runtime_folder())}
+        exit_codes.append(subprocess.call([*mypy, *sources], cwd=OUTPUT, env=environment))
     return int(any(exit_codes))
 
 

@@ -33,6 +33,7 @@ WITHOUT_SERVER = (
     "ef_core",
     "existing_table",
     "ignore_older",
+    "library",
     "smallest",
     "sql_files_only",
 )

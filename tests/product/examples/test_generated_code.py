@@ -20,11 +20,12 @@ from tests.generator.changes.trees import ALL_TREES, named_tree
 from tests.product.examples.lint import RULES
 from tests.product.examples.selection import covering_modules, distinct_modules
 from tests.support.generated import ROOT
+from tests.support.library import runtime_folder
 from tests.support.matrix import FULL_MATRIX
 from tests.support.shared_folders import shared_root
 from tests.support.trees import EXAMPLES, RUNNABLE, inbox, text_files, tree
 
-CORE_IMPORT = re.compile(r"from [\w.]*\._core\b")
+CORE_IMPORT = re.compile(r"from ([\w.]*\._core|inboxgen_runtime)\b")
 WITH_OWN_CORE = ("smallest", "caller_async", "each")
 
 
@@ -50,7 +51,7 @@ def paths(places: Iterable[Path]) -> str:
 
 def sharing_the_runtime(example: str, files: dict[str, str]) -> dict[str, str]:
     """Make most examples import the runtime itself, so that a type checker need not read seventy copies of it."""
-    if FULL_MATRIX or example in WITH_OWN_CORE:
+    if (FULL_MATRIX or example in WITH_OWN_CORE) and not inbox(example).installed_runtime:
         return files
     return {
         path: CORE_IMPORT.sub("from inboxgen.runtime", text) for path, text in files.items() if "/_core/" not in path
@@ -132,7 +133,8 @@ def test_every_module_imports_without_a_warning() -> None:
     # Each example's own modules import their part of the runtime. One copy of a module is enough for the rest.
     names = list({name.rpartition("._core.")[2]: name for name in modules}.values())
     code = f"import importlib\nfor name in {names!r}: importlib.import_module(name.removesuffix('.__init__'))"
-    environment = {"PYTHONPATH": paths(map(source_folder, RUNNABLE)), "GITHUB_WEBHOOK_SECRET": "test"}
+    folders = [*map(source_folder, RUNNABLE), runtime_folder()]
+    environment = {"PYTHONPATH": paths(folders), "GITHUB_WEBHOOK_SECRET": "test"}
     check("-W", "error", "-c", code, cwd=shared_root(), **environment)
 
 
