@@ -56,7 +56,7 @@ def run_batch(
     handling = ways.WholeBatch(handler) if whole else ways.EachMessage(handler)
     batches = package.batches
     outcomes = batches.Batch(batches.STATEMENTS, sessions, consumer, deliveries, handling).run()
-    return package._core.features.batches.convert(outcomes, package.runtime.as_handled, package.Failed)
+    return runtime_module(package, "features.batches").convert(outcomes, package.runtime.as_handled, package.Failed)
 
 
 def _is_async(package: ModuleType) -> bool:

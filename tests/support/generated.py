@@ -20,8 +20,6 @@ from typing import NamedTuple
 
 from sqlalchemy import Executable
 
-from inboxgen.spec import load
-from inboxgen.targets.package import package_files
 from tests.support.library import install_runtime
 
 ROOT = Path(__file__).parents[2]
@@ -77,6 +75,10 @@ def package_sources(spec: str, legacy: tuple[str, ...] = ()) -> dict[str, str]:
 
 @cache
 def _rendered(spec: str, legacy: tuple[str, ...] = ()) -> tuple[tuple[str, str], ...]:
+    # Processes without the generator import this module too: see tests/runtime/without_generator/.
+    from inboxgen.spec import load
+    from inboxgen.targets.package import package_files
+
     path = packages_folder() / f"{hashlib.sha256(spec.encode()).hexdigest()[:12]}.yaml"
     path.write_text(spec, encoding="utf-8")
     inbox = replace(load(path), package=PurePosixPath("package"), legacy_behaviors=legacy)

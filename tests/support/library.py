@@ -1,25 +1,28 @@
-"""Make `inboxgen_runtime` importable without pip, for packages with `runtime: library`."""
+"""Make `inboxgen_runtime` importable without pip, for packages with `runtime: library`.
+
+This module must not import inboxgen: see tests/runtime/without_generator/.
+"""
 
 from __future__ import annotations
 
 from importlib import import_module
 from pathlib import Path
+from runpy import run_path
 from types import ModuleType
 
-from inboxgen.names import CORE_FOLDER, RUNTIME_DISTRIBUTION, RUNTIME_PACKAGE
-from inboxgen.runtime.version import exact_version
-from inboxgen.targets.package.core import RUNTIME
 from tests.support.shared_folders import shared_folder
 
 LIBRARY = "runtime: library\n"
+RUNTIME_PACKAGE = "inboxgen_runtime"
+RUNTIME = Path(__file__).resolve().parents[2] / "inboxgen" / "runtime"
 
 
 def install_runtime(folder: Path, version: str | None = None) -> None:
     """Put the runtime and its metadata into `folder`. The package is a link to the source, so do not modify it."""
-    version = version or exact_version()
+    version = version or run_path(str(RUNTIME / "version.py"))["exact_version"]()
     metadata = folder / f"{RUNTIME_PACKAGE}-{version}.dist-info" / "METADATA"
     metadata.parent.mkdir(parents=True)
-    metadata.write_text(f"Metadata-Version: 2.1\nName: {RUNTIME_DISTRIBUTION}\nVersion: {version}\n")
+    metadata.write_text(f"Metadata-Version: 2.1\nName: inboxgen-runtime\nVersion: {version}\n")
     (folder / RUNTIME_PACKAGE).symlink_to(RUNTIME, target_is_directory=True)
 
 
@@ -30,5 +33,5 @@ def runtime_folder() -> Path:
 
 def runtime_module(package: ModuleType, name: str) -> ModuleType:
     """Import a module of the runtime that `package` uses, whether it is installed or copied."""
-    runtime = RUNTIME_PACKAGE if hasattr(package, "_requires") else f"{package.__name__}.{CORE_FOLDER}"
+    runtime = RUNTIME_PACKAGE if hasattr(package, "_requires") else f"{package.__name__}._core"
     return import_module(f"{runtime}.{name}")

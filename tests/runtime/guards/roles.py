@@ -9,9 +9,9 @@ from uuid import uuid4
 
 from sqlalchemy import Engine, create_engine
 
-from inboxgen.model import MYSQL_DIALECTS
 from tests.runtime.guards.delivery import Counter
 
+MYSQL_DIALECTS = ("mysql", "mariadb")
 # Creates the user with privileges on the business tables only.
 _MAKE = {
     "postgresql": (

@@ -15,6 +15,7 @@ from tests.runtime.guards.async_delivery import DRIVERS, AsyncDeliverer, Handler
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, DeliveryResult, rolled_back
 from tests.runtime.guards.handlers import TAKEN
 from tests.runtime.races import shop
+from tests.support.library import runtime_module
 
 
 async def _violate(session: AsyncSession) -> None:
@@ -168,7 +169,8 @@ def test_cancellation_leaves_the_message_intact(async_deliverer: AsyncDeliverer,
             gc.collect()
             results = [first, await async_deliverer.deliver(engine), await async_deliverer.deliver(engine)]
             async with engine.connect() as connection:
-                assert async_deliverer.counter.package._core.guards.guard.GUARD_KEY not in connection.info
+                guard_key = runtime_module(async_deliverer.counter.package, "guards.guard").GUARD_KEY
+                assert guard_key not in connection.info
             return results
         finally:
             await engine.dispose()

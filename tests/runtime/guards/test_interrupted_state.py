@@ -12,6 +12,7 @@ from sqlalchemy import create_engine
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.support.generated import SYNC, generated
+from tests.support.library import runtime_module
 
 pytestmark = pytest.mark.slow
 
@@ -70,7 +71,9 @@ def test_later_sessions_are_freed(engine):
         with Session(engine) as session, session.begin():
             return ref(session)
 
-    sessions = {location: use_session() for location in interruptions(package._core.guards.other_sessions, deliver)}
+    sessions = {
+        location: use_session() for location in interruptions(runtime_module(package, "guards.other_sessions"), deliver)
+    }
     gc.collect()
     assert [location for location, session in sessions.items() if session()] == []
 
@@ -85,14 +88,14 @@ def test_sessions_of_interrupted_callers_are_freed(engine):
             with package.deduplicate_credit(session, package.MessageKey(message_id=uuid4().hex)):
                 pass
 
-    locations = list(interruptions(package._core.caller.guard, deliver))
+    locations = list(interruptions(runtime_module(package, "caller.guard"), deliver))
     gc.collect()
     assert [location for location, session in zip(locations, sessions, strict=False) if session()] == []
 
 
 def test_application_context_is_entered_again(monkeypatch):
     package = generated(SYNC + "app: {context: 'shop:context'}\n")
-    app_context = package._core.sync.application.context
+    app_context = runtime_module(package, "sync.application.context")
     entries = []
     monkeypatch.setattr(app_context, "import_setting", lambda *_: lambda: nullcontext(entries.append(1)))
 
@@ -116,7 +119,7 @@ def test_telemetry_is_not_left_muted(caplog):
         with observed.muted():
             pass
 
-    for location in interruptions(package._core.features.telemetry, mute):
+    for location in interruptions(runtime_module(package, "features.telemetry"), mute):
         caplog.clear()
         observed.record(None, 0, "processed")
         assert [record.outcome for record in caplog.records] == ["processed"], location

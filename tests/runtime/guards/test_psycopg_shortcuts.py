@@ -15,11 +15,11 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.runtime.guards.private_api import TESTED_RELEASES, is_tested
 from tests.benchmarks.round_trips import counting
 from tests.runtime.guards import async_delivery
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, apply, rolled_back
 from tests.support.generated import ASYNC, ROOT, SYNC, generated
+from tests.support.library import runtime_module
 from tests.support.sequences import cache_sequences
 
 # psycopg prepares a statement at its sixth execution.
@@ -361,7 +361,7 @@ def test_listener_can_begin_the_transaction(connect):
 @contextmanager
 def private_functions_used(package):
     """Record which functions of the package's private_api.py are called."""
-    module = package._core.guards.private_api
+    module = runtime_module(package, "guards.private_api")
     used = set()
 
     def recording(name):
@@ -415,15 +415,17 @@ def test_savepoint_replaces_a_missing_private_name(counter_on, monkeypatch):
 
 
 def test_only_listed_releases_are_tested():
+    is_tested = runtime_module(generated(), "guards.private_api").is_tested
     assert all(is_tested("psycopg", version) for version in ("3.2.0", "3.2.13", "3.3.0", "3.3.10"))
     others = ("3.1.20", "3.2.99", "3.3.99", "3.3.0.dev1", "3.3.0rc1", "3.3", "3.99.0", "4.0.0", "")
     assert not any(is_tested("psycopg", version) for version in others)
 
 
 def test_the_test_extra_ends_at_the_newest_tested_releases():
+    releases = runtime_module(generated(), "guards.private_api").TESTED_RELEASES
     project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     limits = re.findall(r"^(\w+).*<=([\d.]+)$", "\n".join(project["optional-dependencies"]["test"]), re.MULTILINE)
-    assert dict(limits) == {name: ".".join(map(str, series[-1][-1])) for name, series in TESTED_RELEASES.items()}
+    assert dict(limits) == {name: ".".join(map(str, series[-1][-1])) for name, series in releases.items()}
 
 
 @pytest.mark.parametrize("custom", ["cursor", "connection"])

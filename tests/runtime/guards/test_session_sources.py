@@ -7,7 +7,6 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
-from inboxgen.runtime.sync.self_test.trial import Trial
 from tests.runtime.batches.shop import Shop, apply, apply_unless_poison
 from tests.runtime.batches.test_other_sessions import SPEC as SQLITE_SPEC
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED
@@ -58,6 +57,8 @@ def test_a_context_manager_does_not_hide_a_failure_in_a_batch(shop, session_scop
 
 
 def test_a_context_manager_does_not_hide_a_missing_table_from_the_generated_tests(shop, session_scope):
+    from inboxgen.runtime.sync.self_test.trial import Trial  # the other tests also run without the generator
+
     trial = Trial(shop.package.runtime.INBOX, session_scope, lambda uuid: shop.package.MessageKey(message_id=str(uuid)))
     assert trial.table_error() is None
     shop.package.Marker.__table__.drop(shop.engine)

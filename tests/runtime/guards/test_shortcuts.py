@@ -6,13 +6,13 @@ import pytest
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.runtime.databases import cached_by_sql
 from tests.support.generated import generated
+from tests.support.library import runtime_module
 
 
 def test_only_recent_short_statements_are_cached():
     examined = []
-    examine = cached_by_sql(examined.append)
+    examine = runtime_module(generated(), "databases").cached_by_sql(examined.append)
     short, long = "SELECT 1", "SELECT 1" + ", 1" * 2000
     for sql in (short, short, long, long):
         examine(sql)
@@ -51,7 +51,7 @@ def test_a_delivery_stays_guarded_after_another_has_ended(deliver):
 
 
 def test_a_failed_delivery_leaves_no_open_guard(deliver):
-    open_guards = generated()._core.guards.guard.OPEN_GUARDS
+    open_guards = runtime_module(generated(), "guards.guard").OPEN_GUARDS
     before = set(open_guards)
 
     # The error's traceback keeps the guard alive.

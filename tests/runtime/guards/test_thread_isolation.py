@@ -20,6 +20,7 @@ from tests.runtime.guards.delivery import Counter, apply
 from tests.runtime.guards.handlers import COMMITS, after_applying
 from tests.runtime.races import shop
 from tests.support.generated import generated
+from tests.support.library import runtime_module
 
 ROUNDS = 40
 
@@ -78,7 +79,8 @@ def test_threads_sharing_two_connections_do_not_interfere(counter_on: Callable[[
 def assert_nothing_is_left(counter: Counter, engine: Engine, *, connections: int = 1) -> None:
     with ExitStack() as stack:
         for _ in range(connections):
-            assert counter.package._core.guards.guard.GUARD_KEY not in stack.enter_context(engine.connect()).info
+            guard_key = runtime_module(counter.package, "guards.guard").GUARD_KEY
+            assert guard_key not in stack.enter_context(engine.connect()).info
 
 
 def test_delivery_leaves_no_guard_state_behind(counter: Counter) -> None:
