@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from inboxgen.runtime.version import exact_version
 from tests.generator.changes.trees import named_tree
 from tests.support.golden import ROOT
 from tests.support.trees import EXAMPLES, text_files
@@ -38,6 +39,8 @@ def snapshot(name: str) -> dict[str, str]:
     """
     tree = text_files(named_tree(name))
     files = {path: text for path, text in tree.items() if not path.endswith(".lock") and CORE not in path}
+    # Every change to the runtime changes its version.
+    files = {path: text.replace(exact_version(), "RELEASE+hHASH") for path, text in files.items()}
     if name in WHOLE_TREES:
         copies = sorted(path.partition(CORE)[2] for path in tree if CORE in path and path.endswith(".py"))
         return files | {"core.txt": "".join(f"{path}\n" for path in copies)}
