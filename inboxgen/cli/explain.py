@@ -9,11 +9,14 @@ from click.shell_completion import CompletionItem
 
 # This page has no file. It is built from the same tables as the generated workers.
 OUTCOMES = "outcomes"
+# This page ends with commands that depend on how inboxgen is installed.
+LIBRARY = "library"
 
 # Descriptions for the index. Any other page is listed with its heading.
 TOPIC_SUMMARIES = {
     "dead-letters": "storing, inspecting and replaying failed messages",
     "external": "effects outside the database: leases and idempotency keys",
+    LIBRARY: "installing the runtime as a dependency",
     "natural": "consumers that are idempotent without an inbox",
     OUTCOMES: "how each broker client handles each outcome",
     "probe": "checking a deployed database",
@@ -48,6 +51,8 @@ def _page(name: str) -> str:
         from inboxgen.brokers.page import page
 
         return page()
+    if name.lower() == LIBRARY:
+        return f"{pages.explain(LIBRARY)}\n{_install_section()}"
     try:
         return pages.explain(name)
     except LookupError as error:
@@ -55,6 +60,14 @@ def _page(name: str) -> str:
         similar = difflib.get_close_matches(name.upper(), names) or difflib.get_close_matches(name.lower(), names)
         hint = f"Did you mean {', '.join(similar)}?" if similar else "Run `inboxgen explain` for a list."
         raise click.UsageError(f"{error}. {hint}") from None
+
+
+def _install_section() -> str:
+    from inboxgen.cli.runtime_steps import install_instructions
+    from inboxgen.runtime.version import exact_version
+
+    instructions = "".join(f"    {line}\n" for line in install_instructions())
+    return f"## Install version {exact_version()}\n\nIn your project's directory, run one of these:\n\n{instructions}"
 
 
 def _index() -> str:

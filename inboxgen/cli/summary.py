@@ -11,6 +11,7 @@ from inboxgen.cli.caller_steps import caller_steps
 from inboxgen.cli.create_all_steps import create_all_steps
 from inboxgen.cli.dependency_steps import dependency_steps
 from inboxgen.cli.outbox_steps import outbox_steps
+from inboxgen.cli.runtime_steps import runtime_steps
 from inboxgen.diagnostics.report import paint, printable, text, up_to_date
 from inboxgen.model import FileKind, Inbox
 from inboxgen.repository.core_changes import count_files, split_core
@@ -73,6 +74,7 @@ def next_steps(inbox: Inbox, plan: Plan) -> str:
         if _is_new(consumer.identifier, handlers)
     ]
     steps = dependency_steps(inbox, plan)
+    steps += runtime_steps(inbox, plan)
     if missing := plan.missing_metadata:
         steps.append(f"in {missing.location}: {missing.fix}, or autogenerate drops the inbox")
     if plan.revision or plan.before is None:
