@@ -7,13 +7,13 @@ import unicodedata
 from collections.abc import Iterator
 from dataclasses import replace
 
-from inboxgen.dialects.catalog import Probe
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.mssql import catalog as mssql
 from inboxgen.dialects.mysql import catalog as mysql
 from inboxgen.dialects.postgresql import catalog as postgresql
 from inboxgen.dialects.sqlite import catalog as sqlite
 from inboxgen.model import Dialect, Inbox
+from inboxgen.runtime.commands.probe.checks import Check
 from inboxgen.runtime.commands.probe.texts import TENANT
 
 _PLAIN_NAME = re.compile(r"[A-Za-z0-9_.:/-]+")
@@ -76,7 +76,7 @@ def _has_similar_consumers(inbox: Inbox) -> bool:
     return len({name.encode("ascii", "ignore").strip() for name in names}) < len(names)
 
 
-def adoption_probes(inbox: Inbox, database: Database) -> Iterator[Probe]:
+def adoption_probes(inbox: Inbox, database: Database) -> Iterator[Check]:
     """Yield the probes for rows without timestamps. They scan the table, so only adopted tables get them."""
     if not may_be_adopted(inbox):
         return
@@ -85,7 +85,7 @@ def adoption_probes(inbox: Inbox, database: Database) -> Iterator[Probe]:
     table = inbox.table
     if database.dialect is Dialect.MSSQL and _has_similar_consumers(inbox):
         columns = database.format_query(database.queries.columns, inbox)
-        yield Probe(
+        yield Check(
             "collation",
             f"SELECT name, type FROM (\n{columns}\n) AS found\n"
             f"WHERE name = {mssql.unicode(table.consumer)} AND CHARINDEX('_bin', type) = 0",
@@ -95,12 +95,12 @@ def adoption_probes(inbox: Inbox, database: Database) -> Iterator[Probe]:
     for column in inbox.claim_columns:
         if column.field == "state":
             unprocessed += f" AND {database.quoted(column.column)} = 'done'"
-    yield Probe(
+    yield Check(
         "unprocessed",
         _count_by_consumer(inbox, database, unprocessed),
         f"Set {table.processed_at} if processed; otherwise move the row out and resend",
     )
-    yield Probe(
+    yield Check(
         "no-receipt-time",
         _count_by_consumer(inbox, database, f"{database.quoted(table.received_at)} IS NULL"),
         f"Fill in {table.received_at} and make it NOT NULL",

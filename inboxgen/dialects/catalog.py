@@ -30,8 +30,6 @@ class Queries:
     - `{parts}`, `{columns}`, `{width}`: the key's columns as a list of literals, as one literal, and their count.
     - `{written}`, `{times}`: the columns that a claim writes, and the timestamps among them.
     - `{is_key}`: the result of `Database.is_key`.
-    - `{own_ids}`: on a distributed table, a WHERE clause for the ids that the coordinator generated.
-    - `{tables}`: the table's current and previous names.
     """
 
     columns: str
@@ -59,28 +57,3 @@ class Queries:
     """Finds columns that are not in the spec, if a later table rebuild would lose them."""
     insert_interceptors: Mapping[str, Lookup] = field(default_factory=dict)
     """Find the objects that replace an INSERT or silently discard its row, by their kind."""
-
-
-@dataclass(frozen=True, slots=True)
-class Probe:
-    """A health check for a deployed inbox. `Database.filled` replaces the placeholders in its strings."""
-
-    name: str
-    """The name under which the problem is reported and explained."""
-    query: str
-    """Returns one row per problem. NULL in the first column means that the user lacks the privileges to check."""
-    fix: str
-    """The statement that fixes the problem. `{{0}}` and `{{1}}` are replaced with the row's values."""
-    only_if: str = ""
-    """If set, the check applies only where this query returns a row, such as where an extension is installed."""
-
-
-USE_PRIMARY = "Connect to the primary"
-
-# Finds two different ids that the column treats as equal. The derived table inherits the column's collation.
-COLLIDING = (
-    "SELECT {name}, one, other FROM (\n"
-    "    SELECT {column} AS one, {column} AS other FROM {inbox} WHERE 1 = 0\n"
-    "    UNION ALL SELECT 'order', 'ORDER'{blank}\n"
-    ") AS ids WHERE one = other"
-)

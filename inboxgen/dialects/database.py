@@ -12,14 +12,14 @@ from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 from uuid import UUID
 
 from inboxgen.dialects.adoption import AdoptsTable
-from inboxgen.dialects.catalog import Probe, Queries
+from inboxgen.dialects.catalog import Queries
 from inboxgen.dialects.grants import Grants
 from inboxgen.dialects.literals import stored, text
 from inboxgen.dialects.script import Script
 from inboxgen.dialects.steps import Check, Steps
 from inboxgen.model import DedupKey, Dialect, Inbox, KeyType, Kind, OptionalColumn, SideTable, Table
 from inboxgen.model.indexes import TableIndex, added_indexes, outbox_index
-from inboxgen.model.table import IDS_PER_NODE
+from inboxgen.runtime.commands.probe.builder import CheckBuilder
 
 if TYPE_CHECKING:
     from sqlalchemy.engine import Dialect as SQLAlchemyDialect
@@ -59,8 +59,8 @@ class Database(Grants, Script, AdoptsTable):
 
     @property
     @abstractmethod
-    def server_probes(self) -> tuple[Probe, ...]:
-        """The checks of the server's version and topology. They do not depend on the inbox."""
+    def check_builder(self) -> type[CheckBuilder]:
+        """The runtime's class that builds the checks of `probe` and `inboxgen verify`."""
 
     @property
     @abstractmethod
@@ -99,11 +99,6 @@ class Database(Grants, Script, AdoptsTable):
     @abstractmethod
     def queries(self) -> Queries:
         """The system catalog queries."""
-
-    @property
-    @abstractmethod
-    def probes(self) -> tuple[Probe, ...]:
-        """The checks of the inbox's tables and the connection's settings, for `format_probe`."""
 
     @abstractmethod
     def add_optional(self, inbox: Inbox, columns: Sequence[OptionalColumn]) -> list[str]:
@@ -321,12 +316,8 @@ class Database(Grants, Script, AdoptsTable):
         """Return the condition that `column` contains a non-ASCII character."""
         return f"OCTET_LENGTH({column}) > CHAR_LENGTH({column})"
 
-    def key_repair(self, inbox: Inbox, create_key: str, alter_column: str = "") -> str:
-        """Return the SQL that `probe` suggests to alter a key column, or else to restore the unique key."""
-        return alter_column or create_key
-
-    def format_query(self, query: str, inbox: Inbox, **placeholders: str) -> str:
-        """Replace the placeholders that `Queries` describes, and `{inbox}` with the table's quoted name."""
+    def format_query(self, query: str, inbox: Inbox) -> str:
+        """Replace the placeholders that `Queries` describes."""
         table = inbox.table
         key = inbox.dedup
         timestamps = (table.received_at, table.processed_at)
@@ -335,7 +326,6 @@ class Database(Grants, Script, AdoptsTable):
             path=literal(self.table_name(inbox)),
             schema=literal(table.schema) if table.schema else self.default_schema_sql,
             table=literal(table.name),
-            tables=", ".join(map(literal, dict.fromkeys(filter(None, (table.name, table.was))))),
             key=literal(key.name),
             key_path=literal(self.in_schema(table, key.name)),
             is_key=self.is_key(inbox, key),
@@ -345,9 +335,4 @@ class Database(Grants, Script, AdoptsTable):
             id=literal(table.id),
             times=", ".join(map(literal, timestamps)),
             written=", ".join(map(literal, (*key.columns, *timestamps))),
-            inbox=self.table_name(inbox),
-            id_column=self.quoted(table.id),
-            own_ids=f" WHERE {self.quoted(table.id)} < {IDS_PER_NODE}" if table.distribution else "",
-            skip_locked_hint=self.skip_locked_hint,
-            **placeholders,
         )

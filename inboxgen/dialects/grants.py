@@ -17,7 +17,8 @@ class Grants(ABC):
     def in_schema(self, table: Table, name: str) -> str:
         """Return `name`, quoted and qualified with the schema of `table`."""
 
-    def updates(self, inbox: Inbox) -> bool:
+    @staticmethod
+    def updates(inbox: Inbox) -> bool:
         """Return whether the consumers update existing markers."""
         return any(column.field in ("result", "state") for column in inbox.optional_columns)
 

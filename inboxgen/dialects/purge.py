@@ -8,11 +8,11 @@ from dataclasses import replace
 from hashlib import sha256
 
 from inboxgen.dialects.adopted import consumer_literal, may_be_adopted
-from inboxgen.dialects.catalog import Probe
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.literals import text
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
 from inboxgen.names import shorten
+from inboxgen.runtime.commands.probe.checks import Check
 from inboxgen.runtime.commands.probe.texts import TENANT
 from inboxgen.runtime.commands.purge import ACCEPTED_PREFIX_LENGTH, ACCEPTED_SUFFIX_PATTERN
 
@@ -75,7 +75,7 @@ def rules_stamp(inbox: Inbox) -> str:
     return f"{_STAMP_PREFIX}{inbox.name}: {sha256(json.dumps(rules).encode()).hexdigest()[:12]}"
 
 
-def purge_probes(inbox: Inbox, database: Database) -> Iterator[Probe]:
+def purge_probes(inbox: Inbox, database: Database) -> Iterator[Check]:
     """Yield the checks that detect a missing purge job, or an installed script with outdated rules."""
     script_table = database.table_name(inbox)
     if inbox.table.per_tenant:
@@ -87,10 +87,10 @@ def purge_probes(inbox: Inbox, database: Database) -> Iterator[Probe]:
         fix = "Remove it: the spec has no retention period"
     if query := _outdated_scripts(inbox, database, script_table):
         only_if = _HAS_PG_CRON if database.dialect is Dialect.POSTGRESQL else ""
-        yield Probe("purge-script", query, fix, only_if)
+        yield Check("purge-script", query, fix, only_if)
 
 
-def _old_markers(inbox: Inbox, database: Database, retention_seconds: int) -> Probe:
+def _old_markers(inbox: Inbox, database: Database, retention_seconds: int) -> Check:
     from_markers = f"FROM {database.table_name(inbox)}{database.skip_locked_hint}"
     marker_id = database.quoted(inbox.table.id)
     received_at = database.quoted(inbox.table.received_at)
@@ -105,7 +105,7 @@ def _old_markers(inbox: Inbox, database: Database, retention_seconds: int) -> Pr
     fix = f"Call {inbox.module}.purge()" if inbox.caller_transaction else f"python -m {inbox.module} purge"
     if inbox.letters:
         fix = f"Resolve old dead letters, then run {fix}"
-    return Probe("old-markers", query, fix)
+    return Check("old-markers", query, fix)
 
 
 def _outdated_scripts(inbox: Inbox, database: Database, script_table: str) -> str | None:

@@ -46,7 +46,7 @@ def verify_database(
     if is_incomplete:
         # These checks would fail on the missing objects, and suggest the wrong fixes.
         diagnostics.append(Diagnostic(spec, "U701", "could not run the checks of the tables: the schema is incomplete"))
-    probes = database.server_probes if is_incomplete else all_probes(inbox, database)
+    probes = database.check_builder.server_checks if is_incomplete else all_probes(inbox, database)
     if any(difference.kind is Drift.OTHER_COLUMN for difference in differences):
         # This check's fix would alter a `state` column that may be somebody else's.
         probes = [probe for probe in probes if probe.name != "default"]

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from inboxgen.dialects.catalog import Probe
-from inboxgen.runtime.commands.pooling import announced_pid
-from inboxgen.runtime.commands.probe.texts import ANNOUNCED_PID, DESCRIPTIONS, TENANT
+from inboxgen.runtime.commands.probe.checks import Check
+from inboxgen.runtime.commands.probe.execution import execute_check
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,16 +29,16 @@ class Results:
     unknown: dict[str, str] = field(default_factory=dict)
 
 
-def run_probes(connection: sa.Connection, probes: Iterable[Probe], tenant: str) -> Results:
+def run_probes(connection: sa.Connection, probes: Iterable[Check], tenant: str) -> Results:
     """Run each check in a transaction that is rolled back. Raises DBAPIError if the connection is lost."""
     results = Results()
     for probe in probes:
         if probe.name == "rights" and any(failure.check == "standby" for failure in results.failures):
             results.unknown[probe.name] = "the server is read-only"
             continue
+        check = probe.for_tenant(tenant)
         try:
-            applies = not probe.only_if or _fetch(connection, probe.only_if, tenant)
-            rows = _fetch(connection, probe.query, tenant) if applies else []
+            rows = execute_check(connection, check)
         except exc.DBAPIError as error:
             if error.connection_invalidated:
                 raise
@@ -55,24 +53,5 @@ def run_probes(connection: sa.Connection, probes: Iterable[Probe], tenant: str) 
             if row[0] is None:
                 results.unknown[probe.name] = "insufficient privileges"
             else:
-                results.failures.append(_failure(probe, row, tenant))
+                results.failures.append(Failure(check.name, *check.describe(row)))
     return results
-
-
-def _failure(probe: Probe, row: Sequence[object], tenant: str) -> Failure:
-    values = {f"{{{index}}}": str(value) for index, value in enumerate(row)}
-    values["{row}"] = ": ".join(values.values())
-
-    def fill(template: str) -> str:
-        return re.sub(r"\{\w+\}", lambda match: values.get(match[0], match[0]), template)
-
-    return Failure(probe.name, fill(DESCRIPTIONS.get(probe.name, "{0}")), fill(probe.fix.replace(TENANT, tenant)))
-
-
-def _fetch(connection: sa.Connection, query: str, tenant: str) -> list[tuple[object, ...]]:
-    query = query.replace(TENANT, tenant)
-    if ANNOUNCED_PID in query:
-        query = query.replace(ANNOUNCED_PID, str(announced_pid(connection.connection.driver_connection)))
-    # Escape colons, which sa.text() would read as bind parameters.
-    result = connection.execute(sa.text(query.replace(":", r"\:")))
-    return [tuple(row) for row in result] if result.returns_rows else []

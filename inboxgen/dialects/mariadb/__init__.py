@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from inboxgen.dialects.database import ColumnTypes
-from inboxgen.dialects.mariadb.server import OLDEST_VERSION, SERVER_PROBES
 from inboxgen.dialects.mysql import MySQL
 from inboxgen.model import Dialect
+from inboxgen.runtime.commands.probe.mariadb import OLDEST_VERSION, MariaDBChecks
 
 
 class MariaDB(MySQL):
@@ -14,7 +14,7 @@ class MariaDB(MySQL):
     dialect = Dialect.MARIADB
     title = "MariaDB"
     oldest_version = OLDEST_VERSION
-    server_probes = SERVER_PROBES
+    check_builder = MariaDBChecks
     ignores_trailing_spaces = frozenset()
     purge_template = "mysql"
 

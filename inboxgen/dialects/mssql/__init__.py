@@ -7,11 +7,11 @@ from uuid import UUID
 from inboxgen.dialects.database import ColumnTypes
 from inboxgen.dialects.mssql.adoption import Adoption
 from inboxgen.dialects.mssql.catalog import unicode
-from inboxgen.dialects.mssql.probes import PROBES
 from inboxgen.dialects.mssql.relocate import Relocate
 from inboxgen.dialects.mssql.script import ClientScript
-from inboxgen.dialects.mssql.server import OLDEST_VERSION, SERVER_PROBES
 from inboxgen.model import Dialect, Inbox, KeyType, Kind
+from inboxgen.runtime.commands.probe.mssql.checks import SQLServerChecks
+from inboxgen.runtime.commands.probe.mssql.server import OLDEST_VERSION
 
 _MAX_INT = 2**31 - 1  # the largest number that DATEADD accepts
 _SECONDS_PER_DAY = 86400
@@ -23,8 +23,7 @@ class SQLServer(Relocate, ClientScript, Adoption):
     dialect = Dialect.MSSQL
     title = "SQL Server"
     oldest_version = OLDEST_VERSION
-    server_probes = SERVER_PROBES
-    probes = PROBES
+    check_builder = SQLServerChecks
     fault_module = "mssql"
     sqlglot_dialect = "tsql"
     clock = "SYSUTCDATETIME()"
@@ -73,11 +72,3 @@ class SQLServer(Relocate, ClientScript, Adoption):
         if isinstance(seconds, int):
             return self.add_seconds(self.clock, -seconds)
         return f"DATEADD(second, -{seconds}, {self.clock})"
-
-    def key_repair(self, inbox: Inbox, create_key: str, alter_column: str = "") -> str:
-        """Drop the key first: a disabled index keeps its name, and an indexed column cannot change its collation."""
-        table = self.table_name(inbox)
-        name = self.quoted(inbox.dedup.name)
-        drop_key = f"ALTER TABLE {table} DROP CONSTRAINT IF EXISTS {name}; DROP INDEX IF EXISTS {name} ON {table}"
-        statements = ("SET XACT_ABORT ON", "BEGIN TRANSACTION", drop_key, alter_column, create_key, "COMMIT")
-        return "; ".join(filter(None, statements))

@@ -8,6 +8,7 @@ from inboxgen.dialects.fragments import fragment
 from inboxgen.dialects.layout import exists, indented
 from inboxgen.dialects.literals import text
 from inboxgen.model import DedupKey, Inbox, Kind, Uniqueness
+from inboxgen.runtime.commands.probe.mssql.checks import PARTIAL_KEYS
 
 # https://learn.microsoft.com/sql/relational-databases/collations/collation-and-unicode-support
 COLLATION = "Latin1_General_100_BIN2"
@@ -65,25 +66,7 @@ QUERIES = Queries(
         "    name = {id} OR is_nullable = 0 AND default_object_id = 0 AND is_computed = 0\n"
         "    AND system_type_id <> 189 -- rowversion\n)",
     ),
-    # A unique index treats NULLs as equal. A default's definition is NULL if the user may not view it.
-    partial_keys=Lookup(
-        "name",
-        "FROM sys.indexes WHERE object_id = OBJECT_ID({path})\n"
-        "AND is_unique = 1 AND is_disabled = 0 AND name <> {key} AND {width} > (\n"
-        "    SELECT COUNT(*) FROM sys.index_columns AS part\n"
-        "    WHERE part.object_id = indexes.object_id AND part.index_id = indexes.index_id\n"
-        "    AND key_ordinal > 0 AND COL_NAME(part.object_id, column_id) IN ({parts})\n"
-        ") AND NOT EXISTS ( -- another column that differs between claims\n"
-        "    SELECT 1 FROM sys.index_columns AS part JOIN (\n"
-        "        SELECT *, TRIM('()' FROM OBJECT_DEFINITION(default_object_id)) AS value FROM sys.columns\n"
-        "    ) AS other ON other.object_id = part.object_id AND other.column_id = part.column_id\n"
-        "    WHERE part.object_id = indexes.object_id AND part.index_id = indexes.index_id\n"
-        "    AND key_ordinal > 0 AND other.name NOT IN ({parts}) AND (\n"
-        "        indexes.has_filter = 1 OR other.name IN ({times})\n"
-        "        OR is_identity = 1 OR is_computed = 1 OR system_type_id = 189 -- rowversion\n"
-        "        OR default_object_id <> 0 AND (value IS NULL OR value <> 'NULL'\n"
-        "            AND value NOT LIKE '''%''' AND value NOT LIKE 'N''%''' AND value LIKE '%[^-.0-9]%')))",
-    ),
+    partial_keys=Lookup("name", PARTIAL_KEYS),
     is_utc_time="type LIKE 'datetime%'",
     insert_interceptors={
         "trigger": Lookup(

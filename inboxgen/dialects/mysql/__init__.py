@@ -5,15 +5,14 @@ from __future__ import annotations
 from typing import ClassVar
 from uuid import UUID
 
-from inboxgen.dialects.catalog import Probe
 from inboxgen.dialects.database import ColumnTypes
 from inboxgen.dialects.layout import exists
 from inboxgen.dialects.mysql.adoption import Adoption
-from inboxgen.dialects.mysql.probes import PROBES
 from inboxgen.dialects.mysql.relocate import Relocate
 from inboxgen.dialects.mysql.script import ClientScript
-from inboxgen.dialects.mysql.server import OLDEST_VERSION, SERVER_PROBES
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Kind, OptionalColumn
+from inboxgen.runtime.commands.probe.mysql.checks import MySQLChecks
+from inboxgen.runtime.commands.probe.mysql.server import OLDEST_VERSION
 
 
 class MySQL(Relocate, Adoption, ClientScript):
@@ -22,8 +21,7 @@ class MySQL(Relocate, Adoption, ClientScript):
     dialect = Dialect.MYSQL
     title = "MySQL"
     oldest_version = OLDEST_VERSION
-    server_probes: tuple[Probe, ...] = SERVER_PROBES
-    probes = PROBES
+    check_builder = MySQLChecks
     # The servers share a protocol, so a mysql:// URL can connect to either.
     url_names = MYSQL_DIALECTS
     fault_module = "mysql"

@@ -10,6 +10,7 @@ from inboxgen.dialects.fragments import fragment
 from inboxgen.dialects.layout import indented
 from inboxgen.dialects.literals import text
 from inboxgen.model import DedupKey, Inbox, KeyType
+from inboxgen.runtime.commands.probe.mysql.checks import PARTIAL_KEYS
 
 QUERIES = Queries(
     columns=(
@@ -42,24 +43,7 @@ QUERIES = Queries(
         "AND (is_nullable = 'NO' OR column_name = {id}) AND column_default IS NULL\n"
         "AND extra NOT LIKE '%auto_increment%' AND extra NOT LIKE '%GENERATED%'",
     ),
-    # MySQL marks a default that is an expression in `extra`. MariaDB prints it with parentheses, and NULL as a word.
-    partial_keys=Lookup(
-        "index_name",
-        "FROM information_schema.statistics\n"
-        "WHERE table_schema = {schema} AND table_name = {table}\n"
-        "AND non_unique = 0 AND index_name <> {key}\n"
-        "GROUP BY index_name\n"
-        "HAVING COUNT(IF(column_name IN ({parts}) AND sub_part IS NULL, 1, NULL)) < {width}\n"
-        "AND (COUNT(column_name) = COUNT(*)  -- no expression\n"
-        "    OR COUNT(IF(column_name NOT IN ({parts}), 1, NULL)) = 0)\n"
-        "AND COUNT(IF(column_name NOT IN ({parts}) AND column_name NOT IN (\n"
-        "    -- the columns that have the same value in every claim\n"
-        "    SELECT column_name FROM information_schema.columns\n"
-        "    WHERE table_schema = {schema} AND table_name = {table}\n"
-        "    AND column_name NOT IN ({times}) AND extra NOT LIKE '%GENERATED%'\n"
-        "    AND column_default <> 'NULL' AND column_default NOT LIKE '%)'\n"
-        "), 1, NULL)) = 0",
-    ),
+    partial_keys=Lookup("index_name", PARTIAL_KEYS),
     is_utc_time="type LIKE 'datetime%'",
 )
 

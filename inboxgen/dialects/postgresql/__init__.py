@@ -9,11 +9,11 @@ from inboxgen.dialects.literals import text
 from inboxgen.dialects.postgresql import citus, table_copy
 from inboxgen.dialects.postgresql.adoption import Adoption
 from inboxgen.dialects.postgresql.partitions import Partitions
-from inboxgen.dialects.postgresql.probes import PROBES
 from inboxgen.dialects.postgresql.script import ClientScript
-from inboxgen.dialects.postgresql.server import OLDEST_VERSION, SERVER_PROBES
 from inboxgen.dialects.steps import Check, Steps
 from inboxgen.model import Dialect, Inbox, SideTable
+from inboxgen.runtime.commands.probe.postgresql.checks import PostgreSQLChecks
+from inboxgen.runtime.commands.probe.postgresql.server import OLDEST_VERSION
 
 
 class PostgreSQL(Partitions, ClientScript, Adoption):
@@ -22,8 +22,7 @@ class PostgreSQL(Partitions, ClientScript, Adoption):
     dialect = Dialect.POSTGRESQL
     title = "PostgreSQL"
     oldest_version = OLDEST_VERSION
-    server_probes = SERVER_PROBES
-    probes = PROBES
+    check_builder = PostgreSQLChecks
     fault_module = "postgresql"
     sqlglot_dialect = "postgres"
     # now() would return the start of the transaction, however old it is. Citus rejects clock_timestamp() in an UPDATE.

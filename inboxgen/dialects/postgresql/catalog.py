@@ -8,37 +8,9 @@ from inboxgen.dialects.layout import exists, indented
 from inboxgen.dialects.literals import text
 from inboxgen.model import DedupKey, Inbox, KeyType, Uniqueness
 from inboxgen.model.indexes import TableIndex
+from inboxgen.runtime.commands.probe.postgresql.catalog import PARTIAL_KEYS, with_spec
 
-# The queries below refer to the spec through these names.
-_WITH_SPEC = """\
-SELECT found.* FROM (VALUES (
-    to_regclass({path}),
-    to_regclass({key_path}),
-    ARRAY[{parts}], ARRAY[{times}]
-)) AS spec (inbox, dedup_key, key_columns, time_columns), LATERAL ("""
-
-# ON CONFLICT fails if any key on its columns is deferrable, even if the deduplication key is not.
-_PARTIAL_KEYS = """\
-FROM pg_index, LATERAL (SELECT ARRAY(
-    SELECT attname::text FROM pg_attribute WHERE attrelid = inbox
-    AND attnum = ANY ((indkey::int2[])[0 : indnkeyatts - 1]))) AS key (names)
-WHERE indrelid = inbox AND (indisunique OR indisexclusion)
-AND indexrelid IS DISTINCT FROM dedup_key AND CASE WHEN names <@ key_columns
-    THEN NOT (names @> key_columns AND indimmediate) OR EXISTS (
-        SELECT FROM pg_collation
-        WHERE oid = ANY (indcollation) AND NOT collisdeterministic)
-    ELSE NOT names @> key_columns AND COALESCE(indpred, indexprs) IS NULL
-    AND NOT EXISTS (  -- a column whose value or default differs between claims
-        SELECT FROM pg_attribute
-        LEFT JOIN pg_attrdef ON adrelid = inbox AND adnum = attnum,
-        COALESCE(pg_get_expr(adbin, inbox), 'NULL') AS value
-        WHERE attrelid = inbox AND attname = ANY (names) AND CASE
-            WHEN attname = ANY (key_columns) THEN false
-            WHEN attname = ANY (time_columns) OR attidentity <> '' THEN true
-            WHEN value !~ '^NULL' THEN value !~ '^([''0-9]|true$|false$)'
-            ELSE pg_get_indexdef(indexrelid) !~ 'NULLS NOT DISTINCT' END)
-END"""
-
+# These queries refer to the spec through the names that `with_spec` defines.
 QUERIES = Queries(
     columns=(
         "    SELECT attname AS name, CONCAT_WS(' ', format_type(atttypid, atttypmod),\n"
@@ -69,7 +41,7 @@ QUERIES = Queries(
         "AND (attnotnull OR attname = {id}) AND NOT atthasdef AND attidentity = ''\n"
         "AND attname <> ALL (key_columns || time_columns)",
     ),
-    partial_keys=Lookup("indexrelid::regclass", _PARTIAL_KEYS),
+    partial_keys=Lookup("indexrelid::regclass", PARTIAL_KEYS),
     is_utc_time="type ~ '^timestamp.* with time zone( |$)'",
     insert_interceptors={
         "trigger": Lookup(
@@ -85,11 +57,6 @@ QUERIES = Queries(
         ),
     },
 )
-
-
-def with_spec(query: str) -> str:
-    """Define the names that a query from `QUERIES` uses."""
-    return f"{_WITH_SPEC}\n{indented(query)}\n) AS found"
 
 
 class Catalog(Database):

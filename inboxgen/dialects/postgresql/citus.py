@@ -14,17 +14,9 @@ from inboxgen.dialects.literals import text
 from inboxgen.dialects.postgresql.blocks import block, refuse_if
 from inboxgen.dialects.steps import Check
 from inboxgen.model import Inbox, SideTable, VersionTable
+from inboxgen.runtime.commands.probe.postgresql.citus import IS_INSTALLED, add_to_metadata, is_registered
 
-IS_INSTALLED = "EXISTS (SELECT FROM pg_extension WHERE extname = 'citus')"
 WHY_REGISTER = "-- Citus commits atomically only with the tables that it manages."
-
-
-def is_registered(table_oid: str) -> str:
-    """Return the condition that Citus manages a table. Unlike pg_dist_partition, it also works without Citus."""
-    return (
-        "EXISTS (SELECT FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid\n"
-        f"        WHERE tgrelid = {table_oid} AND proname = 'citus_truncate_trigger')"
-    )
 
 
 def colocated_table(inbox: Inbox, database: Database) -> str:
@@ -119,28 +111,6 @@ def register_side_table(inbox: Inbox, side_table: SideTable, database: Database)
     if isinstance(side_table, VersionTable):
         return [_distribute_table(table, side_table.entity)]
     return [add_to_metadata(table, side_table.id, f"NOT {is_registered(f'to_regclass({text(table)})')}")]
-
-
-def add_to_metadata(table: str, id_column: str, condition: str = "") -> str:
-    """Register a table that stays on the coordinator, if the SQL `condition` is empty or holds.
-
-    Citus re-creates the table without its comment, and restarts its identity column. This restores both.
-    """
-    sequence = f"pg_get_serial_sequence({text(table)}, {text(id_column)})"
-    skip = f"    IF NOT ({condition}) THEN RETURN; END IF;\n" if condition else ""
-    return f"""\
-DO $inbox$
-DECLARE
-    description text := obj_description(to_regclass({text(table)}), 'pg_class');
-    last_id bigint;
-BEGIN
-{skip}    LOCK TABLE {table};
-    last_id := nextval({sequence});
-    PERFORM citus_add_local_table_to_metadata({text(table)});
-    PERFORM setval({sequence}, last_id);
-    EXECUTE {text(f"COMMENT ON TABLE {table} IS ")} || quote_nullable(description);
-END
-$inbox$"""
 
 
 def abort_rename(table: str) -> str:

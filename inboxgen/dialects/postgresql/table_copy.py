@@ -17,6 +17,7 @@ from inboxgen.model.indexes import added_indexes
 from inboxgen.model.partitions import partition_names, partition_prefix, table_prefix
 from inboxgen.model.table import IDS_PER_NODE
 from inboxgen.names import shorten
+from inboxgen.runtime.commands.probe.postgresql.citus import add_to_metadata, is_registered
 
 # A setting that lasts until the transaction ends: whether Citus managed the old table.
 _IN_CITUS = "inbox.in_citus"
@@ -158,7 +159,7 @@ def _drop_source(source: str, new: Inbox, database: Partitions) -> str:
         ),
         f"PERFORM set_config({text(_IN_CITUS)}, _in_citus::text, true);",
         variables=[
-            f"_in_citus boolean := {citus.is_registered(f'{text(source)}::regclass')};",
+            f"_in_citus boolean := {is_registered(f'{text(source)}::regclass')};",
             "_last_id bigint := greatest(",
             f"    nextval(pg_get_serial_sequence({text(source)}, {id_name})),",
             f"    (SELECT max({marker_id}) FROM {source} WHERE {marker_id} < {IDS_PER_NODE}),",
@@ -192,7 +193,7 @@ def _register_with_citus(old: Inbox, new: Inbox, database: Partitions) -> list[s
     """Distribute the copy if the spec says so. Otherwise register it only if the old table was registered."""
     if not new.table.distribution:
         was_in_citus = f"current_setting({text(_IN_CITUS)})::boolean"
-        register = citus.add_to_metadata(database.table_name(new), new.table.id, was_in_citus)
+        register = add_to_metadata(database.table_name(new), new.table.id, was_in_citus)
         restore = "-- Registering a table resets its comment and its ids."
         return [fragment("KEEP_IN_CITUS", f"{citus.WHY_REGISTER}\n{restore}\n{register}")]
     why_retype = "-- Co-located tables need the same type and collation."

@@ -8,10 +8,9 @@ from inboxgen.dialects.database import ColumnTypes
 from inboxgen.dialects.sqlite.adoption import Adoption
 from inboxgen.dialects.sqlite.alter import Alter
 from inboxgen.dialects.sqlite.catalog import Catalog
-from inboxgen.dialects.sqlite.probes import PROBES
 from inboxgen.dialects.sqlite.script import ClientScript
-from inboxgen.dialects.sqlite.server import OLDEST_VERSION, SERVER_PROBES
 from inboxgen.model import Dialect, Inbox
+from inboxgen.runtime.commands.probe.sqlite import OLDEST_VERSION, SQLiteChecks
 
 
 class SQLite(Alter, Catalog, ClientScript, Adoption):
@@ -20,8 +19,7 @@ class SQLite(Alter, Catalog, ClientScript, Adoption):
     dialect = Dialect.SQLITE
     title = "SQLite"
     oldest_version = OLDEST_VERSION
-    server_probes = SERVER_PROBES
-    probes = PROBES
+    check_builder = SQLiteChecks
     fault_module = "sqlite"
     sqlglot_dialect = "sqlite"
     # SQLAlchemy uses six fractional digits, but strftime returns three: https://sqlite.org/lang_datefunc.html

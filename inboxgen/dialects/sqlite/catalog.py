@@ -5,6 +5,7 @@ from __future__ import annotations
 from inboxgen.dialects.catalog import Lookup, Queries
 from inboxgen.dialects.database import Database
 from inboxgen.model import KeyType, Kind
+from inboxgen.runtime.commands.probe.sqlite import PARTIAL_KEYS
 
 QUERIES = Queries(
     columns=(
@@ -37,21 +38,7 @@ QUERIES = Queries(
         "AND NOT (name = {id} AND pk = 1 AND LOWER(type) = 'integer' AND NOT EXISTS (\n"
         "    SELECT 1 FROM pragma_index_list({table}) WHERE origin = 'pk'))",
     ),
-    partial_keys=Lookup(
-        "name",
-        "FROM pragma_index_list({table}) AS kept\n"
-        'WHERE "unique" AND name <> {key} AND {width} > (\n'
-        "    SELECT COUNT(*) FROM pragma_index_xinfo(kept.name)\n"
-        "    WHERE key AND coll = 'BINARY' AND name IN ({parts})\n"
-        ") AND NOT EXISTS (  -- another column that differs between claims\n"
-        "    SELECT 1 FROM pragma_index_info(kept.name)\n"
-        "    JOIN pragma_table_xinfo({table}) USING (name)\n"
-        "    WHERE name NOT IN ({parts}) AND (\n"
-        "        name IN ({times}) OR dflt_value IS NULL\n"
-        "        OR UPPER(dflt_value) = 'NULL' OR dflt_value LIKE 'CURRENT%'\n"
-        "        OR dflt_value LIKE '%(%' OR kept.partial\n"
-        "        OR EXISTS (SELECT 1 FROM pragma_index_info(kept.name) WHERE name IS NULL)))",
-    ),
+    partial_keys=Lookup("name", PARTIAL_KEYS),
     insert_interceptors={
         "trigger": Lookup(
             "name",

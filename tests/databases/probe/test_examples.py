@@ -7,8 +7,7 @@ from pathlib import Path
 import pytest
 
 from inboxgen.dialects import DATABASES
-from inboxgen.dialects.probes import probes_of
-from inboxgen.dialects.purge import purge_probes
+from inboxgen.dialects.checks import all_probes
 from inboxgen.model import Api, Dialect
 from inboxgen.runtime.commands.probe.texts import CONSEQUENCES
 from tests.databases.probe.conftest import is_healthy, probed
@@ -25,7 +24,7 @@ LIVE_CASES = [(example, on) for example, on in CASES if on is not Dialect.MSSQL 
 
 @pytest.mark.parametrize(("example", "dialect"), CASES)
 def test_each_query_parses(example: str, dialect: Dialect) -> None:
-    probes = [*probes_of(inbox(example), DATABASES[dialect]), *purge_probes(inbox(example), DATABASES[dialect])]
+    probes = all_probes(inbox(example), DATABASES[dialect])
     assert {probe.name for probe in probes} <= CONSEQUENCES.keys()
     assert all(parse(probe.query, dialect) and probe.fix for probe in probes)
 

@@ -91,6 +91,8 @@ WARNINGS = (
 # the command fails.
 ESSENTIAL = ("version", "key", "collation", "engine", "unlogged")
 
+USE_PRIMARY = "Connect to the primary"
+
 # With `schema: per-tenant`, this is replaced with the tenant's schema.
 TENANT = "<tenant>"
 # In a query, this is replaced with the process id that PostgreSQL gave the driver.

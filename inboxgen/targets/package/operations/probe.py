@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 
 from inboxgen.dialects import databases_of
-from inboxgen.dialects.catalog import Probe
-from inboxgen.dialects.checks import all_probes
+from inboxgen.dialects.checks import check_builder, checked_tables
 from inboxgen.model import Dialect, Inbox
+from inboxgen.runtime.commands.probe.builder import CheckBuilder
+from inboxgen.runtime.commands.probe.checks import Check
+from inboxgen.runtime.commands.probe.tables import Table, Tables, TextKey
 from inboxgen.targets.package.samples import samples
+from inboxgen.targets.rendering.render import python_block, python_literal
 
 
 @dataclass(frozen=True)
@@ -18,10 +21,16 @@ class ProbeContext:
     inbox: Inbox
 
     @property
-    def probes(self) -> dict[str, list[Probe]]:
-        """The checks, by dialect."""
+    def checked_tables(self) -> str:
+        """The expression that describes the inbox's tables."""
+        return _constructor_call(checked_tables(self.inbox))
+
+    @property
+    def builders(self) -> dict[str, str]:
+        """The expression that creates each dialect's `CheckBuilder`."""
         return {
-            str(database.dialect): all_probes(self.inbox, database) for database in databases_of(self.inbox.dialects)
+            str(database.dialect): _constructor_call(check_builder(self.inbox, database))
+            for database in databases_of(self.inbox.dialects)
         }
 
     @property
@@ -42,7 +51,28 @@ class ProbeContext:
         """Whether to insert a test dead letter. Only PostgreSQL hides a sequence from the consumers' user."""
         return self.inbox.dead_letter_table is not None and Dialect.POSTGRESQL in self.inbox.dialects
 
-    @staticmethod
-    def query_text(query: str) -> str:
-        """Return the query. A multiline query starts on a new line, so that its lines align in the literal."""
-        return f"\n{query}" if "\n" in query else query
+
+def _constructor_call(settings: CheckBuilder | Tables | Table | TextKey) -> str:
+    """Return the call that creates `settings`, without the arguments that have their default."""
+    arguments = [
+        f"{field.name}={_expression(value)}"
+        for field in fields(settings)
+        if (value := getattr(settings, field.name)) != field.default
+    ]
+    return f"{type(settings).__name__}({', '.join(arguments)})"
+
+
+def _expression(value: object) -> str:
+    match value:
+        case Tables():
+            return "_TABLES"  # All dialects share this constant.
+        case Table() | TextKey():
+            return _constructor_call(value)
+        case Check():
+            # A multiline query starts on a new line, so that its lines align in the literal.
+            texts = [f"\n{text}" if "\n" in text else text for text in value if text]
+            return f"Check({', '.join(map(python_block, texts))})"
+        case tuple():
+            return f"[{', '.join(map(_expression, value))}]"
+        case _:
+            return python_literal(value)

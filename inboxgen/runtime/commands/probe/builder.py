@@ -1,0 +1,218 @@
+"""Directs a database's checks at the tables of one inbox."""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from typing import ClassVar
+
+from .checks import Check
+from .tables import Table, Tables, TextKey
+from .templates import TRAILING_SPACE, Scope, Template, text
+
+_MAKE_WRITABLE = "Make the database file and its directory writable"
+
+
+@dataclass(frozen=True, kw_only=True)
+class CheckBuilder:
+    """Builds an inbox's checks. Each database has a subclass."""
+
+    # The checks of the version and the topology, which need no table.
+    server_checks: ClassVar[Sequence[Check]]
+    templates: ClassVar[Sequence[Template]]
+    quotes: ClassVar[tuple[str, str]] = ('"', '"')
+    default_schema: ClassVar[str] = ""  # An expression, if the templates need one.
+    can_add_constraints: ClassVar[bool] = True
+
+    tables: Tables
+    grants: str = ""  # The consumers' privileges. SQLite has none.
+    text_keys: Sequence[TextKey] = ()
+    # These are generated, because their SQL follows from the spec's rules.
+    sweep_checks: Sequence[Check] = ()
+    purge_checks: Sequence[Check] = ()
+    adoption_checks: Sequence[Check] = ()
+
+    def build(self) -> Iterator[Check]:
+        """Yield the checks in the order in which they must run."""
+        # These come first, because on a standby the privilege checks must be skipped.
+        yield from self.server_checks
+        for statement in self._empty_writes():
+            yield Check("rights", statement, self.grants or _MAKE_WRITABLE)
+        for template in self.templates:
+            yield from self._repeat(template)
+        yield from self.sweep_checks
+        yield from self.layout_checks()
+        yield from self.purge_checks
+        yield from self.adoption_checks
+
+    def layout_checks(self) -> Iterable[Check]:
+        """Return the checks of partitions and shards, if the database has them."""
+        return ()
+
+    def fill(self, template: Template, table: Table, **extra: str) -> Check:
+        """Replace the placeholders for `table`, for the whole inbox, and in `extra`."""
+        values = self._table_placeholders(table) | self._inbox_placeholders() | extra
+        texts = (template.query, template.fix, template.only_if)
+        return Check(template.name, *(part.format_map(values) for part in texts))
+
+    def quoted(self, name: str) -> str:
+        """Quote an identifier."""
+        opening, closing = self.quotes
+        return opening + name.replace(closing, closing * 2) + closing
+
+    def path(self, name: str) -> str:
+        """Quote `name`, and qualify it with the inbox's schema if it has one."""
+        if schema := self.tables.schema:
+            return f"{self.quoted(schema)}.{self.quoted(name)}"
+        return self.quoted(name)
+
+    def literal(self, name: str) -> str:
+        """Return a string literal for the name of a table, column or other object."""
+        return text(name)
+
+    def create_key(self, table: Table) -> str:
+        """Return the statement that creates the table's unique key."""
+        path = self.path(table.name)
+        name = self.quoted(table.key_name)
+        columns = self._columns(table.key)
+        if table.key_is_index or not self.can_add_constraints:
+            return f"CREATE UNIQUE INDEX {name} ON {path} ({columns})"
+        kind = "UNIQUE" if table.id else "PRIMARY KEY"
+        return f"ALTER TABLE {path} ADD CONSTRAINT {name} {kind} ({columns})"
+
+    def key_repair(self, table: Table, alter_column: str = "") -> str:
+        """Return the SQL that alters a key column, or else restores the unique key."""
+        return alter_column or self.create_key(table)
+
+    def _empty_writes(self) -> Iterator[str]:
+        """Yield statements that affect no rows, but need the consumers' privileges."""
+        tables = self.tables
+        yield self._empty_insert(tables.markers)
+        if tables.updates_markers:
+            yield self._empty_update(tables.markers)
+        if tables.versions:
+            yield self._empty_insert(tables.versions)
+            yield self._empty_update(tables.versions)
+        if tables.dead_letters:
+            yield self._empty_insert(tables.dead_letters)
+            yield self._empty_update(tables.dead_letters)
+            yield f"DELETE FROM {self.path(tables.dead_letters.name)} WHERE 1 = 0"
+        if tables.outbox and tables.outbox.inserted:
+            # The consumers may not read this table.
+            columns = self._columns(tables.outbox.inserted)
+            nulls = ", ".join("NULL" for _ in tables.outbox.inserted)
+            yield (
+                f"INSERT INTO {self.path(tables.outbox.name)} ({columns})\n"
+                f"SELECT {nulls} FROM {self.path(tables.markers.name)} WHERE 1 = 0"
+            )
+
+    def _empty_insert(self, table: Table) -> str:
+        path = self.path(table.name)
+        columns = self._columns(table.inserted)
+        no_rows = f"SELECT {columns} FROM {path} WHERE 1 = 0"
+        return f"INSERT INTO {path} ({columns})\n{no_rows}"
+
+    def _empty_update(self, table: Table) -> str:
+        column = self.quoted(table.inserted[0])
+        return f"UPDATE {self.path(table.name)} SET {column} = {column} WHERE 1 = 0"
+
+    def _repeat(self, template: Template) -> list[Check]:
+        """Return a check for each table or column in the template's scope."""
+        tables = self.tables
+        keyed = tables.keyed
+        match template.scope:
+            case Scope.INBOX:
+                is_expected = template.name == "other-key" and tables.has_previous_key
+                return [] if is_expected else [self.fill(template, tables.markers)]
+            case Scope.KEYED_TABLE:
+                return [self.fill(template, table) for table in keyed]
+            case Scope.SIDE_TABLE:
+                return [self.fill(template, table) for table in keyed[1:]]
+            case Scope.TABLE_WITH_ID:
+                return [self.fill(template, table) for table in keyed if table.id]
+            case Scope.TEXT_KEY_COLUMN:
+                return [self._for_text_key(template, key) for key in self.text_keys]
+            case Scope.STATE_COLUMN:
+                return [self._for_state(template)] if tables.state_column else []
+
+    def _for_text_key(self, template: Template, key: TextKey) -> Check:
+        table = next(table for table in self.tables.keyed if table.name == key.table)
+        check = self.fill(
+            template,
+            table,
+            name=self.literal(f"{key.table}.{key.column}"),
+            column=self.quoted(key.column),
+            type=key.type,
+            trailing_space="" if key.ignores_trailing_spaces else TRAILING_SPACE,
+        )
+        return check._replace(fix=self.key_repair(table, check.fix))
+
+    def _for_state(self, template: Template) -> Check:
+        return self.fill(
+            template,
+            self.tables.markers,
+            name=self.literal(self.tables.state_column),
+            column=self.quoted(self.tables.state_column),
+            value=text(self.tables.state_default),
+        )
+
+    def _table_placeholders(self, table: Table) -> dict[str, str]:
+        id_column = self.quoted(table.id)
+        id_limit = self.tables.id_limit
+        identifying = [*table.key, table.id] if table.id else table.key
+        return {
+            # Literals, to compare with the catalog.
+            "table": self.literal(table.name),
+            "path": self.literal(self.path(table.name)),
+            "id": self.literal(table.id),
+            "key": self.literal(table.key_name),
+            "key_path": self.literal(self.path(table.key_name)),
+            "columns": self.literal(", ".join(table.key)),
+            "parts": self._literals(table.key),
+            "width": str(len(table.key)),
+            "identifying": self._literals(identifying),
+            # Identifiers and other SQL.
+            "inbox": self.path(table.name),
+            "id_column": id_column,
+            "key_name": self.quoted(table.key_name),
+            "own_ids": f" WHERE {id_column} < {id_limit}" if id_limit else "",
+            "restore_key": self.key_repair(table),
+        }
+
+    def _inbox_placeholders(self) -> dict[str, str]:
+        tables = self.tables
+        schema = tables.schema
+        names = [table.name for table in tables.all]
+        paths = [self.literal(self.path(name)) for name in names]
+        keys = dict.fromkeys(column for table in tables.all for column in table.key)
+        return {
+            "schema": self.literal(schema) if schema else self.default_schema,
+            "names": self._literals(names),
+            "side_paths": "".join(f", {path}" for path in paths[1:]),
+            "marker_columns": self._literals(tables.marker_columns),
+            "times": self._literals(tables.marker_times),
+            # Rows for VALUES.
+            "path_rows": ", ".join(f"({path})" for path in paths),
+            "key_rows": ", ".join(f"({self.literal(column)})" for column in keys),
+            # Regular expressions.
+            "name_pattern": _pattern(names),
+            "key_pattern": _pattern(keys),
+            "marker_pattern": _pattern(tables.marker_columns),
+            # For a fix: the objects that a row's first and second values name.
+            "found_table": self.path("{0}"),
+            "found_object": self.path("{1}"),
+        }
+
+    def _columns(self, names: Iterable[str]) -> str:
+        return ", ".join(map(self.quoted, names))
+
+    def _literals(self, names: Iterable[str]) -> str:
+        return ", ".join(map(self.literal, names))
+
+
+def _pattern(names: Iterable[str]) -> str:
+    """Return a regular expression for any of `names`, which needs no escaping in SQL.
+
+    Punctuation becomes a wildcard for one or two characters, because SQL doubles a
+    quote inside a quoted name.
+    """
+    return "|".join(re.sub(r"[^\w ]", "..?", name) for name in names)

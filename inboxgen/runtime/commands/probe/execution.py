@@ -1,0 +1,80 @@
+"""Runs the queries that check a database."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass
+
+import sqlalchemy as sa
+from sqlalchemy.exc import NoSuchTableError
+
+from ...definition import Inbox
+from ..pooling import announced_pid
+from .builder import CheckBuilder
+from .checks import Check, Row
+from .texts import ANNOUNCED_PID
+
+
+@dataclass
+class Checks:
+    """The checks of one inbox."""
+
+    inbox: Inbox
+    by_dialect: Mapping[str, CheckBuilder]
+    _: KW_ONLY
+    side_tables: Sequence[str] = ()  # The names of the inbox's other tables.
+    migrate: str = ""  # The fix if one of those is incomplete.
+
+    def for_server(self, connection: sa.Connection) -> list[Check]:
+        """Return the checks for this server and tenant."""
+        # Fail early if the table or one of its columns is missing.
+        connection.execute(sa.select(self.inbox.table).where(sa.false()))
+        options = connection.get_execution_options()
+        schemas: Mapping[str | None, str | None] = (
+            options.get("schema_translate_map") or {}
+        )
+        schema = schemas.get(None) or connection.dialect.default_schema_name or ""
+        checks = self.by_dialect[self._dialect_of(connection.dialect)].build()
+        return [check.for_tenant(schema) for check in checks]
+
+    def other_tables(self) -> list[sa.Table]:
+        """Return the tables that `side_tables` names."""
+        tables = self.inbox.table.metadata.tables.values()
+        return [table for table in tables if table.name in self.side_tables]
+
+    def _dialect_of(self, dialect: sa.Dialect) -> str:
+        if dialect.name not in ("mysql", "mariadb"):
+            return dialect.name
+        # A URL can use either name for either server.
+        is_mariadb = getattr(dialect, "is_mariadb", False)
+        names = ("mariadb", "mysql") if is_mariadb else ("mysql", "mariadb")
+        return next(name for name in names if name in self.by_dialect)
+
+
+def execute_check(connection: sa.Connection, check: Check) -> list[Row]:
+    """Return a row for each problem."""
+    if check.only_if and not _fetch(connection, check.only_if):
+        return []
+    query = check.query
+    if ANNOUNCED_PID in query:
+        pid = announced_pid(connection.connection.driver_connection)
+        query = query.replace(ANNOUNCED_PID, str(pid))
+    return _fetch(connection, query)
+
+
+def find_missing(connection: sa.Connection, table: sa.Table) -> str | None:
+    """Describe what the database lacks of `table`, if anything."""
+    schema = connection.schema_for_object(table)
+    try:
+        columns = sa.inspect(connection).get_columns(table.name, schema)
+    except NoSuchTableError:
+        if connection.dialect.name == "mssql":
+            return f"table {table.name} is missing, or this user has no access to it"
+        return f"table {table.name} is missing"
+    existing = {column["name"] for column in columns}
+    missing = [column.name for column in table.columns if column.name not in existing]
+    return f"table {table.name} lacks {', '.join(missing)}" if missing else None
+
+
+def _fetch(connection: sa.Connection, query: str) -> list[Row]:
+    # Escape colons, which sa.text() would read as bind parameters.
+    result = connection.execute(sa.text(query.replace(":", r"\:")))
+    return [tuple(row) for row in result] if result.returns_rows else []

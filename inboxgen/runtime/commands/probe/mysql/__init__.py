@@ -1,0 +1,1 @@
+"""The checks for MySQL, most of which also apply to MariaDB."""

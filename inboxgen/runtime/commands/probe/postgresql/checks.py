@@ -1,0 +1,186 @@
+"""The checks of the tables and settings on PostgreSQL."""
+
+from collections.abc import Iterable
+
+from ..builder import CheckBuilder
+from ..checks import Check
+from ..templates import COLLIDING, Scope, Template, with_table
+from .catalog import OWN_TABLES, PARTIAL_KEYS, with_spec
+from .scaling import scaling_checks
+from .server import SERVER_CHECKS
+
+
+def _is_own(oid: str) -> str:
+    """Return the condition that `oid` is a table or partition of the inbox."""
+    return f"ARRAY[{oid}::regclass, pg_partition_root({oid})]\n        && {OWN_TABLES}"
+
+
+def _count_columns(names: str) -> str:
+    """Return how many of `names` a pg_index row has, apart from INCLUDE columns."""
+    return (
+        "(SELECT COUNT(*) FROM pg_attribute WHERE attrelid = indrelid\n"
+        "        AND attnum = ANY ((indkey::int2[])[:indnkeyatts - 1]) "
+        f"AND attname IN ({names}))"
+    )
+
+
+# ON CONFLICT finds its key by the set of columns, whatever their order and the key's
+# name.
+_WORKING_KEYS = f"""\
+FROM pg_index WHERE indrelid = to_regclass({{path}}) AND indisunique AND indisvalid
+    AND indimmediate AND indpred IS NULL AND indnkeyatts = {{width}}
+    AND indnkeyatts = {_count_columns("{parts}")}"""
+# If an index has the key's name, it must be the one that works: the check for other
+# keys skips it.
+_KEY = f"""\
+SELECT {{table}}, {{columns}}, COALESCE('has ' || pg_get_indexdef(named.indexrelid)
+    || CASE WHEN NOT indisvalid THEN ' (INVALID)'
+        WHEN NOT indimmediate THEN ' (DEFERRABLE)' ELSE '' END, 'has none')
+FROM to_regclass({{key_path}}) AS key
+LEFT JOIN pg_index AS named ON indexrelid = key AND indrelid = to_regclass({{path}})
+WHERE NOT EXISTS (SELECT {_WORKING_KEYS}
+    AND indexrelid = COALESCE(named.indexrelid, indexrelid))"""
+_KEY_NAME = f"""\
+SELECT {{table}}, MIN(indexrelid::regclass::text), {{key}}
+{_WORKING_KEYS}
+HAVING bool_and(indexrelid IS DISTINCT FROM to_regclass({{key_path}}))"""
+_OTHER_KEYS = with_table(with_spec(f"SELECT indexrelid::regclass\n{PARTIAL_KEYS}"))
+_OTHER_SIDE_KEYS = f"""\
+SELECT {{table}}, indexrelid::regclass::text FROM pg_index
+WHERE indrelid = to_regclass({{path}}) AND (indisunique OR indisexclusion)
+    AND {{width}} > {_count_columns("{identifying}")}"""
+# A trigger with a partition dependency belongs to the parent table. PostgreSQL 12 has
+# no tgparentid to show that.
+_TRIGGERS = f"""\
+FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
+WHERE tgenabled IN ('O', 'A') AND {_is_own("tgrelid")}
+    AND NOT EXISTS (SELECT FROM pg_depend
+        WHERE classid = pg_trigger.tableoid AND objid = pg_trigger.oid
+            AND deptype = 'P')"""
+_DIVERSIONS = rf"""SELECT tgrelid::regclass::text, 'trigger', quote_ident(tgname)
+{_TRIGGERS}
+    AND tgtype & 7 = 7 AND prosrc ~* '\mreturn\s+null\M' -- for each row, before insert
+UNION ALL
+SELECT ev_class::regclass::text, 'rule', quote_ident(rulename) FROM pg_rewrite
+WHERE ev_class = ANY ({OWN_TABLES})
+    AND ev_enabled IN ('O', 'A') AND ev_type IN ('2', '3') -- update, insert"""
+_WRITE_TO = r"\m(delete\s+from|update|truncate)\s+((only|table)\s+)?(\S+\.)?"
+# A trigger that only logs is harmless, so this looks for a write to one of the tables,
+# whose name format() may supply, and for an assignment to a key column.
+_CHANGING_TRIGGERS = rf"""SELECT tgrelid::regclass::text, quote_ident(tgname)
+{_TRIGGERS}
+    AND (prosrc ~* '{_WRITE_TO}"?({{name_pattern}}|%[is])\M'
+        OR prosrc ~*
+            '(;|--[^\n]*\n|\m(begin|then|else))\s*new\."?({{key_pattern}})"?\s*:?=')"""
+# An adopted table can have constraints on columns of its own.
+_CONSTRAINTS = f"""\
+SELECT conrelid::regclass::text, 'the constraint ' || conname, quote_ident(conname)
+FROM pg_constraint
+WHERE contype IN ('c', 'f') AND conislocal AND {_is_own("conrelid")}
+    AND (conrelid <> to_regclass({{path}}) OR EXISTS (SELECT FROM pg_attribute
+        WHERE attrelid = conrelid AND attnum = ANY (conkey)
+            AND attname IN ({{marker_columns}})))"""
+# An identity column works without privileges on its sequence, so the consumers may be
+# unable to read it.
+_LAGGING_SEQUENCE = """\
+SELECT CASE WHEN has_sequence_privilege(name, 'SELECT') THEN {table} END,
+    'is behind the highest id', highest, name
+FROM (SELECT pg_get_serial_sequence({path}, {id}) AS name,
+    (SELECT MAX({id_column}) FROM {inbox}{own_ids}) AS highest) AS ids
+WHERE CASE WHEN has_sequence_privilege(name, 'SELECT')
+    THEN highest > COALESCE(pg_sequence_last_value(name::regclass), 0)
+    ELSE name IS NOT NULL END"""
+# The column of an adopted table can be narrower than its sequence.
+_EXHAUSTED_SEQUENCES = f"""\
+SELECT attrelid::regclass::text, 'has reached its limit', highest,
+    seqrelid::regclass::text
+FROM pg_sequence
+JOIN pg_depend ON classid = 'pg_class'::regclass AND objid = seqrelid
+    AND deptype IN ('a', 'i')
+JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid,
+LEAST(seqmax, CASE attlen WHEN 2 THEN 32767 WHEN 4 THEN 2147483647 END) AS highest
+WHERE attrelid = ANY ({OWN_TABLES})
+    AND CASE WHEN has_sequence_privilege(seqrelid, 'SELECT')
+        THEN pg_sequence_last_value(seqrelid) >= highest END"""
+_STATE_DEFAULT = """\
+SELECT {table}, {name}, {value} FROM pg_attribute
+LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+WHERE attrelid = to_regclass({path}) AND attname = {name}
+    AND COALESCE(strpos(pg_get_expr(adbin, adrelid), quote_literal({value})), 0) = 0"""
+
+_TEMPLATES = (
+    Template("key", _KEY, "{restore_key}", scope=Scope.KEYED_TABLE),
+    Template("key-name", _KEY_NAME, "ALTER INDEX {{1}} RENAME TO {key_name}"),
+    Template(
+        "collation",
+        COLLIDING,
+        "ALTER TABLE {inbox} ALTER COLUMN {column} TYPE {type}",
+        scope=Scope.TEXT_KEY_COLUMN,
+    ),
+    Template("other-key", _OTHER_KEYS, "DROP INDEX {{1}}"),
+    Template("other-key", _OTHER_SIDE_KEYS, "DROP INDEX {{1}}", scope=Scope.SIDE_TABLE),
+    Template("diversion", _DIVERSIONS, "DROP {{1}} {{2}} ON {{0}}"),
+    Template("trigger", _CHANGING_TRIGGERS, "DROP TRIGGER {{1}} ON {{0}}"),
+    Template("constraint", _CONSTRAINTS, "ALTER TABLE {{0}} DROP CONSTRAINT {{2}}"),
+    Template(
+        "default",
+        _STATE_DEFAULT,
+        "ALTER TABLE {inbox} ALTER {column} SET DEFAULT {value}",
+        scope=Scope.STATE_COLUMN,
+    ),
+    Template(
+        "inheritance",
+        "SELECT inhparent::regclass::text, inhrelid::regclass::text FROM pg_inherits\n"
+        f"WHERE inhparent = ANY ({OWN_TABLES})\n"
+        "    AND pg_partition_root(inhparent) IS NULL",
+        "Move its rows back, then run ALTER TABLE {{1}} NO INHERIT {{0}}",
+    ),
+    Template(
+        "unlogged",
+        "SELECT oid::regclass::text FROM pg_class\n"
+        f"WHERE relpersistence = 'u' AND relkind = 'r' AND {_is_own('oid')}",
+        "ALTER TABLE {{0}} SET LOGGED",
+    ),
+    Template(
+        "sequence",
+        _LAGGING_SEQUENCE,
+        "SELECT setval('{{3}}', {{2}})",
+        scope=Scope.TABLE_WITH_ID,
+    ),
+    Template(
+        "sequence",
+        _EXHAUSTED_SEQUENCES,
+        "Make the id a bigint, and run ALTER SEQUENCE {{3}} AS bigint NO MAXVALUE",
+    ),
+    Template(
+        "row-security",
+        f"SELECT name::text FROM unnest({OWN_TABLES}) AS name\n"
+        "WHERE row_security_active(name::oid)",
+        "ALTER TABLE {{0}} DISABLE ROW LEVEL SECURITY",
+    ),
+    Template(
+        "durability",
+        "SELECT name, setting, CASE name WHEN 'fsync' THEN 'SYSTEM' ELSE 'ROLE "
+        "CURRENT_USER' END FROM pg_settings\n"
+        "WHERE name IN ('fsync', 'synchronous_commit') AND setting = 'off'",
+        "ALTER {{2}} SET {{0}} = on",
+    ),
+    Template(
+        "waiting",
+        "SELECT 'lock_timeout', 0\n"
+        "WHERE current_setting('lock_timeout') = '0' "
+        "AND current_setting('statement_timeout') = '0'",
+        "ALTER ROLE CURRENT_USER SET lock_timeout = '5s'",
+    ),
+)
+
+
+class PostgreSQLChecks(CheckBuilder):
+    """Builds an inbox's checks for PostgreSQL."""
+
+    server_checks = SERVER_CHECKS
+    templates = _TEMPLATES
+
+    def layout_checks(self) -> Iterable[Check]:
+        """Check the partitions, and the tables' registration with Citus."""
+        return scaling_checks(self)
