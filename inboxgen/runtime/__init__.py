@@ -6,6 +6,9 @@ database or feature. `inboxgen diff --core` shows such changes in advance.
 
 Do not edit the copies: `inboxgen check` reports it. Their names are private, so import
 from the package around them instead.
+
+With `runtime: library`, the modules are installed as `inboxgen_runtime` instead of
+being copied. Their names are private there too.
 """
 
 # This license applies to every file in this folder and below it.

@@ -69,7 +69,11 @@ def test_released_tree_switches_during_a_pending_change(tmp_path):
     assert library.lock.unsettled == copy.lock.unsettled != ()
 
     library.generate(spec=copy.spec)
-    assert library.files() == copy.files()
+    # An upgrade keeps a module in which only comments have changed, so the texts can differ.
+    assert library.files().keys() == copy.files().keys()
+    assert library.lock.spec == copy.lock.spec
+    assert sql_and_revisions(library) == sql_and_revisions(copy)
+    assert "MIT License" in copy.files()["orders_inbox/_core/__init__.py"]
 
 
 def test_edited_copy_is_not_deleted(tree):
