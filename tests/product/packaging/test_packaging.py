@@ -4,40 +4,13 @@ from __future__ import annotations
 
 import os
 import shutil
-import subprocess
 import sys
-import zipfile
 from pathlib import Path
 
 import pytest
 
+from tests.product.packaging.tools import contents, run
 from tests.support.trees import SPECS, files, inbox, tree
-
-ROOT = Path(__file__).parents[3]
-SOURCES = ("inboxgen", "templates", "pyproject.toml", "README.md", "LICENSE", "CHANGELOG.md", "CONTRIBUTING.md")
-
-
-def run(command: list[str | Path], cwd: Path) -> str:
-    unset = ("PYTHONPATH", "PYTHONHOME", "PYTHONDONTWRITEBYTECODE")
-    environment = {key: value for key, value in os.environ.items() if key not in unset}
-    done = subprocess.run(
-        list(map(str, command)), cwd=cwd, env=environment, capture_output=True, text=True, check=False
-    )
-    assert done.returncode == 0, done.stdout + done.stderr
-    return done.stdout
-
-
-@pytest.fixture(scope="module")
-def checkout(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Copy the published files, so that building does not modify the checkout."""
-    folder = tmp_path_factory.mktemp("checkout")
-    for name in SOURCES:
-        source = ROOT / name
-        if source.is_dir():
-            shutil.copytree(source, folder / name, ignore=shutil.ignore_patterns("__pycache__"))
-        elif source.exists():
-            shutil.copy(source, folder)
-    return folder
 
 
 def build(kind: str, source: Path, out: Path) -> Path:
@@ -113,8 +86,3 @@ def test_wheel_of_the_source_distribution_is_the_same(wheel: Path, checkout: Pat
     assert {"inboxgen/templates/tests/concurrency.py.j2", "inboxgen/cli/starter.yaml", "inboxgen/py.typed"} <= contents(
         wheel
     ).keys()
-
-
-def contents(wheel: Path) -> dict[str, bytes]:
-    with zipfile.ZipFile(wheel) as archive:
-        return {name: archive.read(name) for name in archive.namelist()}

@@ -1,0 +1,84 @@
+"""When the steps for `runtime: library` are printed, and which source they name. product/packaging runs them."""
+
+import json
+
+import pytest
+
+from inboxgen.cli import runtime_steps
+
+COPY = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nmigrations: none\n"
+LIBRARY = COPY + "runtime: library\n"
+GIT = {"vcs_info": {"vcs": "git", "commit_id": "abc123", "requested_revision": "main"}}
+
+
+@pytest.fixture
+def steps_for(inboxgen, tmp_path, monkeypatch):
+    """Return a function that generates a spec in a project below the working directory, and returns the steps."""
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "service").mkdir()
+
+    def generate(spec, *options):
+        (tmp_path / "service/orders.yaml").write_text(spec)
+        answer = inboxgen("new", "service/orders.yaml", *options)
+        assert answer.code == 0, answer.err
+        return answer.err
+
+    return generate
+
+
+@pytest.fixture
+def page_for(inboxgen, tmp_path, monkeypatch):
+    """Return a function that gives `explain library` for an inboxgen with the given direct_url.json."""
+    monkeypatch.setattr(runtime_steps, "SITE_PACKAGES", tmp_path)
+    metadata = tmp_path / "inboxgen-1.dist-info"
+    metadata.mkdir()
+
+    def explain(origin):
+        if origin:
+            (metadata / "direct_url.json").write_text(json.dumps(origin))
+        return inboxgen("explain", "library").out
+
+    return explain
+
+
+def test_each_switch_has_its_step(steps_for):
+    assert "runtime" not in steps_for(COPY)
+    steps = steps_for(LIBRARY)
+    assert "In service, run one of these:\n     with pip: " in steps
+    assert "previous runtime" not in steps
+    assert "runtime" not in steps_for(LIBRARY.replace("[credit]", "[credit, email]"))
+    assert "remove inboxgen-runtime from your dependencies" in steps_for(COPY)
+
+
+def test_only_another_version_repeats_the_command(steps_for, tmp_path):
+    steps_for(LIBRARY)
+    check = tmp_path / "service/orders_inbox/_requires.py"
+    check.write_text(check.read_text() + "EDITED = True\n")
+    assert steps_for(LIBRARY, "--force") == ""
+
+    check.write_text(check.read_text().replace(runtime_steps.exact_version(), "0.1.0+h0123456789"))
+    steps = steps_for(LIBRARY, "--force")
+    assert f"1. install the runtime {runtime_steps.exact_version()}" in steps
+    assert "2. then delete any wheel and requirement of the previous runtime" in steps
+
+
+@pytest.mark.parametrize(
+    ("url", "printed"),
+    [
+        ("https://token@example.com:8443/tools.git", "https://example.com:8443/tools.git"),
+        ("https://user:secret@example.com/tools", "https://example.com/tools"),
+        ("ssh://git:secret@example.com/tools.git", "ssh://git@example.com/tools.git"),
+    ],
+)
+def test_git_url_has_the_commit_and_no_credentials(page_for, url, printed):
+    page = page_for({"url": url, "subdirectory": "python", **GIT})
+    assert f"uv add 'inboxgen-runtime @ git+{printed}@abc123#subdirectory=python/inboxgen/runtime'\n" in page
+
+
+@pytest.mark.parametrize(
+    "origin",
+    [None, {"url": "file:///src/inboxgen", **GIT}, {"url": "https://example.com/inboxgen.whl", "archive_info": {}}],
+    ids=["index", "local Git", "archive"],
+)
+def test_other_origins_build_a_wheel(page_for, origin):
+    assert "&& uv add ./vendor/inboxgen_runtime-" in page_for(origin)

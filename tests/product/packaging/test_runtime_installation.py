@@ -1,0 +1,119 @@
+"""An inboxgen that is installed as an isolated tool prints commands that give a project its runtime."""
+
+import os
+import re
+import sys
+import threading
+from functools import partial
+from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+import pytest
+
+from inboxgen.runtime.version import exact_version
+from tests.product.docs.pages import ROOT, snippets
+from tests.product.packaging.tools import contents, run
+
+(SPEC,) = snippets("library.md", "yaml")
+PYPROJECT = '[project]\nname = "shop"\nversion = "1"\nrequires-python = ">=3.11"\n'
+COMMIT = "git add . && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm Test"
+UV_VARIABLES_BY_PIP_SETTING = {"index-url": "UV_DEFAULT_INDEX", "cert": "SSL_CERT_FILE"}
+
+
+@pytest.fixture(scope="module")
+def shell():
+    """Return a function that runs a command line in a folder. pip and uv install into that folder's `.venv`."""
+    pytest.importorskip("uv")
+    variables = {
+        "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
+        "PIP_COMPILE": "0",
+        "UV_HTTP_TIMEOUT": "300",
+        "UV_PYTHON": sys.executable,
+    }
+    # uv does not read pip's configuration. Environment variables, listed as ":env:", must be applied last.
+    settings = run([sys.executable, "-m", "pip", "config", "list"], ROOT)
+    for _, name, value in sorted(re.findall(r"(?m)^(.+)\.(index-url|cert)='(.*)'$", settings), reverse=True):
+        variables[UV_VARIABLES_BY_PIP_SETTING[name]] = value
+
+    def run_line(line, folder):
+        return run(["sh", "-ec", line], folder, PIP_PYTHON=str(folder / ".venv"), **variables)
+
+    return run_line
+
+
+@pytest.fixture
+def git_url(shell, checkout):
+    """Serve the checkout as a Git repository over HTTP."""
+    shell(f"git init -q && {COMMIT} && git repack -adq && git update-server-info", checkout)
+    (checkout / "inboxgen.git").symlink_to(".git")
+    with ThreadingHTTPServer(("127.0.0.1", 0), partial(SimpleHTTPRequestHandler, directory=checkout)) as server:
+        threading.Thread(target=server.serve_forever).start()
+        yield f"git+http://127.0.0.1:{server.server_port}/inboxgen.git"
+        server.shutdown()
+
+
+@pytest.fixture
+def project(shell, tmp_path):
+    folder = tmp_path / "shop"
+    folder.mkdir()
+    (folder / "orders.yaml").write_text(SPEC)
+    (folder / "pyproject.toml").write_text(PYPROJECT)
+    (folder / ".gitignore").write_text("__pycache__/\n")
+    shell("git init -q", folder)
+    return folder
+
+
+def generate_with_tool(shell, source, project):
+    """Install inboxgen from `source` next to the project, run `new`, and return its output."""
+    shell(f"UV_TOOL_DIR='my tools' UV_TOOL_BIN_DIR=bin uv tool install '{source}'", project.parent)
+    # An unrelated ignore file must not remove modules from the runtime's wheel.
+    (project.parent / "my tools/inboxgen/.gitignore").write_text("brokers/\n")
+    return shell("../bin/inboxgen new orders.yaml --init-alembic 2>&1", project)
+
+
+def printed_after(label, output):
+    (text,) = re.findall(rf"{label}: +(.+)", output)
+    return text
+
+
+def assert_runtime_is_installed(shell, project):
+    # The package's own check of the version. A whole import would compile SQLAlchemy in each environment.
+    shell(".venv/bin/python -P orders_inbox/_requires.py", project)
+    installed = {path.name.partition("-")[0].lower() for path in project.glob(".venv/lib/*/site-packages/*.dist-info")}
+    assert installed - {"greenlet", "typing_extensions"} == {"inboxgen_runtime", "sqlalchemy"}
+
+
+def assert_commands_work(shell, output, project):
+    """Run the command of each installer, then install from a colleague's clone."""
+    for installer in ("pip", "uv"):
+        shell("rm -rf vendor .venv && uv venv", project)
+        shell(printed_after(f"with {installer}", output), project)
+        assert_runtime_is_installed(shell, project)
+    (project / "requirements.txt").write_text(printed_after("requirements.txt", output))
+    shell(f"{COMMIT} && git clone -q . ../clone", project)
+    assert str(project.parent) not in shell("git show", project)
+
+    clone = project.parent / "clone"
+    shell("rm -rf shop 'my tools'", project.parent)
+    for command in ("uv sync --locked", "uv pip install --python .venv -r requirements.txt"):
+        shell(f"uv venv --clear && {command}", clone)
+        assert_runtime_is_installed(shell, clone)
+    shell(".venv/bin/python -c 'import orders_inbox'", clone)
+
+
+def test_from_a_wheel(shell, checkout, project, tmp_path):
+    assert_commands_work(shell, generate_with_tool(shell, checkout, project), project)
+
+    (wheel,) = (tmp_path / "clone/vendor").iterdir()
+    files = contents(wheel)
+    assert files[f"inboxgen_runtime-{exact_version()}.dist-info/licenses/LICENSE"] == (ROOT / "LICENSE").read_bytes()
+    source = checkout / "inboxgen/runtime"
+    modules = {f"inboxgen_runtime/{path.relative_to(source).as_posix()}" for path in source.rglob("*.py")}
+    assert {name for name in files if ".dist-info/" not in name} == {*modules, "inboxgen_runtime/py.typed"}
+
+
+def test_from_a_git_url(shell, checkout, git_url, project):
+    output = generate_with_tool(shell, git_url, project)
+    commit = shell("git rev-parse HEAD", checkout).strip()
+    assert f"{git_url}@{commit}#" in printed_after("requirements.txt", output)
+    assert_commands_work(shell, output, project)

@@ -1,0 +1,21 @@
+"""Run packaging tools outside the checkout, and read what they build."""
+
+import os
+import subprocess
+import zipfile
+from pathlib import Path
+
+
+def run(command: list[str | Path], cwd: Path, **variables: str) -> str:
+    unset = ("PYTHONPATH", "PYTHONHOME", "PYTHONDONTWRITEBYTECODE")
+    environment = {key: value for key, value in os.environ.items() if key not in unset}
+    done = subprocess.run(
+        list(map(str, command)), cwd=cwd, env=environment | variables, capture_output=True, text=True, check=False
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def contents(wheel: Path) -> dict[str, bytes]:
+    with zipfile.ZipFile(wheel) as archive:
+        return {name: archive.read(name) for name in archive.namelist()}
