@@ -30,6 +30,7 @@ import tests.support.certificates  # noqa: F401
 POSTGRESQL_DRIVER = "postgresql+psycopg"
 MARIADB_DRIVER = "mariadb+pymysql"
 MYSQL_DRIVER = "mysql+pymysql"
+MYSQL_DIALECTS = ("mysql", "mariadb")
 NO_MSSQL = "INBOXGEN_TEST_MSSQL_URL is not set, and SQL Server is not run without it, in CI neither"
 NO_GALERA = "Galera runs only if INBOXGEN_TEST_GALERA_PROVIDER is the path of libgalera_smm.so"
 NO_CITUS = "INBOXGEN_TEST_CITUS_URL is not set, and CI has no Citus package to install"

@@ -10,8 +10,8 @@ from uuid import uuid4
 from sqlalchemy import Engine, create_engine
 
 from tests.runtime.guards.delivery import Counter
+from tests.support.servers import MYSQL_DIALECTS
 
-MYSQL_DIALECTS = ("mysql", "mariadb")
 # Creates the user with privileges on the business tables only.
 _MAKE = {
     "postgresql": (

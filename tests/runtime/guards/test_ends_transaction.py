@@ -10,7 +10,6 @@ from sqlalchemy.orm import Session
 
 from tests.runtime.guards.delivery import PROCESSED, Counter, apply, rolled_back
 from tests.runtime.guards.handlers import COMMITS, ROLLBACKS, after_applying, sending, sending_raw
-from tests.support.generated import SYNC, generated
 
 EVERYWHERE = [
     "COMMIT",
@@ -215,16 +214,18 @@ def test_prepared_statement_is_rejected_on_execute(counter_on: Callable[[str], C
     assert counter.deliver(after_applying(lambda session: prepare(session, "DROP PREPARE prepared"))) == PROCESSED
 
 
-def test_long_statement_without_a_keyword_is_not_parsed(counter_on: Callable[[str], Counter]) -> None:
+def test_long_statement_without_a_keyword_is_not_parsed(
+    counter_on: Callable[[str], Counter], monkeypatch: pytest.MonkeyPatch
+) -> None:
     """Parsing is slower than executing, and quadratic with unclosed quotes."""
 
     class Unread:
         def sub(self, *_: object) -> str:
             raise AssertionError("it was read")
 
-    counter = counter_on("postgresql", generated(SYNC + "# a package of its own\n"))
+    counter = counter_on("postgresql")
     database = counter.package.runtime.INBOX.backends["postgresql"].database
-    database.syntax.ignored = Unread()
+    monkeypatch.setattr(database.syntax, "ignored", Unread())
     assert counter.deliver(sending_raw(f"SELECT {', '.join(['1'] * 1000)}")) == PROCESSED
 
 

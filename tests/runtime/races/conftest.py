@@ -14,13 +14,12 @@ from uuid import uuid4
 import pytest
 from sqlalchemy import URL, Connection, Engine, text
 
-from inboxgen.model import MYSQL_DIALECTS
 from tests.conftest import missing
 from tests.runtime.races import shop
 from tests.runtime.races.databases import database
 from tests.runtime.races.instance_pool import TIMEOUT_SECONDS, Instance, InstancePool
 from tests.support.generated import SYNC, generated
-from tests.support.servers import NoServer
+from tests.support.servers import MYSQL_DIALECTS, NoServer
 
 # The isolation levels of each server, and the journal modes of SQLite.
 LEVELS = {
