@@ -1,16 +1,10 @@
 """Applications that run their revisions without the `alembic` command, or apply its `--sql` output."""
 
-import contextlib
-import importlib
-import io
-import os
 import subprocess
-import sys
-import traceback
-from argparse import Namespace
 
 from tests.databases.alembic.projects import ProcessResult
 from tests.databases.migrations.processes import call
+from tests.generator.layouts import entry_points
 from tests.generator.layouts.life import Application, tables, url_text
 
 
@@ -20,55 +14,26 @@ class _RunsInPython(Application):
     def run(self, command, override=""):
         name, *targets = command.split()
         arguments = (name, targets, [override] if override else [])
-        return call(_in_application, type(self).migrate, str(self.tree.root), self.environment, arguments)
-
-
-def _in_application(migrate, root, environment, arguments):
-    os.chdir(root)
-    os.environ.update(environment)
-    sys.path.insert(0, root)
-    output = io.StringIO()
-    try:
-        with contextlib.redirect_stdout(output), contextlib.redirect_stderr(output):
-            migrate(*arguments)
-    except (Exception, SystemExit):
-        return ProcessResult(1, output.getvalue(), traceback.format_exc())
-    return ProcessResult(0, output.getvalue(), "")
+        result = call(entry_points.in_application, self.migrate, str(self.tree.root), self.environment, arguments)
+        return ProcessResult(*result)
 
 
 class SharedConnection(_RunsInPython):
     """The application's `migrate.py` passes its own connection to env.py."""
 
-    @staticmethod
-    def migrate(name, targets, overrides):
-        importlib.import_module("migrate").run(name, targets, overrides)
+    migrate = staticmethod(entry_points.own_script)
 
 
 class FlaskMigrate(_RunsInPython):
     """`flask db`, with Flask-Migrate."""
 
-    @staticmethod
-    def migrate(name, targets, overrides):
-        options = [word for override in overrides for word in ("-x", override)]
-        app = importlib.import_module("app").app
-        with app.app_context():
-            app.cli.main(["db", *options, name, *targets], standalone_mode=False)
+    migrate = staticmethod(entry_points.flask_migrate)
 
 
 class FlaskAlembic(_RunsInPython):
     """Flask-Alembic's methods, as in `flask shell`."""
 
-    @staticmethod
-    def migrate(name, targets, overrides):
-        module = importlib.import_module("app")
-        alembic = module.alembic
-        with module.app.app_context():
-            if overrides:  # This is the documented equivalent of `-x`.
-                alembic.config.cmd_opts = Namespace(x=overrides)
-            if name == "check":
-                assert all(changes.is_empty() for changes in alembic.produce_migrations().upgrade_ops_list)
-            else:
-                getattr(alembic, name)(*targets)
+    migrate = staticmethod(entry_points.flask_alembic)
 
 
 class ScriptRunner(Application):
