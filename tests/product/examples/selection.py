@@ -23,9 +23,13 @@ def covering_modules(folders: Iterable[Path]) -> list[Path]:
     if FULL_MATRIX:
         return _modules(folders)
     variants = defaultdict(dict)
+    seen = set()
     for file in _modules(folders):
         name = "revision" if file.parent.name == "versions" else PACKAGE_NAME.sub("package", file.name)
-        variants[name][file] = _code_lines(file)
+        source = file.read_text(encoding="utf-8")
+        if (name, source) not in seen:  # Most files are identical copies of the runtime.
+            seen.add((name, source))
+            variants[name][file] = _code_lines(source)
     return [file for lines in variants.values() for file in _cover(lines)]
 
 
@@ -33,9 +37,9 @@ def _modules(folders: Iterable[Path]) -> list[Path]:
     return sorted(file for folder in folders for file in folder.rglob("*.py"))
 
 
-def _code_lines(file: Path) -> set[str]:
-    """Return the file's lines without comments, strings and the package's name, which differ in every example."""
-    code = COMMENT_OR_STRING.sub("", file.read_text(encoding="utf-8"))
+def _code_lines(source: str) -> set[str]:
+    """Return the lines without comments, strings and the package's name, which differ in every example."""
+    code = COMMENT_OR_STRING.sub("", source)
     return set(PACKAGE_NAME.sub("package", code).splitlines())
 
 

@@ -27,6 +27,16 @@ from tests.support.trees import EXAMPLES, RUNNABLE, inbox, text_files, tree
 
 CORE_IMPORT = re.compile(r"from ([\w.]*\._core|inboxgen_runtime)\b")
 WITH_OWN_CORE = ("smallest", "caller_async", "each")
+# The cache starts empty, so each distinct module is compiled once, and the compiler's warnings count too.
+IMPORT_MODULES = """
+import gc, importlib, pathlib, sys
+from tests.support.bytecode import cache_bytecode
+
+gc.set_threshold(20_000)
+cache_bytecode(pathlib.Path(sys.argv[1]))
+for name in sys.argv[2:]:
+    importlib.import_module(name.removesuffix(".__init__"))
+"""
 
 
 def source_folder(example: str) -> Path:
@@ -124,7 +134,7 @@ def test_black_changes_nothing() -> None:
     check("-m", "black", "--config", os.devnull, "--check", "--diff", *files, cwd=shared_root())
 
 
-def test_every_module_imports_without_a_warning() -> None:
+def test_every_module_imports_without_a_warning(tmp_path: Path) -> None:
     modules = [
         ".".join((inbox(example).module, *file.relative_to(source_folder(example)).with_suffix("").parts[1:]))
         for example in RUNNABLE
@@ -132,10 +142,9 @@ def test_every_module_imports_without_a_warning() -> None:
     ]
     # Each example's own modules import their part of the runtime. One copy of a module is enough for the rest.
     names = list({name.rpartition("._core.")[2]: name for name in modules}.values())
-    code = f"import importlib\nfor name in {names!r}: importlib.import_module(name.removesuffix('.__init__'))"
-    folders = [*map(source_folder, RUNNABLE), runtime_folder()]
+    folders = [ROOT, *map(source_folder, RUNNABLE), runtime_folder()]
     environment = {"PYTHONPATH": paths(folders), "GITHUB_WEBHOOK_SECRET": "test"}
-    check("-W", "error", "-c", code, cwd=shared_root(), **environment)
+    check("-W", "error", "-c", IMPORT_MODULES, tmp_path, *names, cwd=shared_root(), **environment)
 
 
 def test_generated_code_does_not_import_inboxgen() -> None:
