@@ -19,6 +19,7 @@ class LatestAttempt:
     """The attempt that is running the user's code, if there is one."""
 
     conclude: Conclude | None = None
+    pipeline: object = None  # the first to announce, which has the watched delivery
 
 
 _latest: ContextVar[LatestAttempt | None] = ContextVar("latest_attempt", default=None)
@@ -34,10 +35,15 @@ def watch_attempts(latest: LatestAttempt) -> Generator[None]:
         _latest.reset(token)
 
 
-def announce_attempt(conclude: Conclude | None) -> None:
+def announce_attempt(pipeline: object, conclude: Conclude | None) -> None:
     """Tell the watcher, if there is one, how to record an interruption from now on.
 
     None says that the attempt has ended, and must not be charged with one.
     """
-    if latest := _latest.get():
+    latest = _latest.get()
+    if latest is None:
+        return
+    if latest.pipeline is None:
+        latest.pipeline = pipeline
+    if latest.pipeline is pipeline:  # a handler can call another inbox's pipeline
         latest.conclude = conclude

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
     from ..callbacks.callback import Callback
 
-# The key of the Guard in Session.info and Connection.info. Each inbox has its own.
+# The key of the Guard in Session.info and Connection.info. Each runtime has its own.
 # other_sessions.py finds every inbox's guards by it, and can set their `violation`.
 GUARD_KEY = __name__
 # The guards that are open in any thread. While there is none, listeners need not look
@@ -41,6 +41,9 @@ TRANSACTION_ENDED = (
 
 class Guard:
     """The state of one delivery's transaction, which listeners.py keeps up to date."""
+
+    # Whether the delivery may use a connection that another inbox's delivery is using.
+    can_nest: ClassVar[bool] = False
 
     def __init__(
         self, inbox: Inbox, session: "Session", connection: Connection
@@ -88,7 +91,11 @@ class Guard:
         self.uses_savepoint = self.database.needs_savepoint(self)
         # setdefault() is atomic, so only one of two threads can register first.
         first = self.connection_info.setdefault(GUARD_KEY, self)
-        if first is not self and active_guard(connection):
+        # The guard that gets the connection back when this one closes.
+        self._enclosing: Guard | None = None
+        if self.can_nest and first.inbox is not inbox:
+            self._enclosing = active_guard(connection)
+        elif first is not self and active_guard(connection):
             raise AtomicityError(
                 "the connection is in another delivery's transaction. Use a pool that "
                 "gives each session its own connection.",
@@ -108,6 +115,8 @@ class Guard:
             if info.get(GUARD_KEY) is self:
                 del info[GUARD_KEY]
         OPEN_GUARDS.discard(self._reference)
+        if self._enclosing and ref(self._enclosing) in OPEN_GUARDS:
+            self.connection_info.setdefault(GUARD_KEY, self._enclosing)
 
     def check(self) -> None:
         """Raise AtomicityError unless the marker's transaction is still intact."""

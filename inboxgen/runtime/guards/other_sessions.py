@@ -175,7 +175,7 @@ def is_nested_in(session: Session) -> bool:
 def _open_guards_in(info: dict[Any, Any]) -> list[Any]:
     """Return the guards in the `info` of a session or a connection."""
     guards: list[Any] = []
-    # Each inbox has its own copy of the guard's module, whose name is the key.
+    # The key is the name of the guard's module, in a copied or the installed runtime.
     for key, value in info.items():
         if str(key).endswith(".guards.guard"):
             guards.append(value)

@@ -7,7 +7,7 @@ from sqlalchemy.orm import Session
 
 from ..definition import Inbox
 from . import AtomicityError
-from .guard import COMMIT_BY_HANDLER, TRANSACTION_ENDED, Guard
+from .guard import COMMIT_BY_HANDLER, GUARD_KEY, TRANSACTION_ENDED, Guard
 
 _SAVEPOINT_ENDS = ("release_savepoint", "rollback_savepoint")
 
@@ -23,6 +23,8 @@ def ensure_transaction(connection: Connection) -> None:
 
 class SavepointGuard(Guard):
     """Applies the rules for a delivery's transaction to its savepoint."""
+
+    can_nest = True  # its commit only releases the savepoint
 
     def __init__(self, session: Session, inbox: Inbox) -> None:
         super().__init__(inbox, session, session.connection())
@@ -56,6 +58,8 @@ class SavepointGuard(Guard):
         self, connection: Connection, name: str, _: object
     ) -> None:
         """End the savepoints inside ours first, as the end of a transaction would."""
+        if self.connection_info.get(GUARD_KEY) is not self:
+            return  # a nested delivery has the connection, and ends its own savepoints
         if name in self.unfinished_at_savepoint:  # this is an inner one
             return
         while (

@@ -102,19 +102,19 @@ class Pipeline(Generic[_K]):
         if self.decoder.format.indexes_items:
             delivery = _without_item_index(delivery)
         if self.decoder.runs_user_code:
-            announce_attempt(partial(self.fail, call, delivery, None))
+            announce_attempt(self, partial(self.fail, call, delivery, None))
         try:
             items = await self.splitter.split(call, delivery)
         except Exception as error:
             split_error = error  # handled below, so that other errors do not chain it
         else:
-            announce_attempt(None)
+            announce_attempt(self, None)
             if isinstance(items, Decision):
                 return items
             decision = combine(await self._handle_items(call, items), self.settings)
             await self.splitter.finish(call, delivery, decision)
             return decision
-        announce_attempt(None)
+        announce_attempt(self, None)
         return await self.fail(call, delivery, None, split_error)
 
     async def handle_item(self, call: Call[_K], item: Item) -> Decision:
@@ -137,7 +137,7 @@ class Pipeline(Generic[_K]):
             if refusal := await attempt.admit(key):
                 call.report_refusal(key, started, refusal)
                 return refusal
-            announce_attempt(partial(self._conclude_error, attempt, key))
+            announce_attempt(self, partial(self._conclude_error, attempt, key))
             with observer.muted(), failing_if_cancelled_within():
                 handled = await attempt.consume(key, item)
         except Exception as error:
@@ -149,7 +149,7 @@ class Pipeline(Generic[_K]):
         else:
             observer.record(key, started, handled.outcome.name.lower())
             ending = self.rules.for_outcome(handled, attempt.number)
-        announce_attempt(None)
+        announce_attempt(self, None)
         if ending.action is Action.ACKNOWLEDGE:
             return call.acknowledge(key, ending.reason)
         return await attempt.conclude(key, ending)

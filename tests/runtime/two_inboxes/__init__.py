@@ -1,0 +1,1 @@
+"""Two inboxes in one process, which share the installed runtime or have a copy."""
