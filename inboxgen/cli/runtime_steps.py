@@ -52,19 +52,23 @@ def runtime_steps(inbox: Inbox, plan: Plan) -> list[str]:
 
 def install_instructions() -> list[str]:
     """Return the lines that say how to add the running inboxgen's runtime to the project in the working directory."""
+    version = exact_version()
+    # uv records the source in a table that other installers ignore. The pin keeps those from installing a
+    # stranger's package, because PyPI accepts no version with a `+`.
+    pin = f"{RUNTIME_DISTRIBUTION}=={version}"
     if git_url := _git_url():
         requirement = f"{RUNTIME_DISTRIBUTION} @ {git_url}"
         return [
             f"with pip: pip install {quote(requirement)}",
-            f"with uv:  uv add {quote(requirement)}",
+            f"with uv:  uv add {quote(requirement)} {pin}",
             f"With pip, also add this line to requirements.txt: {requirement}",
         ]
     # Installing the folder itself would record its path, which exists only on this machine.
     source = quote(str(RUNTIME))
-    wheel = f"./{WHEEL_FOLDER}/{RUNTIME_PACKAGE}-{exact_version()}-py3-none-any.whl"
+    wheel = f"./{WHEEL_FOLDER}/{RUNTIME_PACKAGE}-{version}-py3-none-any.whl"
     return [
         f"with pip: pip wheel --no-deps --wheel-dir {WHEEL_FOLDER} {source} && pip install {wheel}",
-        f"with uv:  uv build --wheel --no-create-gitignore --out-dir {WHEEL_FOLDER} {source} && uv add {wheel}",
+        f"with uv:  uv build --wheel --no-create-gitignore --out-dir {WHEEL_FOLDER} {source} && uv add {wheel} {pin}",
         f"Commit the wheel. With pip, also add this line to requirements.txt: {wheel}",
     ]
 

@@ -72,7 +72,7 @@ def test_only_another_version_repeats_the_command(steps_for, tmp_path):
 )
 def test_git_url_has_the_commit_and_no_credentials(page_for, url, printed):
     page = page_for({"url": url, "subdirectory": "python", **GIT})
-    assert f"uv add 'inboxgen-runtime @ git+{printed}@abc123#subdirectory=python/inboxgen/runtime'\n" in page
+    assert f"uv add 'inboxgen-runtime @ git+{printed}@abc123#subdirectory=python/inboxgen/runtime' " in page
 
 
 @pytest.mark.parametrize(

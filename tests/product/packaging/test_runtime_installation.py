@@ -89,6 +89,7 @@ def assert_commands_work(shell, output, project):
         shell("rm -rf vendor .venv && uv venv", project)
         shell(printed_after(f"with {installer}", output), project)
         assert_runtime_is_installed(shell, project)
+    assert f'"inboxgen-runtime=={exact_version()}"' in (project / "pyproject.toml").read_text()
     (project / "requirements.txt").write_text(printed_after("requirements.txt", output))
     shell(f"{COMMIT} && git clone -q . ../clone", project)
     assert str(project.parent) not in shell("git show", project)
