@@ -150,6 +150,7 @@ class Inbox:
     ) -> None:
         require_sqlalchemy(max(item.minimum_sqlalchemy for item in databases))
         self.name = name
+        self.marker = marker
         self.log = getLogger(logger)
         self.table = table_of(marker)
         self.databases = databases
@@ -210,7 +211,7 @@ class Inbox:
         except UnboundExecutionError:
             raise AtomicityError(
                 f"the session's `binds` have no engine for the table {self.table.name}."
-                f" Import Marker from {self.bind['mapper'].class_.__module__}, and add "
+                f" Import Marker from {self.marker.__module__}, and add "
                 "`Marker: engine` to `binds`, with the engine that the message's "
                 "writes use.",
                 misconfigured=True,

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session, sessionmaker
 from tests.conftest import missing
 from tests.runtime.guards import async_delivery
 from tests.runtime.guards.delivery import PROCESSED, Counter, apply, fail, rolled_back
+from tests.runtime.operations.command_line import caller
 from tests.runtime.races import shop
 from tests.runtime.races.databases import database
 from tests.support.generated import generated
@@ -97,6 +98,21 @@ def test_an_inner_misconfiguration_is_an_ordinary_failure(outer, inner):
 
 def test_an_inner_decoding_error_is_an_ordinary_failure(outer, inner):
     assert_ordinary_failure(outer, lambda _: read_missing_key(inner), "Undecodable")
+
+
+def test_a_replay_blames_the_body_only_for_its_own_decoding_error(outer, inner, monkeypatch, capsys):
+    record_failure(outer, outer.package.PermanentFailure())
+    with outer.engine.connect() as connection:
+        letter_id = connection.scalar(sa.text("SELECT max(id) FROM orders_dead_letters"))
+
+    def replay(failing):
+        monkeypatch.setattr(module(outer, "handlers.credit"), "handle", lambda *_: read_missing_key(failing))
+        result = caller(monkeypatch, capsys)(outer.package, outer.engine.url, "dead-letters", "replay", str(letter_id))
+        assert "failed again: Undecodable" in result.out
+        return result.out
+
+    assert "accepts this body" not in replay(inner)
+    assert "accepts this body" in replay(outer)
 
 
 def test_a_violation_in_an_inner_block_is_an_ordinary_failure(outer, engine):

@@ -35,6 +35,7 @@ from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
 from ...definition import Key
+from ...deliveries.origins import is_own_error
 from ...letters.failure import MismatchLetter, Noted
 from ...letters.letter import Letter, Row, broke_atomicity
 from ...letters.splitting import split_letter
@@ -119,17 +120,21 @@ class _Replay(Generic[_S, _K]):
     def run(self) -> ReplayResult:
         try:
             return self._replay_delivery(delivery_of(self._row))
-        except Undecodable as error:
+        except Exception as error:
+            return self._fail(error)
+
+    def _fail(self, error: Exception) -> ReplayResult:
+        marker = self._letters.inbox.marker
+        if isinstance(error, Undecodable) and is_own_error(error, marker):
             self._reject_waiting(error)
             return ReplayResult(
                 f"failed again: Undecodable: {printable(error)}. "
                 "Replay it with a spec that accepts this body, or export it with "
                 "`show --raw`, publish a corrected message and drop this dead letter."
             )
-        except Exception as error:
-            # Use the driver's error: SQLAlchemy's text includes the parameters.
-            cause = printable(getattr(error, "orig", error))
-            return ReplayResult(f"failed again: {type(error).__name__}: {cause}")
+        # Use the driver's error: SQLAlchemy's text includes the parameters.
+        cause = printable(getattr(error, "orig", error))
+        return ReplayResult(f"failed again: {type(error).__name__}: {cause}")
 
     def _replay_delivery(self, delivery: Delivery) -> ReplayResult:
         is_item = self._letters.identities.shares_body(delivery.headers)
