@@ -1,0 +1,66 @@
+"""Run the guard tests on packages that another process renders.
+
+The arguments are the file descriptor of a connection to that process, and options for pytest.
+"""
+
+import os
+import re
+import sys
+from multiprocessing.connection import Connection
+
+import pytest
+
+from tests.support import generated
+
+GUARDS = "tests/runtime/guards"
+OTHER_DRIVERS = re.compile(r"mysql|mariadb|asyncmy|pg8000|psycopg2")
+IGNORED_MODULES = (
+    "test_character_sets.py",  # MySQL only
+    "test_cheaper_checks.py",  # edits the copied runtime
+    "test_claim_count.py",  # installs other versions of SQLAlchemy
+    "test_mutations.py",  # edits the copied runtime
+    "test_read_back_waits.py",  # MySQL only
+)
+IGNORED_TESTS = (
+    # These edit the copied runtime.
+    "test_mutation_changes_the_outcomes",
+    "test_version_stored_outside_the_transaction_would_lose_the_message",
+    "test_without_the_comparison_an_effect_has_no_marker",
+    # This imports the generator's own runtime.
+    "test_a_context_manager_does_not_hide_a_missing_table_from_the_generated_tests",
+)
+
+
+class Selection:
+    """A plugin that keeps a reduced matrix of each test, on PostgreSQL and SQLite."""
+
+    @pytest.hookimpl(tryfirst=True)
+    def pytest_collection_modifyitems(self, items):
+        items[:] = [item for item in items if is_selected(item)]
+        for item in items:
+            item.add_marker(pytest.mark.reduced_matrix)
+
+
+def is_selected(item):
+    return item.originalname not in IGNORED_TESTS and not OTHER_DRIVERS.search(item.name)
+
+
+def main(descriptor, *options):
+    generator = Connection(int(descriptor))
+
+    def request_sources(spec, legacy):
+        generator.send((spec, legacy))
+        return generator.recv()
+
+    generated.package_sources = request_sources
+    # Other plugins are slow to load, and may need a library that this environment lacks.
+    os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
+    ignored = [f"--ignore={GUARDS}/{module}" for module in IGNORED_MODULES]
+    exit_code = pytest.main([GUARDS, "-p", "xdist", *ignored, *options], plugins=[Selection()])
+    assert "inboxgen_runtime.guards.listeners" in sys.modules
+    assert not any("._core.guards" in name for name in sys.modules), "a test used a copied runtime"
+    return exit_code
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
