@@ -51,7 +51,7 @@ class Codec(Protocol[_R]):
         """Return the text to store. Raise for a result of the wrong type."""
         ...
 
-    def load(self, inbox: "Inbox", text: str | None) -> _R | None:
+    def load(self, inbox: "InboxDefinition", text: str | None) -> _R | None:
         """Return a stored result, or None if it is absent or unreadable."""
         ...
 
@@ -78,7 +78,7 @@ class Unfinished(Protocol):
         """Return whether the marker is a claim whose effect did not happen."""
         ...
 
-    def complete_released(self, inbox: "Inbox") -> Step:
+    def complete_released(self, inbox: "InboxDefinition") -> Step:
         """Return the step that takes over a claim whose effect did not happen."""
         ...
 
@@ -92,7 +92,7 @@ class Context(Protocol):
 
 
 class Backend(NamedTuple):
-    """One database of an inbox, and its statements. They take `Inbox.values()`."""
+    """One database of an inbox. Its statements take `InboxDefinition.values()`."""
 
     database: Database
     # Inserts one marker. It fails or inserts nothing if the marker already exists.
@@ -108,7 +108,7 @@ class Backend(NamedTuple):
     claim_returning_id: sa.Insert | None
 
 
-class Inbox:
+class InboxDefinition:
     """An inbox: its table, its databases, and the features that change a claim.
 
     Args:

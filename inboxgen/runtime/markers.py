@@ -5,14 +5,14 @@ from typing import TypeVar
 
 import sqlalchemy as sa
 
-from .definition import Codec, Inbox
+from .definition import Codec, InboxDefinition
 from .outcomes import Report
 
 _R = TypeVar("_R")
 
 
 def read_marker(
-    inbox: Inbox,
+    inbox: InboxDefinition,
     marker: sa.RowMapping,
     fingerprint: str | None = None,
     codec: Codec[_R] | None = None,
@@ -37,7 +37,7 @@ def differ(one: str | None, other: str | None) -> bool:
     return same_version and one != other
 
 
-def expect_none(inbox: Inbox, result: object) -> None:
+def expect_none(inbox: InboxDefinition, result: object) -> None:
     """Reject a value from a handler without a result type, such as a coroutine."""
     if result is None:
         return
@@ -49,7 +49,9 @@ def expect_none(inbox: Inbox, result: object) -> None:
     raise TypeError(f"the handler must return None, got {result!r}")
 
 
-def store_result(inbox: Inbox, values: Mapping[str, object], text: str) -> sa.Update:
+def store_result(
+    inbox: InboxDefinition, values: Mapping[str, object], text: str
+) -> sa.Update:
     """Return the UPDATE that stores a result in the marker whose key is in `values`."""
     matches_key = (column == values[column.name] for column in inbox.unique_key)
     return sa.update(inbox.table).where(*matches_key).values({inbox.result: text})

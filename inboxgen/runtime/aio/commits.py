@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from ..callbacks import PENDING_KEY
 from ..callbacks.callback import Callback
 from ..callbacks.pending import pending_callbacks
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from .flavor import IS_ASYNC
 from .sessions import (
     AnySession,
@@ -23,7 +23,7 @@ from .sessions import (
 
 
 def register_callback(
-    inbox: Inbox, session: AnySession, function: Callable[[], object]
+    inbox: InboxDefinition, session: AnySession, function: Callable[[], object]
 ) -> None:
     """Implement `after_commit`."""
     current = current_session(session).sync_session
@@ -33,7 +33,7 @@ def register_callback(
 
 @asynccontextmanager
 async def open_service_session(
-    inbox: Inbox, session: AnySession, factory: Factory | None
+    inbox: InboxDefinition, session: AnySession, factory: Factory | None
 ) -> AsyncGenerator[Any]:
     """Implement `service_session`."""
     outer = current_session(session)
@@ -56,7 +56,7 @@ async def open_service_session(
         outer.expire_all()  # the service may have changed the rows that it has loaded
 
 
-def _default_factory(inbox: Inbox) -> Factory:
+def _default_factory(inbox: InboxDefinition) -> Factory:
     session_class = inbox.session_class() if inbox.session_class else AsyncSession
     # With asyncio, reading an expired attribute raises.
     return lambda: session_class(expire_on_commit=not IS_ASYNC)

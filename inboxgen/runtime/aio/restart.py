@@ -14,7 +14,7 @@ from sqlalchemy.exc import SQLAlchemyError
 from sqlalchemy.orm import Session
 
 from ..classifier import is_disconnect
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from ..faults import Fault
 from ..text import describe
 from .sessions import Factory, open_session
@@ -49,7 +49,7 @@ def forbid_restart() -> None:
 
 
 async def run_restartable(
-    inbox: Inbox,
+    inbox: InboxDefinition,
     sessions: Factory,
     run: Callable[[*_Arguments], Awaitable[_T]],
     *arguments: *_Arguments,
@@ -67,7 +67,7 @@ async def run_restartable(
     return await run(*arguments)
 
 
-async def _recover(inbox: Inbox, sessions: Factory, error: Exception) -> bool:
+async def _recover(inbox: InboxDefinition, sessions: Factory, error: Exception) -> bool:
     """Return whether `error` is a disconnect. If so, the next connection is new."""
     if is_disconnect(error):
         return True  # SQLAlchemy has invalidated the whole pool
@@ -80,7 +80,9 @@ async def _recover(inbox: Inbox, sessions: Factory, error: Exception) -> bool:
         return await session.run_sync(_replace_stale_pool, inbox, error)
 
 
-def _replace_stale_pool(session: Session, inbox: Inbox, driver_error: Any) -> bool:
+def _replace_stale_pool(
+    session: Session, inbox: InboxDefinition, driver_error: Any
+) -> bool:
     engine = inbox.bind_of(session).engine
     if not engine.dialect.is_disconnect(driver_error, None, None):
         return False

@@ -19,7 +19,7 @@ from sqlalchemy.ext.asyncio import (
     async_sessionmaker,
 )
 
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from ..errors import AtomicityError
 from .flavor import core_connection
 
@@ -40,7 +40,9 @@ class LazyFactory(Generic[_S]):
         return self.load()()
 
 
-def sessions_for(inbox: Inbox, engine: AsyncEngine | None) -> async_sessionmaker[Any]:
+def sessions_for(
+    inbox: InboxDefinition, engine: AsyncEngine | None
+) -> async_sessionmaker[Any]:
     """Return a new factory of the inbox's class of sessions."""
     if inbox.session_class:
         return async_sessionmaker(engine, class_=inbox.session_class())
@@ -101,7 +103,7 @@ def rebind(session: AsyncSession, bind: AsyncEngine | AsyncConnection) -> None:
     vars(session.sync_session)["get_bind"] = get_bind
 
 
-def ensure_context(inbox: Inbox) -> AbstractAsyncContextManager[None]:
+def ensure_context(inbox: InboxDefinition) -> AbstractAsyncContextManager[None]:
     """Enter the application's context, unless there is none or it has been entered."""
     return inbox.context.ensure() if inbox.context else nullcontext()
 
@@ -123,7 +125,9 @@ async def never_suppressing(
 
 
 @asynccontextmanager
-async def open_session(inbox: Inbox, sessions: Factory) -> AsyncGenerator[AsyncSession]:
+async def open_session(
+    inbox: InboxDefinition, sessions: Factory
+) -> AsyncGenerator[AsyncSession]:
     """Open a new session for work that involves no handler."""
     async with (
         ensure_context(inbox),
@@ -132,19 +136,19 @@ async def open_session(inbox: Inbox, sessions: Factory) -> AsyncGenerator[AsyncS
         yield session
 
 
-async def engine_of(inbox: Inbox, sessions: Factory) -> Engine:
+async def engine_of(inbox: InboxDefinition, sessions: Factory) -> Engine:
     """Return the engine of the inbox's database, without connecting."""
     async with open_session(inbox, sessions) as session:
         return inbox.bind_of(session.sync_session).engine
 
 
-async def check_binds(inbox: Inbox, sessions: Factory) -> None:
+async def check_binds(inbox: InboxDefinition, sessions: Factory) -> None:
     """Raise AtomicityError if the sessions have `binds` that omit the inbox."""
     async with open_session(inbox, sessions) as session:
         inbox.check_binds(session.sync_session)
 
 
-def warn_of_missing_bind(inbox: Inbox, sessions: object) -> None:
+def warn_of_missing_bind(inbox: InboxDefinition, sessions: object) -> None:
     """Log a warning if a sessionmaker has `binds` that omit the inbox.
 
     The application may still be setting itself up. So this raises nothing, and leaves

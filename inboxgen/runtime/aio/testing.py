@@ -7,7 +7,7 @@ from typing import Any
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 
 from ..databases import check_driver
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from ..guards.savepoints import SavepointGuard, ensure_transaction
 from .application.rebound import Rebound
 from .sessions import Factory, as_current, sessions_for
@@ -15,7 +15,7 @@ from .transactions import Transaction
 
 
 async def savepoints_in(
-    inbox: Inbox,
+    inbox: InboxDefinition,
     test: AsyncSession | async_scoped_session[Any] | AsyncConnection,
     sessions: Factory | None = None,
 ) -> Factory:
@@ -42,7 +42,7 @@ class _Savepoints(Rebound[AsyncSession]):
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         sessions: Factory,
         connection: AsyncConnection,
         test_session: AsyncSession | None,
@@ -54,7 +54,7 @@ class _Savepoints(Rebound[AsyncSession]):
 
     @asynccontextmanager
     async def transaction(
-        self, inbox: Inbox
+        self, inbox: InboxDefinition
     ) -> AsyncGenerator[Transaction[AsyncSession]]:
         """Set a savepoint, and roll back to it unless the session commits."""
         if self._test_session:

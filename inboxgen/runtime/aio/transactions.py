@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 from sqlalchemy.orm import Session
 
 from ..databases import check_driver
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from ..errors import AtomicityError
 from ..faults import Fault
 from ..guards import listeners as listeners  # importing it registers them
@@ -33,12 +33,14 @@ class TransactionSource(ABC, Generic[_S]):
         """Return a new session."""
 
     @abstractmethod
-    def transaction(self, inbox: Inbox) -> AbstractAsyncContextManager[Transaction[_S]]:
+    def transaction(
+        self, inbox: InboxDefinition
+    ) -> AbstractAsyncContextManager[Transaction[_S]]:
         """Begin a guarded transaction, and roll it back unless the caller commits."""
 
 
 def transaction(
-    inbox: Inbox, sessions: Callable[[], _S]
+    inbox: InboxDefinition, sessions: Callable[[], _S]
 ) -> AbstractAsyncContextManager[Transaction[_S]]:
     """Begin a new, guarded transaction, and roll it back unless the caller commits."""
     if isinstance(sessions, TransactionSource):
@@ -50,7 +52,7 @@ def transaction(
 
 @asynccontextmanager
 async def _in_context(
-    inbox: Inbox, begin: AbstractAsyncContextManager[Transaction[_S]]
+    inbox: InboxDefinition, begin: AbstractAsyncContextManager[Transaction[_S]]
 ) -> AsyncGenerator[Transaction[_S]]:
     async with ensure_context(inbox), begin as begun:
         yield begun
@@ -58,7 +60,7 @@ async def _in_context(
 
 @asynccontextmanager
 async def new_transaction(
-    inbox: Inbox, sessions: Callable[[], _S]
+    inbox: InboxDefinition, sessions: Callable[[], _S]
 ) -> AsyncGenerator[Transaction[_S]]:
     """Implement transaction() with a new session from `sessions`."""
     if not callable(sessions):
@@ -144,7 +146,9 @@ async def check_isolation_level(connection: AsyncConnection) -> None:
         )
 
 
-def _check_session(inbox: Inbox, session: AsyncSession) -> Engine | Connection:
+def _check_session(
+    inbox: InboxDefinition, session: AsyncSession
+) -> Engine | Connection:
     """Return the session's bind, or raise if it cannot run a transaction of its own."""
     bind = inbox.bind_of(session.sync_session)
     check_driver(inbox.drivers, bind.dialect)
@@ -171,7 +175,7 @@ def _check_session(inbox: Inbox, session: AsyncSession) -> Engine | Connection:
 
 
 def _check_table(
-    _session: Session, inbox: Inbox, database: GuardedDatabase, engine: Engine
+    _session: Session, inbox: InboxDefinition, database: GuardedDatabase, engine: Engine
 ) -> str | None:
     return database.check_table(engine, inbox.table)
 
@@ -213,7 +217,7 @@ def _log_if_undeployed(guard: Guard, error: exc.DBAPIError) -> None:
         )
 
 
-async def _roll_back(inbox: Inbox, session: AsyncSession) -> None:
+async def _roll_back(inbox: InboxDefinition, session: AsyncSession) -> None:
     """Roll back, and discard the connection if the rollback fails."""
     try:
         await session.rollback()

@@ -9,7 +9,7 @@ from typing import Any
 from sqlalchemy import Connection, Engine, RootTransaction, event
 from sqlalchemy.orm import Session, SessionTransaction
 
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from ..errors import AtomicityError
 from . import DELIVERY_KEY, PENDING_KEY
 from .callback import Callback
@@ -33,7 +33,7 @@ _NOT_ACTIVE = (
 class PendingCallbacks:
     """The callbacks of one session, and of the services' sessions inside it."""
 
-    def __init__(self, inbox: Inbox, owner: Session) -> None:
+    def __init__(self, inbox: InboxDefinition, owner: Session) -> None:
         self._log = inbox.log
         self._owner = owner
         self._callbacks: list[Callback] = []
@@ -51,7 +51,7 @@ class PendingCallbacks:
         event.listen(session, "after_commit", self._after_commit)
         event.listen(session, "after_transaction_end", self._after_end)
 
-    def add(self, inbox: Inbox, session: Session, callback: Callback) -> None:
+    def add(self, inbox: InboxDefinition, session: Session, callback: Callback) -> None:
         """Register a callback in the current savepoint of `session`, without I/O."""
         if not session.is_active:
             raise AtomicityError(_NOT_ACTIVE)
@@ -103,13 +103,13 @@ class PendingCallbacks:
             self._log.error("dropped %s callback(s): %s", len(callbacks), _JOINED)
 
 
-def pending_callbacks(inbox: Inbox, session: Session) -> PendingCallbacks:
+def pending_callbacks(inbox: InboxDefinition, session: Session) -> PendingCallbacks:
     """Return the callbacks of a session, and begin to track it if necessary."""
     pending: PendingCallbacks | None = session.info.get(PENDING_KEY)
     return pending or PendingCallbacks(inbox, session)
 
 
-def _require_visible_commit(inbox: Inbox, session: Session) -> None:
+def _require_visible_commit(inbox: InboxDefinition, session: Session) -> None:
     """Raise AtomicityError unless `session.commit()` is what stores its writes."""
     bind = inbox.bind_of(session)
     connections = _open_connections(session)

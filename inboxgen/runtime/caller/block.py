@@ -12,7 +12,7 @@ from typing import cast
 from sqlalchemy import exc
 from sqlalchemy.orm import Session, SessionTransaction
 
-from ..definition import Inbox, Key
+from ..definition import InboxDefinition, Key
 from ..errors import AtomicityError, RefusedWithoutMarker
 from ..faults import Fault
 from .guard import TRANSACTION_ENDED, Guard
@@ -30,7 +30,7 @@ _CLAIM_ATTEMPTS = 2
 class Deduplicator:
     """An inbox in caller mode. `guards` has the special ones, by dialect name."""
 
-    inbox: Inbox
+    inbox: InboxDefinition
     key_class: type[Key]
     guards: Mapping[str, type[Guard]] = field(default_factory=dict[str, type[Guard]])
 

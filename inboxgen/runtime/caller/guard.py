@@ -9,7 +9,7 @@ from sqlalchemy import Connection, Dialect, ExceptionContext, event, exc
 from sqlalchemy.orm import Session, SessionTransaction
 
 from ..classifier import Verdict
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from ..errors import AtomicityError
 
 _COMMIT_IN_BLOCK = (
@@ -36,7 +36,10 @@ class Guard:
     reads_first = False
 
     def __init__(
-        self, inbox: Inbox, savepoint: SessionTransaction, connection: Connection
+        self,
+        inbox: InboxDefinition,
+        savepoint: SessionTransaction,
+        connection: Connection,
     ) -> None:
         self.inbox = inbox
         self.connection = connection

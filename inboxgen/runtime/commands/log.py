@@ -2,9 +2,9 @@
 
 from logging import Logger
 
-from ..definition import Inbox
+from ..definition import InboxDefinition
 
 
-def operations_log(inbox: Inbox) -> Logger:
+def operations_log(inbox: InboxDefinition) -> Logger:
     """Return the logger of the commands, and of their functions such as `purge`."""
     return inbox.log.getChild("operations")

@@ -5,13 +5,13 @@ from typing import TypeVar
 
 from sqlalchemy import Connection
 
-from ..definition import Inbox, Key
+from ..definition import InboxDefinition, Key
 
 _K = TypeVar("_K", bound=Key)
 
 
 def first_marked(
-    connection: Connection, inbox: Inbox, stored_name: str, keys: Iterable[_K]
+    connection: Connection, inbox: InboxDefinition, stored_name: str, keys: Iterable[_K]
 ) -> _K | None:
     """Return the first of `keys` for which the consumer has a marker."""
     find = inbox.backend(connection.dialect).find

@@ -7,7 +7,7 @@ does not say. An error belongs to the innermost inbox in its traceback.
 from traceback import walk_tb
 from types import FrameType
 
-from ..definition import Inbox
+from ..definition import InboxDefinition
 
 _RUNTIME_PREFIX = __name__.removesuffix("deliveries.origins")
 
@@ -28,7 +28,7 @@ def _package_of_inbox(frame: FrameType) -> str | None:
     attributes = getattr(frame.f_locals.get("self"), "__dict__", {})
     for value in (*frame.f_locals.values(), *attributes.values()):
         # isinstance() would evaluate the application's lazy proxies.
-        if type(value) is Inbox:
+        if type(value) is InboxDefinition:
             return value.marker.__module__.rpartition(".")[0]
     return None
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-from ..definition import Inbox
+from ..definition import InboxDefinition
 
 _R = TypeVar("_R")
 # The JSON is ASCII, so this fits the 65,535 bytes of a MySQL TEXT column.
@@ -39,7 +39,7 @@ class Codec(Generic[_R]):
             )
         return text
 
-    def load(self, inbox: Inbox, text: str | None) -> _R | None:
+    def load(self, inbox: InboxDefinition, text: str | None) -> _R | None:
         """Deserialize a stored result. Return None if it is absent or unreadable."""
         if text is None:
             return None

@@ -11,7 +11,7 @@ from sqlalchemy import Connection, Engine, Insert, Table, Update, exc
 from ..callbacks import DELIVERY_KEY
 from ..classifier import Verdict
 from ..databases import COMMENTS, Database, cached_by_sql
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from . import AtomicityError
 
 if TYPE_CHECKING:
@@ -46,7 +46,7 @@ class Guard:
     can_nest: ClassVar[bool] = False
 
     def __init__(
-        self, inbox: Inbox, session: "Session", connection: Connection
+        self, inbox: InboxDefinition, session: "Session", connection: Connection
     ) -> None:
         self.inbox = inbox
         self.session = session

@@ -21,7 +21,7 @@ from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin
 from sqlalchemy.orm.attributes import instance_state
 
 from ..databases import cached_by_sql
-from ..definition import Inbox
+from ..definition import InboxDefinition
 
 UNCOMMITTED_WRITES = (
     "the handler left uncommitted writes in another session or connection, which do "
@@ -65,7 +65,11 @@ class OtherSessions:
     """
 
     def __init__(
-        self, inbox: Inbox, own: Session | None, *messages: object, is_async: bool
+        self,
+        inbox: InboxDefinition,
+        own: Session | None,
+        *messages: object,
+        is_async: bool,
     ) -> None:
         self.inbox = inbox
         self.own = own
@@ -227,7 +231,7 @@ def _is_write(sql: str) -> bool:
     return bool(_WRITE.match(_COMMENT_OR_QUOTED.sub(" ", sql)))
 
 
-def _autocommits(inbox: Inbox, connection: Connection) -> bool:
+def _autocommits(inbox: InboxDefinition, connection: Connection) -> bool:
     """Return whether a connection to any database commits each statement."""
     dialect: Any = connection.dialect
     dbapi_connection = connection.connection.dbapi_connection

@@ -5,7 +5,7 @@ from typing import Any
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session
 
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from . import AtomicityError
 from .guard import COMMIT_BY_HANDLER, GUARD_KEY, TRANSACTION_ENDED, Guard
 
@@ -26,7 +26,7 @@ class SavepointGuard(Guard):
 
     can_nest = True  # its commit only releases the savepoint
 
-    def __init__(self, session: Session, inbox: Inbox) -> None:
+    def __init__(self, session: Session, inbox: InboxDefinition) -> None:
         super().__init__(inbox, session, session.connection())
         self._savepoint = self.connection.get_nested_transaction()
         event.listen(session, "before_commit", self._before_commit)

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
-from ..definition import Inbox, Key
+from ..definition import InboxDefinition, Key
 from ..markers import differ
 from . import failure
 from .failure import Noted
@@ -55,7 +55,7 @@ class AcceptedLetter(NamedTuple):
 class LetterFingerprints:
     """The content check of an inbox. `consumers` are those that have a fingerprint."""
 
-    def __init__(self, inbox: Inbox, *, consumers: Collection[str]) -> None:
+    def __init__(self, inbox: InboxDefinition, *, consumers: Collection[str]) -> None:
         self.consumers = consumers  # by stored name
         self._inbox = inbox
 

@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import DeclarativeBase
 
 from ..decoding.items import Format
-from ..definition import Inbox, Key
+from ..definition import InboxDefinition, Key
 from ..text import as_text
 from .credentials import Credentials
 from .failure import Noted
@@ -75,7 +75,7 @@ class DeadLetters(LetterTable, Generic[_K]):
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         model: type[DeclarativeBase],
         *,
         stored_names: Mapping[str, str],

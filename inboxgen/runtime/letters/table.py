@@ -6,7 +6,7 @@ from typing import Any, cast
 
 import sqlalchemy as sa
 
-from ..definition import Inbox, Model
+from ..definition import InboxDefinition, Model
 from .letter import Row
 from .status import SHARED
 
@@ -28,7 +28,7 @@ _Identity = bytes | sa.BindParameter[bytes]
 class LetterTable:
     """The table of the generated model `DeadLetter`."""
 
-    def __init__(self, inbox: Inbox, model: Model) -> None:
+    def __init__(self, inbox: InboxDefinition, model: Model) -> None:
         self.inbox = inbox
         self.table = cast("sa.Table", model.__table__)
         self.column = model.__mapper__.columns  # keyed by attribute name

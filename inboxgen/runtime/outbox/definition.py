@@ -8,7 +8,7 @@ from typing import NamedTuple
 import sqlalchemy as sa
 
 from ..databases import Database
-from ..definition import Inbox
+from ..definition import InboxDefinition
 
 DEFAULT_MAX_SIZE = 256 * 1024
 # In characters. The table's columns have room for them.
@@ -32,7 +32,7 @@ class Route(NamedTuple):
 class Outbox:
     """An outbox: its table, and the messages that can be published."""
 
-    inbox: Inbox
+    inbox: InboxDefinition
     table: sa.Table
     routes: Mapping[type, Route]
     # The limit of a body, in bytes.

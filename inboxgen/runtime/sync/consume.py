@@ -12,7 +12,7 @@ from typing import Any, Generic, NamedTuple, TypeVar
 from sqlalchemy import Connection, Insert, Select, Update
 from sqlalchemy.orm import Session
 
-from ..definition import Aliased, Codec, Inbox, Key, Step
+from ..definition import Aliased, Codec, InboxDefinition, Key, Step
 from ..errors import AtomicityError, RefusedWithoutMarker
 from ..faults import Fault
 from ..guards.guard import Guard
@@ -54,7 +54,7 @@ class Marking(Generic[_S, _R]):
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         sessions: Callable[[], _S],
         consumer: str,
         key: Key,

@@ -15,7 +15,7 @@ from sqlalchemy.exc import SQLAlchemyError
 from sqlalchemy.orm import Session
 
 from ..classifier import is_disconnect
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from ..faults import Fault
 from ..text import describe
 from .sessions import Factory, open_session
@@ -50,7 +50,7 @@ def forbid_restart() -> None:
 
 
 def run_restartable(
-    inbox: Inbox,
+    inbox: InboxDefinition,
     sessions: Factory,
     run: Callable[[*_Arguments], _T],
     *arguments: *_Arguments,
@@ -68,7 +68,7 @@ def run_restartable(
     return run(*arguments)
 
 
-def _recover(inbox: Inbox, sessions: Factory, error: Exception) -> bool:
+def _recover(inbox: InboxDefinition, sessions: Factory, error: Exception) -> bool:
     """Return whether `error` is a disconnect. If so, the next connection is new."""
     if is_disconnect(error):
         return True  # SQLAlchemy has invalidated the whole pool
@@ -81,7 +81,9 @@ def _recover(inbox: Inbox, sessions: Factory, error: Exception) -> bool:
         return _replace_stale_pool(session, inbox, error)
 
 
-def _replace_stale_pool(session: Session, inbox: Inbox, driver_error: Any) -> bool:
+def _replace_stale_pool(
+    session: Session, inbox: InboxDefinition, driver_error: Any
+) -> bool:
     engine = inbox.bind_of(session).engine
     if not engine.dialect.is_disconnect(driver_error, None, None):
         return False

@@ -9,7 +9,7 @@ from typing import Any, Generic, TypeVar, cast
 from sqlalchemy import Connection, Engine, orm
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from ..errors import AtomicityError
 from .flavor import core_connection
 
@@ -30,7 +30,7 @@ class LazyFactory(Generic[_S]):
         return self.load()()
 
 
-def sessions_for(inbox: Inbox, engine: Engine | None) -> sessionmaker[Any]:
+def sessions_for(inbox: InboxDefinition, engine: Engine | None) -> sessionmaker[Any]:
     """Return a new factory of the inbox's class of sessions."""
     if inbox.session_class:
         return sessionmaker(engine, class_=inbox.session_class())
@@ -91,7 +91,7 @@ def rebind(session: Session, bind: Engine | Connection) -> None:
     vars(session)["get_bind"] = get_bind
 
 
-def ensure_context(inbox: Inbox) -> AbstractContextManager[None]:
+def ensure_context(inbox: InboxDefinition) -> AbstractContextManager[None]:
     """Enter the application's context, unless there is none or it has been entered."""
     return inbox.context.ensure() if inbox.context else nullcontext()
 
@@ -113,7 +113,7 @@ def never_suppressing(
 
 
 @contextmanager
-def open_session(inbox: Inbox, sessions: Factory) -> Generator[Session]:
+def open_session(inbox: InboxDefinition, sessions: Factory) -> Generator[Session]:
     """Open a new session for work that involves no handler."""
     with (
         ensure_context(inbox),
@@ -122,19 +122,19 @@ def open_session(inbox: Inbox, sessions: Factory) -> Generator[Session]:
         yield session
 
 
-def engine_of(inbox: Inbox, sessions: Factory) -> Engine:
+def engine_of(inbox: InboxDefinition, sessions: Factory) -> Engine:
     """Return the engine of the inbox's database, without connecting."""
     with open_session(inbox, sessions) as session:
         return inbox.bind_of(session).engine
 
 
-def check_binds(inbox: Inbox, sessions: Factory) -> None:
+def check_binds(inbox: InboxDefinition, sessions: Factory) -> None:
     """Raise AtomicityError if the sessions have `binds` that omit the inbox."""
     with open_session(inbox, sessions) as session:
         inbox.check_binds(session)
 
 
-def warn_of_missing_bind(inbox: Inbox, sessions: object) -> None:
+def warn_of_missing_bind(inbox: InboxDefinition, sessions: object) -> None:
     """Log a warning if a sessionmaker has `binds` that omit the inbox.
 
     The application may still be setting itself up. So this raises nothing, and leaves

@@ -9,7 +9,7 @@ from sqlalchemy import Connection
 from sqlalchemy.orm import Session, scoped_session
 
 from ..databases import check_driver
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from ..guards.savepoints import SavepointGuard, ensure_transaction
 from .application.rebound import Rebound
 from .sessions import Factory, as_current, sessions_for
@@ -17,7 +17,7 @@ from .transactions import Transaction
 
 
 def savepoints_in(
-    inbox: Inbox,
+    inbox: InboxDefinition,
     test: Session | scoped_session[Any] | Connection,
     sessions: Factory | None = None,
 ) -> Factory:
@@ -44,7 +44,7 @@ class _Savepoints(Rebound[Session]):
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         sessions: Factory,
         connection: Connection,
         test_session: Session | None,
@@ -55,7 +55,7 @@ class _Savepoints(Rebound[Session]):
         self._test_session = test_session
 
     @contextmanager
-    def transaction(self, inbox: Inbox) -> Generator[Transaction[Session]]:
+    def transaction(self, inbox: InboxDefinition) -> Generator[Transaction[Session]]:
         """Set a savepoint, and roll back to it unless the session commits."""
         if self._test_session:
             self._test_session.flush()

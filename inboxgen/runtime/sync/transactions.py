@@ -12,7 +12,7 @@ from sqlalchemy import Connection, Engine, RowMapping, exc
 from sqlalchemy.orm import Session
 
 from ..databases import check_driver
-from ..definition import Inbox
+from ..definition import InboxDefinition
 from ..errors import AtomicityError
 from ..faults import Fault
 from ..guards import listeners as listeners  # importing it registers them
@@ -33,12 +33,14 @@ class TransactionSource(ABC, Generic[_S]):
         """Return a new session."""
 
     @abstractmethod
-    def transaction(self, inbox: Inbox) -> AbstractContextManager[Transaction[_S]]:
+    def transaction(
+        self, inbox: InboxDefinition
+    ) -> AbstractContextManager[Transaction[_S]]:
         """Begin a guarded transaction, and roll it back unless the caller commits."""
 
 
 def transaction(
-    inbox: Inbox, sessions: Callable[[], _S]
+    inbox: InboxDefinition, sessions: Callable[[], _S]
 ) -> AbstractContextManager[Transaction[_S]]:
     """Begin a new, guarded transaction, and roll it back unless the caller commits."""
     if isinstance(sessions, TransactionSource):
@@ -50,7 +52,7 @@ def transaction(
 
 @contextmanager
 def _in_context(
-    inbox: Inbox, begin: AbstractContextManager[Transaction[_S]]
+    inbox: InboxDefinition, begin: AbstractContextManager[Transaction[_S]]
 ) -> Generator[Transaction[_S]]:
     with ensure_context(inbox), begin as begun:
         yield begun
@@ -58,7 +60,7 @@ def _in_context(
 
 @contextmanager
 def new_transaction(
-    inbox: Inbox, sessions: Callable[[], _S]
+    inbox: InboxDefinition, sessions: Callable[[], _S]
 ) -> Generator[Transaction[_S]]:
     """Implement transaction() with a new session from `sessions`."""
     if not callable(sessions):
@@ -140,7 +142,7 @@ def check_isolation_level(connection: Connection) -> None:
         )
 
 
-def _check_session(inbox: Inbox, session: Session) -> Engine | Connection:
+def _check_session(inbox: InboxDefinition, session: Session) -> Engine | Connection:
     """Return the session's bind, or raise if it cannot run a transaction of its own."""
     bind = inbox.bind_of(session)
     check_driver(inbox.drivers, bind.dialect)
@@ -167,7 +169,7 @@ def _check_session(inbox: Inbox, session: Session) -> Engine | Connection:
 
 
 def _check_table(
-    _session: Session, inbox: Inbox, database: GuardedDatabase, engine: Engine
+    _session: Session, inbox: InboxDefinition, database: GuardedDatabase, engine: Engine
 ) -> str | None:
     return database.check_table(engine, inbox.table)
 
@@ -209,7 +211,7 @@ def _log_if_undeployed(guard: Guard, error: exc.DBAPIError) -> None:
         )
 
 
-def _roll_back(inbox: Inbox, session: Session) -> None:
+def _roll_back(inbox: InboxDefinition, session: Session) -> None:
     """Roll back, and discard the connection if the rollback fails."""
     try:
         session.rollback()

@@ -22,12 +22,12 @@ from inboxgen.runtime.letters import table as letter_table
 from inboxgen.schema import build_letter_table, build_table, build_version_table
 
 
-def build_inbox(inbox: Inbox, dialect: Dialect) -> definition.Inbox:
+def build_inbox(inbox: Inbox, dialect: Dialect) -> definition.InboxDefinition:
     """Return the runtime's inbox, with one database."""
     names = inbox.table
     optional = {column.field: column.column for column in names.optional}
     marker = _model(build_table(inbox, dialect), {})
-    return definition.Inbox(
+    return definition.InboxDefinition(
         inbox.name,
         logger=__name__,
         marker=marker,
@@ -45,7 +45,7 @@ def build_inbox(inbox: Inbox, dialect: Dialect) -> definition.Inbox:
 
 
 def build_versions(
-    inbox: Inbox, names: VersionTable, dialect: Dialect, core: definition.Inbox
+    inbox: Inbox, names: VersionTable, dialect: Dialect, core: definition.InboxDefinition
 ) -> version_table.VersionTable:
     """Return the runtime's table of entity versions."""
     columns = _columns(names, ("consumer", "entity", "version", "applied_at"))
@@ -53,7 +53,7 @@ def build_versions(
 
 
 def build_letters(
-    inbox: Inbox, names: LetterTable, dialect: Dialect, core: definition.Inbox
+    inbox: Inbox, names: LetterTable, dialect: Dialect, core: definition.InboxDefinition
 ) -> letter_table.LetterTable:
     """Return the runtime's dead-letter table."""
     columns = _columns(names, LETTER_TYPES) | {column.field: column.column for column in inbox.added_columns(names)}

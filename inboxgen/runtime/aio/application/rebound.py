@@ -6,7 +6,7 @@ from typing import TypeVar
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, AsyncSession
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ..sessions import as_current, open_session, rebind, unscoped
 from ..transactions import Transaction, TransactionSource, new_transaction
 
@@ -18,7 +18,7 @@ class Rebound(TransactionSource[_S]):
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         sessions: Callable[[], _S],
         bind: AsyncEngine | AsyncConnection,
     ) -> None:
@@ -33,7 +33,9 @@ class Rebound(TransactionSource[_S]):
         return session
 
     @asynccontextmanager
-    async def transaction(self, inbox: Inbox) -> AsyncGenerator[Transaction[_S]]:
+    async def transaction(
+        self, inbox: InboxDefinition
+    ) -> AsyncGenerator[Transaction[_S]]:
         """Begin a guarded transaction, to which the scoped session refers."""
         async with (
             new_transaction(inbox, self) as begun,

@@ -8,7 +8,7 @@ from logging import Logger
 from sqlalchemy import exc
 
 from ...application.imports import import_setting
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...errors import AtomicityError
 from ...faults import Fault
 from ..flavor import IS_ASYNC, run_like_a_handler
@@ -28,7 +28,7 @@ class Wiring:
         check_context: Logs a warning about a context that may be a mistake.
     """
 
-    inbox: Inbox
+    inbox: InboxDefinition
     handlers: Mapping[str, str]
     rejects_skeletons: bool = False
     further_checks: Mapping[str, Callable[[str], None]] = field(

@@ -15,7 +15,7 @@ from ...commands.log import operations_log
 from ...commands.output import driver_message
 from ...commands.pooling import NameErrorReporter
 from ...commands.results import UsageError
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...errors import AtomicityError
 from ...faults import Fault
 from ..application.named_sessions import import_sessions, session_error
@@ -46,7 +46,7 @@ class Connector:
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         *,
         grants: Mapping[str, str],
         app_sessions: LazyFactory[Any] | None = None,

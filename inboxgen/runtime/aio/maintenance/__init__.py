@@ -5,7 +5,7 @@ from typing import TypeVar
 
 from sqlalchemy import Connection
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ..flavor import core_connection
 from ..restart import forbid_restart, run_restartable
 from ..sessions import Factory, open_session
@@ -14,7 +14,7 @@ _T = TypeVar("_T")
 
 
 async def in_transaction(
-    inbox: Inbox, sessions: Factory, work: Callable[[Connection], _T]
+    inbox: InboxDefinition, sessions: Factory, work: Callable[[Connection], _T]
 ) -> _T:
     """Run `work` in a new transaction on the inbox's database, and commit."""
     return await run_restartable(
@@ -23,7 +23,7 @@ async def in_transaction(
 
 
 async def _run_and_commit(
-    inbox: Inbox, sessions: Factory, work: Callable[[Connection], _T]
+    inbox: InboxDefinition, sessions: Factory, work: Callable[[Connection], _T]
 ) -> _T:
     async with open_session(inbox, sessions) as session, session.begin():
         database = inbox.backend(inbox.bind_of(session.sync_session).dialect).database

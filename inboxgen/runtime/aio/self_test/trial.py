@@ -11,7 +11,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 from sqlalchemy.orm import Session
 
-from ...definition import Inbox, Key
+from ...definition import InboxDefinition, Key
 from ..sessions import Factory, open_session
 
 _K = TypeVar("_K", bound=Key)
@@ -37,7 +37,7 @@ class Trial(Generic[_K]):
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         sessions: Factory,
         key_of: Callable[[UUID], _K],
         message: str = "",

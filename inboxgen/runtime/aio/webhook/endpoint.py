@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from ...decoding.delivery import Delivery
 from ...decoding.envelope import Envelope, Origin
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...deliveries.decisions import Decision
 from ...errors import AtomicityError
 from ...text import describe
@@ -42,7 +42,7 @@ class Endpoint:
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         dispatcher: Dispatcher,
         settings: WebhookSettings,
         sessions: Factory,

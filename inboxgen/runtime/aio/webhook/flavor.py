@@ -3,11 +3,11 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ..sessions import Factory, unscoped
 
 
-def forget_connections(inbox: Inbox, sessions: Factory) -> None:
+def forget_connections(inbox: InboxDefinition, sessions: Factory) -> None:
     """Keep a forked server process from using its parent's connections."""
     # A fork hook cannot await, so the application's context is not entered.
     session = unscoped(sessions)()

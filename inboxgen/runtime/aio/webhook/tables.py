@@ -7,7 +7,7 @@ import sqlalchemy as sa
 from sqlalchemy import exc
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...errors import AtomicityError
 from ...faults import Fault
 from ...text import describe, printable
@@ -17,7 +17,7 @@ from .flavor import run_within
 _TIMEOUT_SECONDS = 5
 
 
-async def check_tables(inbox: Inbox, sessions: Factory, log: Logger) -> bool:
+async def check_tables(inbox: InboxDefinition, sessions: Factory, log: Logger) -> bool:
     """Log any problem, and return False if the database did not respond in time.
 
     Nothing is raised: the application's other routes may work without the inbox.
@@ -46,7 +46,7 @@ async def check_tables(inbox: Inbox, sessions: Factory, log: Logger) -> bool:
     return True
 
 
-async def _has_own_connection(inbox: Inbox, sessions: Factory) -> bool:
+async def _has_own_connection(inbox: InboxDefinition, sessions: Factory) -> bool:
     """Return False if sessions share a connection, as tests and in-memory SQLite do."""
     async with open_session(inbox, sessions) as session:
         bind = inbox.bind_of(session.sync_session)
@@ -55,7 +55,7 @@ async def _has_own_connection(inbox: Inbox, sessions: Factory) -> bool:
     )
 
 
-async def _read_tables(inbox: Inbox, sessions: Factory, log: Logger) -> None:
+async def _read_tables(inbox: InboxDefinition, sessions: Factory, log: Logger) -> None:
     async with open_session(inbox, sessions) as session:
         try:
             connection = await session.connection(bind_arguments=dict(inbox.bind))
@@ -66,7 +66,7 @@ async def _read_tables(inbox: Inbox, sessions: Factory, log: Logger) -> None:
 
 
 async def _log_missing_table(
-    inbox: Inbox, connection: AsyncConnection, log: Logger
+    inbox: InboxDefinition, connection: AsyncConnection, log: Logger
 ) -> None:
     for table in inbox.table.metadata.tables.values():
         no_rows = sa.select(sa.text("1")).select_from(table).where(sa.false())

@@ -6,7 +6,7 @@ from importlib import import_module
 from typing import Any
 
 from ...decoding.delivery import describe_error
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...deliveries.decisions import Action, Decision
 from ...errors import AtomicityError
 from ...sync.deliveries.dispatcher import Dispatcher
@@ -39,7 +39,7 @@ class Tasks:
     """The tasks of one inbox. `names` has the task's name for each consumer."""
 
     def __init__(
-        self, inbox: Inbox, dispatcher: Dispatcher, names: Mapping[str, str]
+        self, inbox: InboxDefinition, dispatcher: Dispatcher, names: Mapping[str, str]
     ) -> None:
         self._inbox = inbox
         self._dispatcher = dispatcher

@@ -6,7 +6,7 @@ from typing import Any, NamedTuple, Protocol
 
 import sqlalchemy as sa
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...queries import read, skip_uncommitted
 
 
@@ -101,7 +101,7 @@ def _prefix(place: Place) -> str:
 
 
 def last_marker(
-    inbox: Inbox,
+    inbox: InboxDefinition,
     positions: Positions,
     place: Place,
     consumer: str | None,

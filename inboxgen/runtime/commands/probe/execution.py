@@ -6,7 +6,7 @@ from dataclasses import KW_ONLY, dataclass
 import sqlalchemy as sa
 from sqlalchemy.exc import NoSuchTableError
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ..pooling import announced_pid
 from .builder import CheckBuilder
 from .checks import Check, Row
@@ -17,7 +17,7 @@ from .texts import ANNOUNCED_PID
 class Checks:
     """The checks of one inbox."""
 
-    inbox: Inbox
+    inbox: InboxDefinition
     by_dialect: Mapping[str, CheckBuilder]
     _: KW_ONLY
     side_tables: Sequence[str] = ()  # The names of the inbox's other tables.

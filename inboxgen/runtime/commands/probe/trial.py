@@ -8,7 +8,7 @@ from uuid import UUID, uuid4
 import sqlalchemy as sa
 from sqlalchemy.orm import DeclarativeBase
 
-from ...definition import Inbox, Key
+from ...definition import InboxDefinition, Key
 from ...queries import IDS_PER_CITUS_NODE, ago, skip_uncommitted
 
 # The consumer names of the test marker and of a second row that acts as its effect.
@@ -24,7 +24,7 @@ _CONCURRENT_SECONDS = 60
 class Trial:
     """How to test an inbox with a message of its own. The caller must roll back."""
 
-    inbox: Inbox
+    inbox: InboxDefinition
     make_key: Callable[[UUID], Key]  # Derives a valid key from a random UUID.
     _: KW_ONLY
     dead_letter: type[DeclarativeBase] | None = None  # A model whose ids to check too.

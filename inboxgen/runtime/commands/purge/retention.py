@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...queries import ago
 
 
@@ -34,7 +34,7 @@ class Retention:
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         *,
         seconds: int,
         consumers: Sequence[str],

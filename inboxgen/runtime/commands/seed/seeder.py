@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
-from ...definition import Inbox, Key
+from ...definition import InboxDefinition, Key
 from ...queries import ago
 from .source import Position, Source
 from .values import to_string, to_time
@@ -50,7 +50,7 @@ class CopiedPage(NamedTuple):
 class Seeder:
     """Writes the markers for the rows of `source`."""
 
-    inbox: Inbox
+    inbox: InboxDefinition
     source: Source
     _: KW_ONLY
     consumers: Collection[str]  # by stored name

@@ -6,7 +6,7 @@ from typing import Any, Literal
 
 import sqlalchemy as sa
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...features.external.policies import Policy, policy_of
 from ...queries import ago
 from .markers import Markers
@@ -32,7 +32,7 @@ class Claims(Markers):
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         *,
         policies: Mapping[str, Policy] | None = None,
         state: str = "state",

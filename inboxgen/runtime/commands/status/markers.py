@@ -6,7 +6,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...queries import read, skip_uncommitted
 from .state import KeyValues, MarkerRow
 
@@ -23,7 +23,7 @@ class Markers:
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         *,
         retention: int | None = None,
         adopted: bool = False,

@@ -7,7 +7,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from ...databases import Database, insert_if_new
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from .arrays import array_parameter
 
 # The values that differ between the markers of a batch: the key, then any fingerprint.
@@ -37,7 +37,11 @@ class BatchStatements:
     """
 
     def __init__(
-        self, inbox: Inbox, *, fingerprints: bool = False, distributed: bool = False
+        self,
+        inbox: InboxDefinition,
+        *,
+        fingerprints: bool = False,
+        distributed: bool = False,
     ) -> None:
         self.inbox = inbox
         self.fingerprints = fingerprints

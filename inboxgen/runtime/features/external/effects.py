@@ -5,7 +5,7 @@ from inspect import isasyncgen, isawaitable, iscoroutine, isgenerator
 
 import sqlalchemy as sa
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from .leases import Leases
 from .policies import Policy
 from .statements import LeaseStatements
@@ -33,7 +33,7 @@ class ExternalEffects:
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         leases: Leases,
         policies: Mapping[str, Policy],
         *,

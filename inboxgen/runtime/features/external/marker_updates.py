@@ -5,7 +5,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.ext.compiler import compiles
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 
 
 class ExplicitUpdate(sa.Update):
@@ -25,7 +25,7 @@ class _UpdateSelectingId(ExplicitUpdate):
     select_id: sa.Select[Any]
 
 
-def update_marker(inbox: Inbox) -> sa.Update:
+def update_marker(inbox: InboxDefinition) -> sa.Update:
     """Return an UPDATE of the marker with a given key, to run in place of a claim."""
     update = _UpdateSelectingId(inbox.table)
     was_changed = sa.literal_column("@@ROWCOUNT") == sa.literal_column("1")

@@ -3,7 +3,7 @@
 import sqlalchemy as sa
 
 from ...databases import Database
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from .leases import Leases, literal
 from .marker_updates import update_marker
 
@@ -15,7 +15,7 @@ class LeaseStatements:
     parameter for the idempotency key has the name of its column.
     """
 
-    def __init__(self, inbox: Inbox, leases: Leases) -> None:
+    def __init__(self, inbox: InboxDefinition, leases: Leases) -> None:
         # Changes no row, but fails without the UPDATE privilege.
         self.check_privilege = (
             sa.update(inbox.table)
@@ -33,7 +33,7 @@ class LeaseStatements:
         for database in inbox.databases:
             self._add(inbox, leases, database)
 
-    def _add(self, inbox: Inbox, leases: Leases, database: Database) -> None:
+    def _add(self, inbox: InboxDefinition, leases: Leases, database: Database) -> None:
         expiry = sa.text(database.clock_plus_seconds)
         one = sa.literal_column("1", sa.Integer)
         idempotency_key: sa.BindParameter[str] = sa.bindparam(

@@ -5,7 +5,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from ...databases import Database
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...queries import skip_uncommitted
 from .leases import Leases, literal
 from .marker_updates import ExplicitUpdate
@@ -21,7 +21,7 @@ class Sweeps:
     """
 
     def __init__(
-        self, inbox: Inbox, leases: Leases, shard_column: str | None = None
+        self, inbox: InboxDefinition, leases: Leases, shard_column: str | None = None
     ) -> None:
         self._inbox = inbox
         self._leases = leases

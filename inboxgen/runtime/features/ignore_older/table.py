@@ -7,14 +7,14 @@ import sqlalchemy as sa
 from sqlalchemy.exc import IntegrityError
 
 from ...databases import Database
-from ...definition import Inbox, Model, table_of
+from ...definition import InboxDefinition, Model, table_of
 from .rules import NO_VERSION, NewVersion
 
 
 class VersionTable:
     """The table of the generated model `AppliedVersion`."""
 
-    def __init__(self, inbox: Inbox, model: Model) -> None:
+    def __init__(self, inbox: InboxDefinition, model: Model) -> None:
         self.inbox = inbox
         self.table = table_of(model)
         column = model.__mapper__.columns  # keyed by attribute name

@@ -9,12 +9,14 @@ from sqlalchemy import Engine
 from sqlalchemy.orm import Session
 
 from ...application.imports import import_setting
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...errors import AtomicityError
 from ..sessions import LazyFactory, sessions_for
 
 
-def import_sessions(inbox: Inbox, setting: str, path: str) -> Callable[[], Any]:
+def import_sessions(
+    inbox: InboxDefinition, setting: str, path: str
+) -> Callable[[], Any]:
     """Import a session factory, or an engine to create one for."""
     found: object = import_setting(setting, path)
     if isinstance(found, Engine):
@@ -28,7 +30,7 @@ def import_sessions(inbox: Inbox, setting: str, path: str) -> Callable[[], Any]:
     return found
 
 
-def lazy_sessions(inbox: Inbox, path: str) -> LazyFactory[Any]:
+def lazy_sessions(inbox: InboxDefinition, path: str) -> LazyFactory[Any]:
     """Return a factory that imports the spec's `app.sessions` on first use."""
     return LazyFactory(partial(import_sessions, inbox, "app.sessions", path))
 

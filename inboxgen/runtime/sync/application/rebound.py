@@ -8,7 +8,7 @@ from typing import TypeVar
 from sqlalchemy import Connection, Engine
 from sqlalchemy.orm import Session
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ..sessions import as_current, open_session, rebind, unscoped
 from ..transactions import Transaction, TransactionSource, new_transaction
 
@@ -20,7 +20,7 @@ class Rebound(TransactionSource[_S]):
 
     def __init__(
         self,
-        inbox: Inbox,
+        inbox: InboxDefinition,
         sessions: Callable[[], _S],
         bind: Engine | Connection,
     ) -> None:
@@ -35,7 +35,7 @@ class Rebound(TransactionSource[_S]):
         return session
 
     @contextmanager
-    def transaction(self, inbox: Inbox) -> Generator[Transaction[_S]]:
+    def transaction(self, inbox: InboxDefinition) -> Generator[Transaction[_S]]:
         """Begin a guarded transaction, to which the scoped session refers."""
         with (
             new_transaction(inbox, self) as begun,

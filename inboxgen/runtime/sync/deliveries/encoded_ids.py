@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from ...decoding.items import Item
-from ...definition import Inbox, Key
+from ...definition import InboxDefinition, Key
 from ...deliveries.marker_search import first_marked
 from ..maintenance import in_transaction
 from ..sessions import Factory
@@ -24,7 +24,7 @@ _K = TypeVar("_K", bound=Key)
 class EncodedIds(Generic[_K]):
     """A Lookup that finds the spelling under which an event has a marker."""
 
-    inbox: Inbox
+    inbox: InboxDefinition
     stored_names: Mapping[str, str]  # of the consumers that write markers
     key_of: Callable[[Item], _K]
     # The event's key in every usual spelling, in the same order in any mode.

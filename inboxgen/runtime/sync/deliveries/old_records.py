@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
-from ...definition import Inbox, Key
+from ...definition import InboxDefinition, Key
 from ...deliveries.marker_search import first_marked
 from ...text import printable
 from ..maintenance import in_transaction
@@ -42,7 +42,7 @@ def _unpickle_error(*arguments: object) -> OlderThanRetention:
 class OldRecords:
     """A Lookup that dead-letters an old record, unless it is a known duplicate."""
 
-    inbox: Inbox
+    inbox: InboxDefinition
     stored_names: Mapping[str, str]  # of the consumers that write markers
     retention_seconds: int
     backfill_option: str = "run --backfill"  # how the user turns this check off

@@ -9,7 +9,7 @@ from typing import TypeVar
 from sqlalchemy import Connection
 from sqlalchemy.exc import StatementError
 
-from ...definition import Inbox, Key
+from ...definition import InboxDefinition, Key
 from ...faults import Fault
 from ...letters.failure import Change
 from ...letters.letter import Letter, Values
@@ -48,7 +48,7 @@ def change_letter(
 
 
 def write_with_retries(
-    inbox: Inbox, sessions: Factory, write: Callable[[Connection], _R]
+    inbox: InboxDefinition, sessions: Factory, write: Callable[[Connection], _R]
 ) -> _R:
     """Run `write` in its own transaction, and again after a write conflict."""
     attempt = 1

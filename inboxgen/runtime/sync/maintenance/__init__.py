@@ -6,7 +6,7 @@ from typing import TypeVar
 
 from sqlalchemy import Connection
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ..flavor import core_connection
 from ..restart import forbid_restart, run_restartable
 from ..sessions import Factory, open_session
@@ -15,14 +15,14 @@ _T = TypeVar("_T")
 
 
 def in_transaction(
-    inbox: Inbox, sessions: Factory, work: Callable[[Connection], _T]
+    inbox: InboxDefinition, sessions: Factory, work: Callable[[Connection], _T]
 ) -> _T:
     """Run `work` in a new transaction on the inbox's database, and commit."""
     return run_restartable(inbox, sessions, _run_and_commit, inbox, sessions, work)
 
 
 def _run_and_commit(
-    inbox: Inbox, sessions: Factory, work: Callable[[Connection], _T]
+    inbox: InboxDefinition, sessions: Factory, work: Callable[[Connection], _T]
 ) -> _T:
     with open_session(inbox, sessions) as session, session.begin():
         database = inbox.backend(inbox.bind_of(session).dialect).database

@@ -10,7 +10,7 @@ from sqlalchemy.exc import DBAPIError, IntegrityError
 
 from ...commands.seed.seeder import CopiedPage, Seeded, Seeder
 from ...commands.seed.source import Position
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...faults import Fault
 from ..sessions import Factory
 from . import in_transaction
@@ -69,7 +69,9 @@ def _find_start(seeder: Seeder, sessions: Factory, skip: int) -> Position:
 
 
 def _with_retries(
-    inbox: Inbox, sessions: Factory, copy_page: Callable[[Connection], CopiedPage]
+    inbox: InboxDefinition,
+    sessions: Factory,
+    copy_page: Callable[[Connection], CopiedPage],
 ) -> CopiedPage:
     """Repeat a page that conflicts with a consumer or with another run."""
     for _ in range(_MAX_ATTEMPTS - 1):

@@ -11,7 +11,7 @@ from sqlalchemy.exc import DBAPIError
 
 from ...commands.log import operations_log
 from ...databases import Database
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...faults import Fault
 from ...features.external.policies import Policy, idempotency_key_of, policy_of
 from ...features.external.sweeps import Sweeps
@@ -24,7 +24,7 @@ DEFAULT_LIMIT = 1000
 class Sweeper:
     """Applies the `on_unknown` setting of the consumers in `policies`."""
 
-    inbox: Inbox
+    inbox: InboxDefinition
     statements: Sweeps
     policies: Mapping[str, Policy]  # by stored name
     _: KW_ONLY
@@ -32,7 +32,7 @@ class Sweeper:
     # Whether `replay --accept-payload` can claim under a derived consumer name.
     has_accepted_claims: bool = False
     # Returns the sessions' tenant, if the idempotency keys of new claims include it.
-    find_tenant: Callable[[Inbox, Factory], str] | None = None
+    find_tenant: Callable[[InboxDefinition, Factory], str] | None = None
 
     def sweep(self, sessions: Factory, limit: int) -> dict[str, int]:
         """Close at most `limit` claims, and return the fields of `Swept`."""

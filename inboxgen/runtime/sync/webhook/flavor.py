@@ -5,11 +5,11 @@ from concurrent.futures import Future
 from contextvars import copy_context
 from threading import Thread
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ..sessions import Factory, engine_of
 
 
-def forget_connections(inbox: Inbox, sessions: Factory) -> None:
+def forget_connections(inbox: InboxDefinition, sessions: Factory) -> None:
     """Keep a forked server process from using its parent's connections."""
     engine_of(inbox, sessions).dispose(close=False)
 

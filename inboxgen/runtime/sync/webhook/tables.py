@@ -7,7 +7,7 @@ from logging import Logger
 import sqlalchemy as sa
 from sqlalchemy import Connection, exc
 
-from ...definition import Inbox
+from ...definition import InboxDefinition
 from ...errors import AtomicityError
 from ...faults import Fault
 from ...text import describe, printable
@@ -17,7 +17,7 @@ from .flavor import run_within
 _TIMEOUT_SECONDS = 5
 
 
-def check_tables(inbox: Inbox, sessions: Factory, log: Logger) -> bool:
+def check_tables(inbox: InboxDefinition, sessions: Factory, log: Logger) -> bool:
     """Log any problem, and return False if the database did not respond in time.
 
     Nothing is raised: the application's other routes may work without the inbox.
@@ -46,7 +46,7 @@ def check_tables(inbox: Inbox, sessions: Factory, log: Logger) -> bool:
     return True
 
 
-def _has_own_connection(inbox: Inbox, sessions: Factory) -> bool:
+def _has_own_connection(inbox: InboxDefinition, sessions: Factory) -> bool:
     """Return False if sessions share a connection, as tests and in-memory SQLite do."""
     with open_session(inbox, sessions) as session:
         bind = inbox.bind_of(session)
@@ -55,7 +55,7 @@ def _has_own_connection(inbox: Inbox, sessions: Factory) -> bool:
     )
 
 
-def _read_tables(inbox: Inbox, sessions: Factory, log: Logger) -> None:
+def _read_tables(inbox: InboxDefinition, sessions: Factory, log: Logger) -> None:
     with open_session(inbox, sessions) as session:
         try:
             connection = session.connection(bind_arguments=dict(inbox.bind))
@@ -65,7 +65,9 @@ def _read_tables(inbox: Inbox, sessions: Factory, log: Logger) -> None:
             session.invalidate()
 
 
-def _log_missing_table(inbox: Inbox, connection: Connection, log: Logger) -> None:
+def _log_missing_table(
+    inbox: InboxDefinition, connection: Connection, log: Logger
+) -> None:
     for table in inbox.table.metadata.tables.values():
         no_rows = sa.select(sa.text("1")).select_from(table).where(sa.false())
         try:

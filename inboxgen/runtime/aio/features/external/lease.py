@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ....databases import Database
-from ....definition import Codec, Inbox, Key, Step
+from ....definition import Codec, InboxDefinition, Key, Step
 from ....features.external.effects import ExternalEffects, tenant_of
 from ....features.external.leases import Found
 from ....features.external.policies import idempotency_key_of, policy_of
@@ -122,11 +122,11 @@ class BaseClaim:
             )
 
 
-async def find_tenant(inbox: Inbox, sessions: Factory) -> str:
+async def find_tenant(inbox: InboxDefinition, sessions: Factory) -> str:
     """Return the name of the schema that holds these sessions' inbox table."""
     return await run_restartable(inbox, sessions, _read_tenant, inbox, sessions)
 
 
-async def _read_tenant(inbox: Inbox, sessions: Factory) -> str:
+async def _read_tenant(inbox: InboxDefinition, sessions: Factory) -> str:
     async with transaction(inbox, sessions) as (_session, connection, _guard):
         return await connection.run_sync(tenant_of, inbox.table)

@@ -9,7 +9,7 @@ from ....brokers.kafka.groups import Group
 from ....brokers.kafka.markers import LastMarker, Place, Positions, last_marker
 from ....brokers.kafka.recreation import RecreationCheck, check_end, end_offsets
 from ....brokers.kafka.settings import KafkaSettings
-from ....definition import Inbox
+from ....definition import InboxDefinition
 from ....worker.protocol import Subscription
 from ...maintenance import in_transaction
 from ...sessions import Factory
@@ -20,7 +20,7 @@ from .flavor import ClientCalls
 class OffsetKeys:
     """The checks for an inbox in which an offset can identify a message."""
 
-    inbox: Inbox
+    inbox: InboxDefinition
     settings: KafkaSettings
     positions: Positions
     recreation: RecreationCheck

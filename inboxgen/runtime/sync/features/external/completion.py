@@ -9,7 +9,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
 from ....classifier import Verdict
-from ....definition import Codec, Inbox, Step
+from ....definition import Codec, InboxDefinition, Step
 from ....features.external.leases import Found
 from ....markers import expect_none
 from ....outcomes import Report
@@ -94,7 +94,7 @@ def _owns(lease: Lease, found: Found, state: str) -> bool:
     return found.token == lease.token and found.state == state
 
 
-def _is_database_error(inbox: Inbox, error: Exception) -> bool:
+def _is_database_error(inbox: InboxDefinition, error: Exception) -> bool:
     # Pool timeouts and some connection errors are not DBAPIErrors.
     is_transient = inbox.classifier.classify(error) is Verdict.TRANSIENT
     return is_transient or isinstance(error, DBAPIError)

@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from ....databases import Database
-from ....definition import Codec, Inbox, Key, Step
+from ....definition import Codec, InboxDefinition, Key, Step
 from ....features.external.effects import ExternalEffects, tenant_of
 from ....features.external.leases import Found
 from ....features.external.policies import idempotency_key_of, policy_of
@@ -123,11 +123,11 @@ class BaseClaim:
             )
 
 
-def find_tenant(inbox: Inbox, sessions: Factory) -> str:
+def find_tenant(inbox: InboxDefinition, sessions: Factory) -> str:
     """Return the name of the schema that holds these sessions' inbox table."""
     return run_restartable(inbox, sessions, _read_tenant, inbox, sessions)
 
 
-def _read_tenant(inbox: Inbox, sessions: Factory) -> str:
+def _read_tenant(inbox: InboxDefinition, sessions: Factory) -> str:
     with transaction(inbox, sessions) as (_session, connection, _guard):
         return tenant_of(connection, inbox.table)
