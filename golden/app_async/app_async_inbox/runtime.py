@@ -13,7 +13,7 @@ from ._core.aio.application.named_sessions import lazy_session_class, lazy_sessi
 from ._core.aio.commits import open_service_session, register_callback
 from ._core.aio.consume import Marking
 from ._core.aio.sessions import AnySession, Factory, LazyFactory
-from ._core.definition import Inbox
+from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.guards.postgresql import GuardedPostgreSQL
@@ -34,7 +34,7 @@ _M = TypeVar("_M")
 Sessions = Callable[[], AppSession]
 
 CONTEXT = AppContext(function="shop.app:delivery_context")
-INBOX = Inbox(
+INBOX = InboxDefinition(
     "app_async",
     logger=__name__.rpartition(".")[0],
     marker=Marker,

@@ -9,7 +9,7 @@ from typing import NamedTuple, TypeVar
 from sqlalchemy.orm import Session
 
 from ._core.application.flask_context import FlaskApplication
-from ._core.definition import Inbox
+from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.guards.sqlite import GuardedSQLite
@@ -29,7 +29,7 @@ Sessions = Callable[[], Session]
 CONTEXT = AppContext(
     flask=FlaskApplication("wsgi:app"),
 )
-INBOX = Inbox(
+INBOX = InboxDefinition(
     "app_flask",
     logger=__name__.rpartition(".")[0],
     marker=Marker,

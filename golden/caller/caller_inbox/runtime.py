@@ -14,7 +14,7 @@ from ._core.databases.mssql import SQLServer
 from ._core.databases.mysql import MySQL
 from ._core.databases.postgresql import PostgreSQL
 from ._core.databases.sqlite import SQLite
-from ._core.definition import Inbox
+from ._core.definition import InboxDefinition
 from ._core.sync.commits import open_service_session, register_callback
 from ._core.sync.sessions import AnySession, Factory
 from .classifier import CLASSIFIER
@@ -23,7 +23,7 @@ from .models import Marker
 
 require_sqlalchemy(SQLALCHEMY_FOR_ALL_DRIVERS)
 
-INBOX = Inbox(
+INBOX = InboxDefinition(
     "caller",
     logger=__name__.rpartition(".")[0],
     marker=Marker,

@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 from ._core.aio.commits import open_service_session, register_callback
 from ._core.aio.consume import Marking
 from ._core.aio.sessions import AnySession, Factory
-from ._core.definition import Inbox
+from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.features.external.leases import Leases
@@ -26,7 +26,7 @@ _M = TypeVar("_M")
 Sessions = async_sessionmaker[AsyncSession]
 
 LEASES = Leases(Marker)
-INBOX = Inbox(
+INBOX = InboxDefinition(
     "each",
     logger=__name__.rpartition(".")[0],
     marker=Marker,

@@ -8,7 +8,7 @@ from typing import NamedTuple, TypeVar
 
 from sqlalchemy.orm import Session, sessionmaker
 
-from ._core.definition import Inbox
+from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.guards.mssql import GuardedSQLServer
@@ -26,7 +26,7 @@ from .models import Marker
 _M = TypeVar("_M")
 Sessions = sessionmaker[Session]
 
-INBOX = Inbox(
+INBOX = InboxDefinition(
     "orders",
     logger=__name__.rpartition(".")[0],
     marker=Marker,

@@ -4,7 +4,7 @@
 import sys
 from functools import partial
 
-from ._core.commands.outbox.gauges import outbox_gauges
+from ._core.commands.outbox.backlog import outbox_gauges
 from ._core.commands.prometheus import PrometheusStats
 from ._core.commands.unfinished import Unfinished
 from ._core.commands.why import Why

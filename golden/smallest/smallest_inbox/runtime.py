@@ -8,7 +8,7 @@ from typing import NamedTuple, TypeVar
 
 from sqlalchemy.orm import Session, sessionmaker
 
-from ._core.definition import Inbox
+from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.guards.postgresql import GuardedPostgreSQL
@@ -24,7 +24,7 @@ from .models import Marker
 _M = TypeVar("_M")
 Sessions = sessionmaker[Session]
 
-INBOX = Inbox(
+INBOX = InboxDefinition(
     "smallest",
     logger=__name__.rpartition(".")[0],
     marker=Marker,

@@ -8,7 +8,7 @@ from typing import Generic, NamedTuple, TypeVar
 
 from sqlalchemy.orm import Session, sessionmaker
 
-from ._core.definition import Inbox
+from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.guards.mssql import GuardedSQLServer
@@ -27,7 +27,7 @@ _M = TypeVar("_M")
 _R = TypeVar("_R")
 Sessions = sessionmaker[Session]
 
-INBOX = Inbox(
+INBOX = InboxDefinition(
     "orders",
     logger=__name__.rpartition(".")[0],
     marker=Marker,
