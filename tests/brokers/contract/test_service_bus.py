@@ -116,7 +116,7 @@ def cramped(service):
     """A service with room for one session, and for no message in its dead-letter table."""
     service.adapter = copy(service.adapter)
     service.adapter.constants = service.adapter.constants | {
-        "_core/letters/size_limit._MAX_STATEMENT_SIZE": 0,
+        "_core/letters/writing._MAX_STATEMENT_SIZE": 0,
         "_core/{io}/brokers/service_bus/sessions._MAX_SESSIONS": 1,
     }
     service.source.entity.lock_seconds = 60
