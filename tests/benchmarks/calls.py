@@ -18,6 +18,7 @@ from sqlalchemy import create_engine, event, make_url, text
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
+from tests.benchmarks import ledger
 from tests.benchmarks.ledger import handle, handle_async
 
 PACKAGE = "orders_inbox"
@@ -37,7 +38,7 @@ class Setup(NamedTuple):
 
     url: str
     folder: str | None = None  # of the generated package; a baseline has none
-    first_path: str | None = None  # takes one turn that is not measured
+    has_typed_parameter: bool = False
     has_listener: bool = False
     has_worker_engine: bool = False
     copy: int = 0  # distinguishes processes that are otherwise equal
@@ -152,6 +153,8 @@ class Server:
         self._is_async = make_url(setup.url).get_dialect().is_async
         self._paths = {}
         self._inbox = None
+        if setup.has_typed_parameter:
+            ledger.WRITE = ledger.TYPED_WRITE
         if setup.folder:
             sys.path.insert(0, setup.folder)
             self._inbox = import_module(PACKAGE)

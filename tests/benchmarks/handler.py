@@ -1,4 +1,4 @@
-"""The throughput of the generated functions on PostgreSQL, and what the package costs other queries in its process.
+"""The throughput of the generated functions on PostgreSQL.
 
 Run: python -m tests.benchmarks.handler
 """
@@ -16,16 +16,17 @@ from tests.support.servers import POSTGRESQL_DRIVER, postgresql_database
 
 NEW = "`consume_*`"
 AGAINST_HAND = "`consume_*`, against the hand-written claim"
-ASYNCPG = "asyncpg `consume_*` with the worker's engine, against a default asyncpg engine"
+ASYNCPG = "asyncpg `consume_*` with the worker's engine"
 
 
 def comparisons(url, folders):
     """Return the variant and its baseline for each row of the table."""
     bare = Setup(url_text(url.set(drivername=POSTGRESQL_DRIVER)))
     inbox = bare._replace(folder=folders["sync"])
-    bare_asyncpg = Setup(url_text(url.set(drivername="postgresql+asyncpg")))
+    bare_asyncpg = Setup(url_text(url.set(drivername="postgresql+asyncpg")), has_typed_parameter=True)
     inbox_asyncpg = bare_asyncpg._replace(folder=folders["async"], has_worker_engine=True)
     plain = Variant(bare, "plain")
+    plain_asyncpg = Variant(bare_asyncpg, "plain")
     return {
         "Hand-written `ON CONFLICT DO NOTHING`": (Variant(bare, "by_hand"), plain),
         NEW: (Variant(inbox, "new"), plain),
@@ -41,7 +42,16 @@ def comparisons(url, folders):
         "`batch: each`, 100 messages": (Variant(inbox, "each"), plain),
         "`batch: each`, one of 100 fails": (Variant(inbox, "each_with_failure"), plain),
         "`batch: whole`, 100 messages with `executemany`": (Variant(inbox, "whole"), plain),
-        ASYNCPG: (Variant(inbox_asyncpg, "new"), Variant(bare_asyncpg, "plain")),
+        ASYNCPG: (Variant(inbox_asyncpg, "new"), plain_asyncpg),
+        "asyncpg, only duplicates": (Variant(inbox_asyncpg, "duplicates"), plain_asyncpg),
+        "asyncpg, uncast `text()` here and in the baseline": (
+            Variant(inbox_asyncpg._replace(has_typed_parameter=False), "new"),
+            Variant(bare_asyncpg._replace(has_typed_parameter=False), "plain"),
+        ),
+        "asyncpg, with the application's own engine": (
+            Variant(inbox_asyncpg._replace(has_worker_engine=False), "new"),
+            plain_asyncpg,
+        ),
     }
 
 
@@ -65,36 +75,15 @@ def compare_throughput(url, folders, database, options):
     save("asyncpg", ratios[ASYNCPG, DELAYED])
 
 
-def compare_unrelated_queries(url, folders, database, options):
-    bare = Setup(url_text(url.set(drivername=POSTGRESQL_DRIVER)))
-    inbox = bare._replace(folder=folders["sync"])
-    rows = {
-        "That has imported the package": inbox,
-        "That has also delivered messages": inbox._replace(first_path="new"),
-        "Without the package, which shows the noise": bare._replace(copy=1),
-    }
-    costs = measure(
-        [Variant(setup, "plain") for setup in (bare, *rows.values())], [database], options, on_one_core=True
-    )
-    baseline = costs[Variant(bare, "plain")].cpu_seconds
-    print_header("An unrelated one-statement transaction in a process", "Extra CPU time")
-    for title, setup in rows.items():
-        middle, low, high = (ratio - 1 for ratio in Ratio.of(costs[Variant(setup, "plain")].cpu_seconds, baseline))
-        print_row(title, f"{middle:+.1%} ({low:+.1%} to {high:+.1%})")
-
-
 def main():
-    parts = {"throughput": compare_throughput, "unrelated": compare_unrelated_queries}
     parser = ArgumentParser(description=__doc__)
-    parser.add_argument("--only", choices=parts, help="print only this table")
     add_arguments(parser, rounds=6, seconds=5)
     options = parser.parse_args()
 
     with TemporaryDirectory() as name, postgresql_database() as url:
         folders = {api: generate(Path(name, api), api=api, dialects=["postgresql"]) for api in ("sync", "async")}
         database = Database(url.set(drivername=POSTGRESQL_DRIVER), folders["sync"])
-        for part in [options.only] if options.only else parts:
-            parts[part](url, folders, database, options)
+        compare_throughput(url, folders, database, options)
     print(f"\nThe median and range of {options.rounds} rounds.")
 
 

@@ -1,8 +1,10 @@
 """The business write of the throughput benchmarks. Baselines and handlers call the same functions."""
 
-from sqlalchemy import text
+from sqlalchemy import Integer, bindparam, text
 
 WRITE = text("INSERT INTO ledger (amount) VALUES (:amount)")
+# SQLAlchemy casts a typed parameter on asyncpg, as it does in Core and ORM statements.
+TYPED_WRITE = WRITE.bindparams(bindparam("amount", type_=Integer))
 
 
 def handle(session, message):

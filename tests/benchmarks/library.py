@@ -146,15 +146,16 @@ def measure(variants, databases, options, *, on_one_core=False):
                 costs[variant].cpu_seconds.append(median(cpu_seconds))
         expected = sum(caller.effects for caller in callers.values())
         written = sum(database.count_effects() for database in databases) - before
-        if written != expected:
-            raise RuntimeError(f"effects were lost or repeated: {written} rows were written instead of {expected}")
+        check_effects(written, expected)
     return costs
 
 
+def check_effects(written, expected):
+    if written != expected:
+        raise RuntimeError(f"effects were lost or repeated: {written} rows were written instead of {expected}")
+
+
 def _warm_up(variants, callers):
-    for setup, caller in callers.items():
-        if setup.first_path:
-            caller.take_turn(setup.first_path)
     for setup, path in variants:
         for _ in range(WARM_UP_TURNS.get(path, 1)):
             callers[setup].take_turn(path)

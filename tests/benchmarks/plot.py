@@ -21,10 +21,10 @@ class Row(NamedTuple):
 # By the name under which a benchmark saves the ratio.
 ROWS = {
     "psycopg": Row("`consume_*` on psycopg against no inbox, 1 ms", 0.9),
-    "hand-written": Row("The same against a hand-written claim, loopback", 0.97),
-    "asyncpg": Row("`consume_*` on asyncpg against no inbox, 1 ms", 0.6),
-    "kafka": Row("Kafka worker against a plain consumer, 1 ms", 0.9),
-    "rabbitmq": Row("RabbitMQ worker against a plain consumer, 1 ms", 0.9),
+    "hand-written": Row("The same against a hand-written claim, loopback", 0.95),
+    "asyncpg": Row("`consume_*` on asyncpg against no inbox, 1 ms", 0.68),
+    "kafka": Row("Kafka worker against a plain consumer, 1 ms", 0.88),
+    "rabbitmq": Row("RabbitMQ worker against a plain consumer, 1 ms", 0.88),
     "kafka-batch": Row("Kafka worker with `batch: each`, 1 ms", 2.8),
     "rabbitmq-batch": Row("RabbitMQ worker with `batch: each`, 1 ms", 2.8),
 }
