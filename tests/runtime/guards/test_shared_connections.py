@@ -103,6 +103,17 @@ def test_other_session_cannot_commit_the_marker(in_memory: Counter) -> None:
     in_memory.assert_intact()
 
 
+def test_other_connection_cannot_commit_the_marker_without_a_statement(in_memory: Counter) -> None:
+    """No listener for statements, for sessions or on the delivery's Connection would see this commit."""
+
+    def handler(session: Session, message: str) -> None:
+        with in_memory.engine.connect() as other_connection:
+            other_connection.begin().commit()
+
+    assert in_memory.deliver(handler) == rolled_back()
+    in_memory.assert_intact()
+
+
 def test_other_session_cannot_commit_just_before_the_delivery(in_memory: Counter) -> None:
     """That would commit the marker and the effect, and leave nothing for the delivery's own commit."""
     sessions = sessionmaker(in_memory.engine)
