@@ -5,19 +5,16 @@ from contextlib import AbstractContextManager, suppress
 from functools import partial
 from typing import Any
 
-import sqlalchemy
 from sqlalchemy import Connection, Insert, Update
 from sqlalchemy.orm import Session
 
 from ..databases.postgresql import PostgreSQL
-from . import AtomicityError, private_api, psycopg_shortcuts
-from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
+from . import AtomicityError, psycopg_shortcuts
+from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase, active_guard
+from .psycopg_shortcuts import PQTRANS_INTRANS
 from .replication import ConfirmingCommit
 from .transaction_ids import can_return_id, check_id, claim_returning_id
 
-# psycopg and psycopg2 report libpq's transaction status, which needs no round trip.
-# asyncpg reports a failed transaction as open, and pg8000 keeps the status private.
-_PQTRANS_INTRANS = 2
 # set_config() of the search path or the role, unless its is_local argument is true.
 _SESSION_SET_CONFIG = r"(?is)set_config(?=.*(search_path|\brole\b))(?!.*\btrue\b)"
 
@@ -26,23 +23,17 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
     """PostgreSQL, with the checks of a managed transaction."""
 
     def needs_savepoint(self, guard: Guard) -> bool:
-        """Use a savepoint unless the driver shows libpq's status and each BEGIN."""
-        driver = guard.connection.dialect.driver
-        if driver == "psycopg":
-            return not private_api.can_watch_for_begin(guard.driver_connection)
-        return driver != "psycopg2"
+        """Plan one except on psycopg2. A setting or transaction id can replace it."""
+        return guard.connection.dialect.driver != "psycopg2"
 
     def describe_claim(self, connection: Connection) -> str:
         """Say whether the claim has a round trip of its own, and why."""
         driver = connection.connection.driver_connection
-        if reason := psycopg_shortcuts.why_unavailable(connection.dialect, driver):
+        reason = psycopg_shortcuts.why_unavailable(connection, driver)
+        reason = reason or psycopg_shortcuts.why_no_pipeline(driver)
+        if reason:
             return f"sent after BEGIN, because {reason}"
-        if private_api.is_tested("sqlalchemy", sqlalchemy.__version__):
-            return "sent together with BEGIN"
-        return (
-            "sent together with BEGIN, but without other shortcuts, because this "
-            f"package was not tested with SQLAlchemy {sqlalchemy.__version__}"
-        )
+        return "sent together with BEGIN"
 
     def before_statement(
         self, guard: Guard, sql: str, parameters: object, context: Any
@@ -60,9 +51,7 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
     def after_begin(self, guard: Guard, cursor: Any) -> None:
         """Set `has_restarted`, as libpq's status is the same in a new transaction."""
         dialect: Any = guard.connection.dialect
-        if dialect.driver == "psycopg" and not guard.uses_savepoint:
-            guard.has_restarted = private_api.watch_for_begin(guard.driver_connection)
-        elif dialect.driver == "psycopg2":
+        if dialect.driver == "psycopg2":
             named_cursor = dialect.dbapi.extensions.cursor(cursor.connection, "inbox")
             guard.has_restarted = partial(_has_expired, named_cursor, dialect.dbapi)
 
@@ -70,14 +59,29 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         self, connection: Connection, guard: Guard, statement: Insert | Update
     ) -> bool:
         """Save a round trip, in the way that the driver allows."""
-        if _has_shortcuts(guard):
+        if psycopg_shortcuts.are_available(guard):
             return psycopg_shortcuts.claim(guard, statement) == 1
         if can_return_id(connection, guard, statement):
             return claim_returning_id(connection, guard)
         return super().claim(connection, guard, statement)
 
+    def set_savepoint(self, connection: Connection) -> None:
+        """On psycopg, prefer the flag, and then its witness alone."""
+        guard = active_guard(connection)
+        if guard is None or not psycopg_shortcuts.may_use_settings(guard):
+            super().set_savepoint(connection)
+            return
+        # A claim would already have tried to set the flag.
+        if not guard.marker and psycopg_shortcuts.are_available(guard):
+            psycopg_shortcuts.set_flag(guard)
+        if guard.uses_savepoint:
+            psycopg_shortcuts.set_witness(connection)
+
     def check_server(self, guard: Guard) -> None:
-        """Read libpq's status, or else ask the server."""
+        """Read libpq's status, or else ask the server.
+
+        asyncpg reports a failed transaction as open, and pg8000's status is private.
+        """
         if guard.uses_savepoint or guard.transaction_id is not None:
             super().check_server(guard)
             return
@@ -87,26 +91,23 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         driver = guard.driver_connection
         # psycopg's `info` has the same status, but creates two objects to return it.
         libpq = driver.pgconn if hasattr(driver, "pgconn") else driver.info
-        if libpq.transaction_status != _PQTRANS_INTRANS or guard.has_restarted():
+        if libpq.transaction_status != PQTRANS_INTRANS or guard.has_restarted():
             raise AtomicityError(TRANSACTION_ENDED)
 
     def ask_server(self, guard: Guard) -> None:
-        """Compare the transaction's id, or else release the savepoint."""
-        if guard.transaction_id is None:
-            super().ask_server(guard)
-        else:
+        """Compare the transaction's id, read the witness, or release the savepoint."""
+        if guard.transaction_id is not None:
             check_id(guard)
+        elif psycopg_shortcuts.may_use_settings(guard):
+            psycopg_shortcuts.check_witness(guard.connection)
+        else:
+            super().ask_server(guard)
 
     def confirming_commit(
         self, session: Session, connection: Connection
     ) -> AbstractContextManager[None]:
         """Raise a transient error if the wait for the standby was canceled."""
         return ConfirmingCommit(session, connection)
-
-
-def _has_shortcuts(guard: Guard) -> bool:
-    dialect = guard.connection.dialect
-    return psycopg_shortcuts.why_unavailable(dialect, guard.driver_connection) is None
 
 
 def _has_expired(named_cursor: Any, psycopg2: Any) -> bool:

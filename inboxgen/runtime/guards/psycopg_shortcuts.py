@@ -1,90 +1,136 @@
 """Saves round trips on psycopg, so that a delivery needs no more than its handler.
 
-BEGIN and the claim are sent together. Wherever that is not known to be safe, the claim
-is executed like any other statement, which costs one more round trip.
+The claim is sent together with BEGIN, and so is a flag that replaces the savepoint.
+Each shortcut is taken only where the connection has what it needs.
 """
 
-from functools import lru_cache
+from contextlib import closing
+from functools import partial
 from typing import Any
 
-import sqlalchemy as sa
+from sqlalchemy import Connection, Executable, text
 
-from . import private_api
-from .guard import Guard
+from . import AtomicityError
+from .guard import TRANSACTION_ENDED, Guard
+from .psycopg_cursor import (
+    FLAG,
+    SET_WITNESS,
+    WITNESS,
+    beginning_cursor,
+    load_psycopg,
+    missing_name,
+)
+
+PQTRANS_INTRANS = 2
+_OPTION = "inbox_shortcuts"
+_SET_WITNESS = text(SET_WITNESS)
+_FIND_WITNESS = f"SELECT 1 WHERE current_setting('{WITNESS}', true) = 'on'"
 
 
-def why_unavailable(dialect: sa.Dialect, driver: Any) -> str | None:
-    """Return why claim() must not be used, or None if it can be."""
-    if dialect.driver != "psycopg":
-        return f"the driver is {dialect.driver}, not psycopg"
-    psycopg = private_api.load_psycopg()
-    if not private_api.is_tested("psycopg", psycopg.__version__):
-        return f"this package was not tested with psycopg {psycopg.__version__}"
-    if not _has_pipeline_mode():
+def why_unavailable(connection: Connection, driver: Any) -> str | None:
+    """Return why no shortcut can be taken, or None if the flag can be set."""
+    if connection.dialect.driver != "psycopg":
+        return f"the driver is {connection.dialect.driver}, not psycopg"
+    if not connection.get_execution_options().get(_OPTION, True):
+        return f"the execution option {_OPTION} is false"
+    if name := missing_name():
+        return f"this release of psycopg has no {name}"
+    psycopg = load_psycopg()
+    if not isinstance(driver, psycopg.Connection | psycopg.AsyncConnection):
+        return "the connection has a custom class"
+    if not isinstance(driver.cursor_factory, type):
+        return "the connection has a custom cursor_factory"
+    if driver.closed or driver.pgconn.pipeline_status:
+        return "the connection is closed or already in a pipeline"
+    return None
+
+
+def why_no_pipeline(driver: Any) -> str | None:
+    """Return why the claim needs a round trip of its own, or None if it does not."""
+    psycopg = load_psycopg()
+    if not psycopg.Pipeline.is_supported():
         return "libpq is older than version 14"
-    # A tracer or a failover wrapper may rely on how psycopg begins a transaction.
+    # A tracer that works in one of these ways would miss the claim.
     if type(driver) not in (psycopg.Connection, psycopg.AsyncConnection):
         return "the connection has a custom class"
     if driver.cursor_factory not in (psycopg.Cursor, psycopg.AsyncCursor):
         return "the connection has a custom cursor_factory"
+    execute = driver.cursor_factory.execute
+    if hasattr(execute, "__wrapped__") or not execute.__module__.startswith("psycopg."):
+        return "the cursor's execute() has been replaced"
     return None
 
 
-@lru_cache(maxsize=1)
-def _has_pipeline_mode() -> bool:
-    return bool(private_api.load_psycopg().Pipeline.is_supported())
-
-
-def claim(guard: Guard, statement: sa.Insert | sa.Update) -> int:
-    """Begin the transaction and execute the claim. Return its row count."""
+def may_use_settings(guard: Guard) -> bool:
+    """Return whether SET LOCAL may mark the transaction, instead of a savepoint."""
     connection = guard.connection
+    # In a test's transaction, a setting would outlast the delivery.
+    if guard.can_nest or connection.dialect.driver != "psycopg":
+        return False
+    return bool(connection.get_execution_options().get(_OPTION, True))
+
+
+def are_available(guard: Guard) -> bool:
+    """Return whether claim() and set_flag() may be called."""
+    if not may_use_settings(guard):
+        return False
+    return why_unavailable(guard.connection, guard.driver_connection) is None
+
+
+def claim(guard: Guard, statement: Executable) -> int:
+    """Begin and flag the transaction, and execute the claim. Return its row count."""
+    if why_no_pipeline(guard.driver_connection) is None:
+        return _execute(guard, statement, guard.marker, pipelined=True)
+    set_flag(guard)
+    return guard.connection.execute(statement, guard.marker).rowcount
+
+
+def set_flag(guard: Guard) -> None:
+    """Flag the transaction if possible. This shares a round trip only with BEGIN."""
     driver = guard.driver_connection
+    if driver.pgconn.parameter_status(FLAG) == b"off":
+        _execute(guard, _SET_WITNESS, {}, pipelined=why_no_pipeline(driver) is None)
+
+
+def set_witness(connection: Connection) -> None:
+    """Mark a transaction without the flag. A savepoint would forbid SET TRANSACTION."""
+    connection.execute(_SET_WITNESS)
+
+
+def check_witness(connection: Connection) -> None:
+    """Raise unless the transaction of set_witness() is intact."""
+    if connection.exec_driver_sql(_FIND_WITNESS).first() is None:
+        raise AtomicityError(TRANSACTION_ENDED)
+
+
+def _execute(
+    guard: Guard, statement: Executable, values: dict[str, object], *, pipelined: bool
+) -> int:
+    """Let SQLAlchemy execute a statement on our cursor, and return its row count."""
+    driver = guard.driver_connection
+    was_off = driver.pgconn.parameter_status(FLAG) == b"off"
     ordinary_cursor = driver.cursor_factory
-    # If nothing observes the claim, SQLAlchemy and a cursor would only add CPU time.
-    if (
-        statement is guard.backend.claim
-        # Otherwise, the guards' listeners must check what happened before the claim.
-        and not guard.has_begun
-        and private_api.is_tested("sqlalchemy", sa.__version__)
-        and not private_api.is_observed(connection, ordinary_cursor)
-        and (row_count := _execute_directly(guard)) is not None
-    ):
-        return row_count
-    driver.cursor_factory = private_api.pipelining_cursor(ordinary_cursor)
     try:
-        return connection.execute(statement, guard.marker).rowcount
+        driver.cursor_factory = beginning_cursor(ordinary_cursor, pipelined)
+        row_count = guard.connection.execute(statement, values).rowcount
     finally:
         driver.cursor_factory = ordinary_cursor
-
-
-def _execute_directly(guard: Guard) -> int | None:
-    """Execute the claim if possible, and update the guard as its listeners would."""
-    connection = guard.connection
-    marker = guard.marker
-    sql = _plain_sql(guard.backend.claim, connection.dialect, *marker)
-    if sql is None:
-        return None
-    guard.unfinished += 1
-    try:
-        row_count = private_api.begin_without_cursor(guard, sql, marker)
-    except BaseException as error:
-        private_api.raise_like_execute(connection, error, sql, marker)
-    guard.unfinished -= 1
-    if row_count is not None:
-        guard.has_begun = True
-        guard.database.after_begin(guard, cursor=None)
+    # An old server or a proxy may not report the flag. Only the witness is left then.
+    if was_off and driver.pgconn.parameter_status(FLAG) == b"on":
+        guard.uses_savepoint = False
+        guard.has_restarted = partial(
+            _has_restarted, driver.pgconn, guard.dbapi_connection
+        )
     return row_count
 
 
-@lru_cache(maxsize=32)
-def _plain_sql(claim: sa.Insert, dialect: sa.Dialect, *columns: str) -> str | None:
-    """Return the claim's SQL, unless SQLAlchemy must convert or add a parameter."""
-    compiled: Any = claim.compile(dialect=dialect, column_keys=list(columns))
-    if compiled.positional or compiled.params.keys() != set(columns):
-        return None
-    for name in columns:
-        is_renamed = not name.isidentifier()  # SQLAlchemy may escape such a name
-        column_type = claim.table.c[name].type.dialect_impl(dialect)
-        if is_renamed or column_type.bind_processor(dialect):
-            return None
-    return str(compiled)
+def _has_restarted(pgconn: Any, dbapi_connection: Any) -> bool:
+    """Return whether the connection is in another transaction than the flagged one."""
+    if pgconn.transaction_status != PQTRANS_INTRANS:
+        return False  # the callers check the status themselves
+    if pgconn.parameter_status(FLAG) == b"on":
+        return False
+    # The handler may only have changed that setting.
+    with closing(dbapi_connection.cursor()) as cursor:
+        cursor.execute(_FIND_WITNESS)
+        return cursor.fetchone() is None

@@ -19,7 +19,7 @@ _LINE_LENGTH = 120
 
 # The comment above each statement in statements.sql, by its name in `runtime_statements`.
 _STATEMENT_COMMENTS = {
-    "claim": "Claim a message. A duplicate is detected by {duplicate_signal} or by the error.",
+    "claim": "Claim a message. A duplicate is detected by {duplicate_signal} or by the error.{psycopg}",
     "find": "Read the marker after a rejected claim, in a separate transaction.",
     "find in block": "Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.",
     "seen": "Look for a marker committed by another session, in the transaction of the rejected claim.",
@@ -66,6 +66,9 @@ _STATEMENT_COMMENTS = {
     "postpone": "Relay: record a failure, and the time of the next attempt.",
     "release batch": "Relay: end the claim, if its row was not deleted.",
 }
+_PSYCOPG_NOTE = (
+    " On psycopg, SET LOCAL of default_transaction_read_only and inboxgen.in_delivery marks the transaction first."
+)
 _ASYNCPG_NOTE = (
     " Where it can, asyncpg adds RETURNING txid_current() to the claim instead, and compares that with"
     " txid_current_if_assigned() before COMMIT."
@@ -112,6 +115,7 @@ def _statements_script(inbox: Inbox, dialect: Dialect) -> str:
     savepoint_drivers = drivers_checked_by(TransactionCheck.SAVEPOINT, drivers)
     placeholders = {
         "drivers": "" if len(savepoint_drivers) == len(drivers) else f" ({' and '.join(savepoint_drivers)} only)",
+        "psycopg": _PSYCOPG_NOTE if "psycopg" in drivers else "",
         "asyncpg": _ASYNCPG_NOTE if "asyncpg" in savepoint_drivers else "",
         "duplicate_signal": "the row" if dialect is Dialect.MSSQL else "the row count",
         "when": "if no marker is inserted" if dialect is Dialect.MARIADB else "after the claim",

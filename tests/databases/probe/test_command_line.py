@@ -56,11 +56,8 @@ def test_it_says_how_the_claim_is_sent(probed_on: InboxFactory, call: Call, monk
 
     assert claim() == "sent together with BEGIN"
     assert claim("psycopg2") == "sent after BEGIN, because the driver is psycopg2, not psycopg"
-    monkeypatch.setattr("sqlalchemy.__version__", "9.0.0")
-    untested = "because this package was not tested with"
-    assert claim() == f"sent together with BEGIN, but without other shortcuts, {untested} SQLAlchemy 9.0.0"
-    monkeypatch.setattr("psycopg.__version__", "8.0.0")
-    assert claim() == f"sent after BEGIN, {untested} psycopg 8.0.0"
+    monkeypatch.setattr("psycopg.Pipeline.is_supported", lambda: False)
+    assert claim() == "sent after BEGIN, because libpq is older than version 14"
 
 
 def test_missing_table_privilege_or_server(probed_on: InboxFactory, call: Call, sqlite_url: URL) -> None:

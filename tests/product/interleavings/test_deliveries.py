@@ -3,16 +3,13 @@
 from contextlib import suppress
 
 import pytest
-from sqlalchemy import event
 from sqlalchemy.exc import OperationalError
 
 from tests.product.interleavings.broker import Message
-from tests.product.interleavings.conftest import level_id
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation
-from tests.product.interleavings.shop import EXTERNAL, SPEC, Shop
-from tests.runtime.races.conftest import LEVELS
-from tests.support.generated import Change, generated
+from tests.product.interleavings.shop import EXTERNAL, Shop
+from tests.support.generated import Change
 
 # The messages that each worker receives together.
 DELIVERIES = {
@@ -47,31 +44,6 @@ def deliveries(name, first_fails, open_shop=Shop):
 @pytest.mark.parametrize("name", DELIVERIES)
 def test_deliveries(explore, name, first_fails):
     explore(deliveries(name, first_fails))
-
-
-@pytest.mark.parametrize(
-    "database", [("postgresql", level) for level in LEVELS["postgresql"]], ids=level_id, indirect=True
-)
-def test_copies_with_the_claim_executed_directly(database, explore, monkeypatch):
-    """The explorer wraps do_execute() like a tracer, so in the other tests SQLAlchemy executes the claim."""
-    private_api = generated(SPEC, changes=())._core.guards.private_api
-    begin_without_cursor = private_api.begin_without_cursor
-    row_counts = []
-
-    def pause_and_begin(guard, sql, values):
-        (seat,) = (seat for seat in database.seats if guard.connection_info["id"] in seat.connection_ids)
-        results = []
-        seat.execute(lambda *_: results.append(begin_without_cursor(guard, sql, values)), None, sql)
-        row_counts.extend(results)
-        return results[0]
-
-    for seat in database.seats:
-        # The execution that prepares the claim would add a step, and schedules must be repeatable.
-        event.listen(seat.engine, "checkout", lambda driver, *_: setattr(driver, "prepare_threshold", None))
-    monkeypatch.setattr(private_api, "is_observed", lambda *_: False)
-    monkeypatch.setattr(private_api, "begin_without_cursor", pause_and_begin)
-    explore(deliveries("three copies", first_fails=True))
-    assert set(row_counts) == {0, 1}
 
 
 def takeover(consumer, second_fails, changes=()):

@@ -7,7 +7,6 @@ from functools import partial
 from pathlib import Path
 
 import pytest
-from sqlalchemy import event
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.guards import (
@@ -63,12 +62,6 @@ def claim_sent_to_a_foreign_table(counter: Counter, _: Path) -> DeliveryResult:
 def twice(counter: Counter, _: Path) -> DeliveryResult:
     counter.deliver()
     return counter.deliver()
-
-
-def twice_with_a_listener(counter: Counter, folder: Path) -> DeliveryResult:
-    """On psycopg, SQLAlchemy executes the claim only if something listens."""
-    event.listen(counter.engine, "before_execute", lambda *_: None)
-    return twice(counter, folder)
 
 
 def busy(counter: Counter, _: Path) -> DeliveryResult:
@@ -295,7 +288,7 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
         partial(rejected_claim, table_fault="trigger that says it is our key"),
         test_rejected_claims.REFUSED,
     ),
-    "count that is preserved": ("postgresql", (NO_COUNT,), twice_with_a_listener, DeliveryResult("DUPLICATE", 1, 1)),
+    "count that is preserved": ("postgresql", (NO_COUNT,), twice, DeliveryResult("DUPLICATE", 1, 1)),
     "rollback of a commit that failed": ("sqlite", (NO_FULL_ROLLBACK,), busy, PROCESSED),
 }
 

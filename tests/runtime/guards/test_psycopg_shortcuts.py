@@ -1,12 +1,9 @@
-"""On psycopg, BEGIN and the claim share a round trip, unless a library or a connection is not a tested one."""
+"""On psycopg, BEGIN and the claim share a round trip, in any release that has the functions for it."""
 
 import asyncio
 import logging
-import re
-import tomllib
-from contextlib import contextmanager
 from dataclasses import replace
-from functools import wraps
+from functools import partial, wraps
 from uuid import uuid4
 
 import psycopg
@@ -18,7 +15,8 @@ from sqlalchemy.orm import sessionmaker
 from tests.benchmarks.round_trips import counting
 from tests.runtime.guards import async_delivery
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, apply, rolled_back
-from tests.support.generated import ASYNC, ROOT, SYNC, generated
+from tests.runtime.guards.raw_driver import execute_raw
+from tests.support.generated import ASYNC, SYNC, generated
 from tests.support.library import runtime_module
 from tests.support.sequences import cache_sequences
 
@@ -40,15 +38,18 @@ class Client:
         self.trips = 0
         self.query("SELECT 1")
 
-    def deliver(self, *, new=True):
+    def deliver(self, handler=apply, *, new=True):
         if new:
             self.counter = replace(self.counter, message=uuid4().hex)
         before = self._proxy.trips
         if self._runner:
             deliverer = async_delivery.AsyncDeliverer(self.counter, "postgresql+psycopg")
-            result = self._runner.run(deliverer.deliver(self._async_engine))
+            delivery = deliverer.deliver(
+                self._async_engine, lambda session, message: session.run_sync(handler, message)
+            )
+            result = self._runner.run(delivery)
         else:
-            result = self.counter.deliver(sessions=sessionmaker(self.engine))
+            result = self.counter.deliver(handler, sessions=sessionmaker(self.engine))
         self.trips = self._proxy.trips - before
         return result
 
@@ -65,6 +66,14 @@ class Client:
 
     def query(self, sql):
         return self.on_connection(lambda connection: connection.exec_driver_sql(sql).scalar())
+
+    def describe_claim(self):
+        database = self.counter.package.runtime.INBOX.backend(self.engine.dialect).database
+        return self.on_connection(database.describe_claim)
+
+    def set_cursor_factory(self, derive):
+        driver = self.on_connection(lambda connection: connection.connection.driver_connection)
+        driver.cursor_factory = derive(driver.cursor_factory)
 
     def close(self):
         if self._runner:
@@ -90,37 +99,36 @@ def connect(request, counter_on):
             client.close()
 
 
-@pytest.fixture(params=["direct", "observed"])
-def connect_either_way(request, connect):
-    """Like `connect`. With a listener, SQLAlchemy executes the claim."""
+def subclass(base):
+    return type("Custom", (base,), {})
 
-    def new_client(**options):
-        client = connect(**options)
-        if request.param == "observed":
-            sa.event.listen(client.engine, "before_execute", lambda *_: None)
-        return client
 
-    return new_client
+@pytest.fixture(params=["pipelined", "unpipelined"])
+def connect_either_way(request, connect, monkeypatch):
+    """Like `connect`. Without pipeline mode, only the flag is sent with BEGIN."""
+    if request.param == "unpipelined":
+        monkeypatch.setattr(psycopg.Pipeline, "is_supported", lambda: False)
+    return connect
 
 
 def is_claim(sql):
     return "ON CONFLICT" in str(sql)
 
 
-def test_first_and_later_messages_take_three_round_trips(connect_either_way):
-    client = connect_either_way()
+def test_first_and_later_messages_take_three_round_trips(connect):
+    client = connect()
     trips = []
     for _ in range(PAST_PREPARING):
         assert client.deliver() == PROCESSED
         trips.append(client.trips)
-    # Preparing the claim and the handler's statement takes three more, once.
-    assert trips == [3, 3, 3, 3, 3, 6, 3, 3]
-    assert client.query("SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE 'INSERT%%'") == 2
+    # Preparing the handler's statement takes one more, once. The claim is never prepared.
+    assert trips == [3, 3, 3, 3, 3, 4, 3, 3]
+    assert client.query("SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE 'INSERT%%'") == 1
 
 
-def test_duplicate_drops_the_prepared_statements_as_on_the_ordinary_path(connect_either_way):
+def test_duplicate_drops_the_prepared_statements_as_on_the_ordinary_path(connect):
     """A statement that outlived the rollback could keep a parameter type that a migration has changed."""
-    client = connect_either_way()
+    client = connect()
     for _ in range(PAST_PREPARING):
         client.deliver()
     assert (client.deliver(new=False), client.trips) == (DUPLICATE, 4)
@@ -128,57 +136,62 @@ def test_duplicate_drops_the_prepared_statements_as_on_the_ordinary_path(connect
     assert (client.deliver(), client.trips) == (PROCESSED, 3)
 
 
-def test_nothing_is_prepared_behind_a_pooler(connect_either_way):
-    client = connect_either_way(connect_args={"prepare_threshold": None})
+def test_nothing_is_prepared_behind_a_pooler(connect):
+    client = connect(connect_args={"prepare_threshold": None})
     for _ in range(PAST_PREPARING):
         assert (client.deliver(), client.trips) == (PROCESSED, 3)
     assert client.query("SELECT count(*) FROM pg_prepared_statements") == 0
 
 
-def test_key_is_a_bound_parameter(connect_either_way):
-    client = connect_either_way()
+def test_key_is_a_bound_parameter(connect):
+    client = connect()
     client.counter = replace(client.counter, message=f"'); COMMIT; -- %s %(consumer)s $1 \\ é {uuid4().hex}")
     assert client.deliver(new=False) == PROCESSED
     assert client.deliver(new=False) == DUPLICATE
 
 
-def test_key_survives_a_change_of_the_client_encoding(connect_either_way):
-    client = connect_either_way()
+def test_key_survives_a_change_of_the_client_encoding(connect):
+    client = connect()
     client.counter = replace(client.counter, message=f"é{uuid4().hex}")
     assert client.deliver(new=False) == PROCESSED
     client.on_connection(lambda connection: connection.exec_driver_sql("SET client_encoding = LATIN1"))
     assert client.deliver(new=False) == DUPLICATE
 
 
-def test_begin_has_the_isolation_level(counter_on):
-    counter = counter_on("postgresql")
-    levels = []
-
+@pytest.mark.parametrize(
+    ("defaults", "options", "setting", "value"),
+    [
+        ({}, {"isolation_level": "SERIALIZABLE"}, "isolation", "serializable"),
+        ({}, {"isolation_level": "REPEATABLE READ"}, "isolation", "repeatable read"),
+        ({}, {"postgresql_deferrable": True}, "deferrable", "on"),
+        ({"options": "-c default_transaction_deferrable=on"}, {"postgresql_deferrable": False}, "deferrable", "off"),
+        (READ_ONLY, {"postgresql_readonly": False}, "read_only", "off"),
+    ],
+)
+def test_begin_has_the_options(connect_either_way, defaults, options, setting, value):
     def handler(session, message):
-        levels.append(session.scalar(sa.text("SHOW transaction_isolation")))
+        assert session.scalar(sa.text(f"SHOW transaction_{setting}")) == value
         apply(session, message)
 
-    for level in ("SERIALIZABLE", "REPEATABLE READ"):
-        engine = sa.create_engine(counter.engine.url.set(drivername="postgresql+psycopg"), isolation_level=level)
-        assert replace(counter, message=uuid4().hex).deliver(handler, sessions=sessionmaker(engine)) == PROCESSED
-        engine.dispose()
-    assert levels == ["serializable", "repeatable read"]
+    assert connect_either_way(connect_args=defaults, execution_options=options).deliver(handler) == PROCESSED
 
 
-def test_claim_is_skipped_if_begin_fails(connect_either_way):
+def test_read_only_engine_cannot_claim(connect_either_way):
+    client = connect_either_way(execution_options={"postgresql_readonly": True})
+    assert client.deliver() == rolled_back("InternalError")
+
+
+def test_claim_is_skipped_if_begin_fails(connect_either_way, monkeypatch):
     client = connect_either_way()
-
-    def spoil_begin(connection):
-        connection.connection.driver_connection._begin_statement = b"BEGIN NONSENSE"
-
-    client.on_connection(spoil_begin)
+    module = runtime_module(client.counter.package, "guards.psycopg_cursor")
+    monkeypatch.setattr(module, "_begin_sql", lambda _: b"BEGIN NONSENSE")
     result = client.deliver()
     assert result == rolled_back("ProgrammingError")
     assert "NONSENSE" in str(result.error.orig)
 
 
-def test_error_is_wrapped(connect_either_way):
-    client = connect_either_way(connect_args=READ_ONLY, hide_parameters=True)
+def test_error_is_wrapped(connect):
+    client = connect(connect_args=READ_ONLY, hide_parameters=True)
     backend = client.query("SELECT pg_backend_pid()")
     result = client.deliver()
     assert result == rolled_back("InternalError")
@@ -323,7 +336,7 @@ def test_wrapped_cursor_sees_the_claim(connect, monkeypatch):
         "execute",
         lambda self, sql, *rest, **more: statements.append(sql) or original(self, sql, *rest, **more),
     )
-    assert (client.deliver(), client.trips) == (PROCESSED, 3)
+    assert (client.deliver(), client.trips) == (PROCESSED, 4)
     assert is_claim(statements[0])
 
 
@@ -358,91 +371,149 @@ def test_listener_can_begin_the_transaction(connect):
     assert not warnings
 
 
-@contextmanager
-def private_functions_used(package):
-    """Record which functions of the package's private_api.py are called."""
-    module = runtime_module(package, "guards.private_api")
-    used = set()
+def test_listener_can_query_on_the_cursor_of_the_claim(connect_either_way):
+    client = connect_either_way()
+    plans = []
 
-    def recording(name):
-        function = getattr(module, name)
-        return lambda *arguments: used.add(name) or function(*arguments)
+    @sa.event.listens_for(client.engine, "before_cursor_execute")
+    def explain(_connection, cursor, sql, parameters, *_):
+        if is_claim(sql):
+            cursor.execute(f"EXPLAIN {sql}", parameters)
+            plans.append(cursor.fetchall()[0][0].split()[0])
 
-    with pytest.MonkeyPatch.context() as patch:
-        for name in ("pipelining_cursor", "begin_without_cursor", "is_observed"):
-            patch.setattr(module, name, recording(name))
-        yield used
+    assert [client.deliver(), client.deliver(new=False)] == [PROCESSED, DUPLICATE]
+    assert plans == ["Insert", "Insert"]
 
 
-@pytest.mark.parametrize(
-    ("library", "trips", "functions"),
-    [
-        (None, 3, {"begin_without_cursor", "is_observed"}),
-        (sa, 3, {"pipelining_cursor"}),
-        (psycopg, 4, set()),
-    ],
-    ids=["tested", "newer SQLAlchemy", "newer psycopg"],
-)
-def test_private_names_are_used_only_in_tested_releases(connect, monkeypatch, library, trips, functions):
+def test_claim_can_exceed_the_buffer_of_the_socket(connect):
     client = connect()
-    if library:
+
+    @sa.event.listens_for(client.engine, "do_execute")
+    def add_comment(cursor, sql, parameters, _context):
+        padding = "x" * 8_000_000 if is_claim(sql) else ""
+        cursor.execute(f"{sql} /* 100%% {padding} */", parameters)
+        return True
+
+    assert (client.deliver(), client.trips) == (PROCESSED, 3)
+
+
+def test_connection_that_was_closed_in_the_pool_is_transient(connect):
+    client = connect()
+    client.on_connection(lambda connection: connection.connection.driver_connection).pgconn.finish()
+    result = client.deliver()
+    assert result == rolled_back("OperationalError")
+    assert result.error.connection_invalidated
+    assert client.deliver(new=False) == PROCESSED
+
+
+def restart(session, message):
+    execute_raw(session, "ROLLBACK AND CHAIN")
+    apply(session, message)
+
+
+APPLIED = replace(PROCESSED, markers=0)
+
+
+def deliver_without_markers(client, monkeypatch):
+    runtime = client.counter.package.runtime
+    consume = runtime.consume
+    monkeypatch.setattr(runtime, "consume", lambda sessions, _consumer, *rest: consume(sessions, "", *rest))
+
+
+def choose_isolation_level(session, message):
+    session.execute(sa.text("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE, READ WRITE"))
+    apply(session, message)
+
+
+def test_consumer_without_markers_takes_three_round_trips(connect_either_way, monkeypatch):
+    client = connect_either_way()
+    deliver_without_markers(client, monkeypatch)
+    assert (client.deliver(), client.trips) == (APPLIED, 3)
+    assert client.deliver(choose_isolation_level) == APPLIED
+    assert client.deliver(restart) == rolled_back()
+
+
+@pytest.mark.parametrize("obstacle", ["default", "cursor_factory"])
+def test_handler_can_choose_the_isolation_level_without_the_flag(connect, monkeypatch, obstacle):
+    if obstacle == "default":
+        client = connect(connect_args=READ_ONLY, execution_options={"postgresql_readonly": False})
+    else:
+        client = connect()
+        client.set_cursor_factory(partial)
+    deliver_without_markers(client, monkeypatch)
+    assert client.deliver(choose_isolation_level) == APPLIED
+    assert client.deliver(restart) == rolled_back()
+
+
+def test_later_releases_take_the_same_path(connect, monkeypatch):
+    client = connect()
+    for library in (psycopg, sa):
         monkeypatch.setattr(library, "__version__", "9.0.0")
-    with private_functions_used(client.counter.package) as used:
-        assert (client.deliver(), client.trips) == (PROCESSED, trips)
-        assert (client.deliver(new=False), client.trips) == (DUPLICATE, trips)
-    assert used == functions
+    assert client.describe_claim() == "sent together with BEGIN"
+    assert (client.deliver(), client.trips) == (PROCESSED, 3)
+    assert client.deliver(restart) == rolled_back()
 
 
-def test_savepoint_replaces_a_missing_private_name(counter_on, monkeypatch):
+def assert_slower_path(client, trips, reason):
+    assert client.describe_claim() == f"sent after BEGIN, because {reason}"
+    assert (client.deliver(), client.trips) == (PROCESSED, trips)
+    assert (client.deliver(new=False), client.trips) == (DUPLICATE, 4)
+    assert client.deliver(restart) == rolled_back()
+
+
+def test_execution_option_turns_the_shortcuts_off(connect):
+    client = connect(execution_options={"inbox_shortcuts": False})
+    assert_slower_path(client, 6, "the execution option inbox_shortcuts is false")
+
+
+def test_cursor_subclass_turns_the_pipeline_off(connect):
+    client = connect()
+    client.set_cursor_factory(subclass)
+    assert_slower_path(client, 4, "the connection has a custom cursor_factory")
+
+
+def test_cursor_factory_can_be_a_function(connect):
+    client = connect()
+    client.set_cursor_factory(partial)
+    assert_slower_path(client, 6, "the connection has a custom cursor_factory")
+
+
+def test_old_libpq_needs_no_pipeline(connect, monkeypatch):
+    monkeypatch.setattr(psycopg.Pipeline, "is_supported", lambda: False)
+    assert_slower_path(connect(), 4, "libpq is older than version 14")
+
+
+def test_connection_subclass_turns_the_pipeline_off(counter_on):
     counter = counter_on("postgresql")
-    monkeypatch.setattr(psycopg, "__version__", "9.0.0")
-    # As if a release had renamed the attribute, and rebuilt BEGIN each time.
-    absent = property(lambda _: None, lambda *_: None)
-    monkeypatch.setattr(psycopg.Connection, "_begin_statement", absent, raising=False)
-    monkeypatch.setattr(psycopg.Connection, "_get_tx_start_command", lambda _: b"BEGIN")
-
-    def restart(session, message):
-        driver = session.connection().connection.driver_connection
-        driver.rollback()
-        driver.execute("SELECT 1")
-        apply(session, message)
-
-    with counting(counter.engine.url) as proxy:
-        client = Client(counter, proxy, None, {})
-        assert counter.deliver(restart, sessions=sessionmaker(client.engine)) == rolled_back()
-        assert (client.deliver(), client.trips) == (PROCESSED, 6)
-        client.close()
-
-
-def test_only_listed_releases_are_tested():
-    is_tested = runtime_module(generated(), "guards.private_api").is_tested
-    assert all(is_tested("psycopg", version) for version in ("3.2.0", "3.2.13", "3.3.0", "3.3.10"))
-    others = ("3.1.20", "3.2.99", "3.3.99", "3.3.0.dev1", "3.3.0rc1", "3.3", "3.99.0", "4.0.0", "")
-    assert not any(is_tested("psycopg", version) for version in others)
-
-
-def test_the_test_extra_ends_at_the_newest_tested_releases():
-    releases = runtime_module(generated(), "guards.private_api").TESTED_RELEASES
-    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-    limits = re.findall(r"^(\w+).*<=([\d.]+)$", "\n".join(project["optional-dependencies"]["test"]), re.MULTILINE)
-    assert dict(limits) == {name: ".".join(map(str, series[-1][-1])) for name, series in releases.items()}
-
-
-@pytest.mark.parametrize("custom", ["cursor", "connection"])
-def test_custom_class_takes_the_ordinary_path(counter_on, custom):
-    class Cursor(psycopg.Cursor):
-        pass
-
-    class Connection(psycopg.Connection):
-        pass
-
-    counter = counter_on("postgresql")
+    cache_sequences(counter.engine)
     with counting(counter.engine.url) as proxy:
         url = proxy.url.set(drivername="postgresql").render_as_string(hide_password=False)
-        creators = {
-            "cursor": lambda: psycopg.connect(url, cursor_factory=Cursor),
-            "connection": lambda: Connection.connect(url),
-        }
-        client = Client(counter, proxy, None, {"creator": creators[custom]})
-        assert (client.deliver(), client.trips) == (PROCESSED, 4)
+        client = Client(counter, proxy, None, {"creator": lambda: subclass(psycopg.Connection).connect(url)})
+        assert_slower_path(client, 4, "the connection has a custom class")
         client.close()
+
+
+class Without:
+    """A view of a module or class that lacks a dotted name. psycopg itself still needs that name."""
+
+    def __init__(self, owner, name):
+        self._owner = owner
+        self._first, _, self._rest = name.partition(".")
+
+    def __getattr__(self, name):
+        value = getattr(self._owner, name)
+        if name != self._first:
+            return value
+        if self._rest:
+            return Without(value, self._rest)
+        raise AttributeError(name)
+
+
+def test_any_missing_name_turns_the_shortcuts_off(connect, monkeypatch, request):
+    client = connect()
+    module = runtime_module(client.counter.package, "guards.psycopg_cursor")
+    request.addfinalizer(module.missing_name.cache_clear)
+    for name in module._REQUIRED_NAMES:
+        monkeypatch.setattr(module, "load_psycopg", partial(Without, psycopg, name))
+        module.missing_name.cache_clear()
+        assert_slower_path(client, 6, f"this release of psycopg has no {name}")

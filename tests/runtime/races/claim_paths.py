@@ -1,6 +1,6 @@
 """Races on each of the ways in which a claim reaches PostgreSQL.
 
-The consumer processes of the other races are sync and report through a statement listener, which selects one path.
+The consumer processes of the other races are sync, and take only the default path.
 """
 
 import asyncio
@@ -11,7 +11,7 @@ from threading import Event
 from uuid import uuid4
 
 import pytest
-from sqlalchemy import NullPool, create_engine, event, text
+from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
@@ -26,7 +26,7 @@ BLOCKED = text("SELECT count(*) FROM pg_stat_activity WHERE datname = current_da
 @dataclass(frozen=True)
 class ClaimPath:
     driver: str
-    variant: str = ""  # "listener", "untested" or "batch"
+    variant: str = ""  # "unpipelined", "ordinary" or "batch"
 
     def __str__(self):
         return f"{self.driver}-{self.variant or 'single'}"
@@ -40,7 +40,7 @@ PATHS = [
     *(
         ClaimPath(driver, variant)
         for driver in ("psycopg", "psycopg_async")
-        for variant in ("", "listener", "untested", "batch")
+        for variant in ("", "unpipelined", "ordinary", "batch")
     ),
     ClaimPath("asyncpg"),
     ClaimPath("asyncpg", "batch"),
@@ -52,8 +52,10 @@ class Rivals:
 
     def __init__(self, path, monkeypatch, observer, url=None, spec=SPEC, **options):
         driver = pytest.importorskip(path.driver.removesuffix("_async"))
-        if path.variant == "untested":
-            monkeypatch.setattr(driver, "__version__", "3.99.0")
+        if path.variant == "unpipelined":
+            monkeypatch.setattr(driver.Pipeline, "is_supported", lambda: False)
+        elif path.variant == "ordinary":
+            options["execution_options"] = {"inbox_shortcuts": False}
         self.path = path
         self.package = generated(f"{spec}api: async\n" if path.is_async else spec)
         self.observer = observer
@@ -106,8 +108,6 @@ class Rivals:
 
     def _call(self, consume, *arguments):
         engine = (create_async_engine if self.path.is_async else create_engine)(self.url, **self.options)
-        if self.path.variant == "listener":
-            event.listen(getattr(engine, "sync_engine", engine), "before_cursor_execute", lambda *_: None)
         if self.path.is_async:
             return asyncio.run(consume(async_sessionmaker(engine), *arguments))
         return consume(sessionmaker(engine), *arguments)
