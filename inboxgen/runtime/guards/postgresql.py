@@ -10,6 +10,7 @@ from sqlalchemy.orm import Session
 
 from ..databases.postgresql import PostgreSQL
 from . import AtomicityError, psycopg_shortcuts
+from .asyncpg_recovery import watch_for_lost_statements
 from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase, active_guard
 from .psycopg_shortcuts import PQTRANS_INTRANS
 from .replication import ConfirmingCommit
@@ -49,11 +50,13 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
         return sql
 
     def after_begin(self, guard: Guard, cursor: Any) -> None:
-        """Set `has_restarted`, as libpq's status is the same in a new transaction."""
+        """Watch for what the driver misses: a new transaction, or lost statements."""
         dialect: Any = guard.connection.dialect
         if dialect.driver == "psycopg2":
             named_cursor = dialect.dbapi.extensions.cursor(cursor.connection, "inbox")
             guard.has_restarted = partial(_has_expired, named_cursor, dialect.dbapi)
+        elif dialect.driver == "asyncpg":
+            watch_for_lost_statements(dialect, guard.inbox.log)
 
     def claim(
         self, connection: Connection, guard: Guard, statement: Insert | Update

@@ -6,6 +6,7 @@ The claim returns the id, which saves the round trip that sets a savepoint.
 from sqlalchemy import Connection, Insert, Update, exc
 
 from . import AtomicityError
+from .asyncpg_commits import CheckedCommits
 from .guard import TRANSACTION_ENDED, Guard
 
 # It reads no table, so it takes no predicate lock at SERIALIZABLE.
@@ -45,10 +46,15 @@ def claim_returning_id(connection: Connection, guard: Guard) -> bool:
     if guard.transaction_id is None:
         return False
     guard.uses_savepoint = False
+    if isinstance(guard.driver_connection, CheckedCommits):
+        guard.driver_connection.expected_id = guard.transaction_id
     return True
 
 
 def check_id(guard: Guard) -> None:
-    """Raise unless the claim's transaction is still open and has not failed."""
+    """Raise unless the claim's transaction is intact, or the COMMIT will check."""
+    driver = guard.driver_connection
+    if isinstance(driver, CheckedCommits) and driver.will_check(guard.transaction_id):
+        return
     if guard.connection.exec_driver_sql(_CURRENT_ID).scalar() != guard.transaction_id:
         raise AtomicityError(TRANSACTION_ENDED)

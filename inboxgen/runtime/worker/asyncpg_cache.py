@@ -14,6 +14,7 @@ from sqlalchemy import Engine, event
 
 from ..commands.pooling import announced_pid
 from ..databases import cached_by_sql
+from ..guards.asyncpg_recovery import has_lost_statements
 
 _CACHE_SIZE = 100  # SQLAlchemy's default
 # SQLAlchemy casts the parameters of its expressions, but not those of text().
@@ -41,7 +42,7 @@ class _Connector:
 
     def connect(self, dialect: Any, _record: object, args: Any, options: Any) -> Any:
         """Return a connection with a cache, or None to get one from `options`."""
-        if not self._size:
+        if not self._size or has_lost_statements(dialect):
             return None
         # The cache cannot be enabled later. asyncpg's own stays disabled, because
         # asyncpg can use that one while it connects.

@@ -11,6 +11,7 @@ from sqlalchemy import Engine, event, make_url
 
 from ..commands.engines import EngineSetup
 from ..commands.pooling import announced_pid, connect_args_for
+from ..guards.asyncpg_commits import connection_class
 from .asyncpg_cache import cache_on_direct_connections
 
 CONNECT_SECONDS = 10
@@ -43,13 +44,15 @@ class WorkerEngineSetup(EngineSetup):
         self._concurrency = concurrency
 
     def options(self, url: str) -> dict[str, object]:
-        """Return the pool's size and the driver's timeouts."""
+        """Return the pool's size and the driver's arguments."""
         parsed = make_url(url)
         timeouts = _TIMEOUTS.get(parsed.get_driver_name(), {})
         missing = {
             name: value for name, value in timeouts.items() if name not in parsed.query
         }
         connect_args = {**missing, **connect_args_for(url)}
+        if parsed.get_driver_name() == "asyncpg":
+            connect_args["connection_class"] = connection_class()
         is_in_memory = (
             parsed.database in (None, "", ":memory:")
             or parsed.query.get("mode") == "memory"

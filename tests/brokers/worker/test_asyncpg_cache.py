@@ -76,15 +76,15 @@ def round_trips(start, url, statement):
         return proxy.trips - before
 
 
-def test_a_delivery_takes_five_round_trips_and_one_more_for_an_uncast_parameter(admin, start):
-    """They are BEGIN, the claim, the effect, the guard's check and COMMIT. There is no ping and no reset."""
-    assert round_trips(start, admin.engine.url, TYPED_INSERT) == 5
-    assert round_trips(start, admin.engine.url, INSERT) == 6
+def test_a_delivery_takes_four_round_trips_and_one_more_for_an_uncast_parameter(admin, start):
+    """They are BEGIN, the claim, the effect, and COMMIT with the guard's check. There is no ping and no reset."""
+    assert round_trips(start, admin.engine.url, TYPED_INSERT) == 4
+    assert round_trips(start, admin.engine.url, INSERT) == 5
 
 
 def test_the_url_can_disable_the_cache(admin, start):
     url = admin.engine.url.update_query_dict({"prepared_statement_cache_size": "0"})
-    assert round_trips(start, url, TYPED_INSERT) == 8
+    assert round_trips(start, url, TYPED_INSERT) == 6
 
 
 def test_a_widened_column_gets_whole_values_at_once(admin, start):
@@ -154,3 +154,16 @@ def test_a_changed_result_type_causes_one_retry_in_the_whole_pool(admin, start):
     assert decision.action.name == "BACK_OFF"
     assert decision.headers["x-inbox-failures"] == 0
     warm_up(deliver, select, id=1)
+
+
+def test_deallocate_all_causes_one_retry_in_the_whole_pool(start):
+    async def deallocate(session):
+        await session.execute(TYPED_INSERT, {"id": 1})
+        await session.execute(text("DEALLOCATE ALL"))
+        await session.execute(TYPED_INSERT, {"id": 2})
+
+    deliver = start()
+    decision = deliver(deallocate)
+    assert decision.action.name == "BACK_OFF"
+    assert decision.headers["x-inbox-failures"] == 0
+    warm_up(deliver, deallocate)
