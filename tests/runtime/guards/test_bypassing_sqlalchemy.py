@@ -82,14 +82,13 @@ def test_transaction_restart_in_a_procedure_is_detected(
 @pytest.mark.parametrize(
     ("driver_case", "statements"),
     [
-        ("psycopg", ["ROLLBACK AND CHAIN"]),
-        ("psycopg", ["ROLLBACK; BEGIN"]),
+        ("psycopg2", ["ROLLBACK; BEGIN"]),
         ("psycopg2", ["ROLLBACK AND CHAIN"]),
         ("psycopg2", ["ROLLBACK", "BEGIN"]),
     ],
     indirect=["driver_case"],
 )
-def test_documented_restarts_that_libpq_drivers_cannot_report(driver_case: DriverCase, statements: list[str]) -> None:
+def test_documented_restarts_that_psycopg2_cannot_report(driver_case: DriverCase, statements: list[str]) -> None:
     def handle(session: Session, message: str) -> None:
         for sql in statements:
             execute_raw(session, sql)
