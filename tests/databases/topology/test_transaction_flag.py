@@ -240,8 +240,8 @@ def test_only_the_handler_sees_the_flag(pooler, connect):
     assert pooled_flags(pooler) == {"off"}
 
 
-def test_hidden_reset_all_counts_as_an_ending(server, connect):
-    client = connect(server.url())
+def test_hidden_reset_all_counts_as_an_ending(url, connect):
+    client = connect(url)
     assert client.deliver(ending_with("RESET ALL")) == rolled_back()
     assert client.deliver(starting_with("DO 'BEGIN RESET ALL; END'")) == rolled_back()
     assert client.deliver(ending_with("SAVEPOINT mine", "RESET ALL", "ROLLBACK TO mine")) == PROCESSED
