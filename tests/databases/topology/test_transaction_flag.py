@@ -34,7 +34,7 @@ RAW_ENDINGS = [
     (["SAVEPOINT mine", "SELECT 1/0"], rolled_back()),
     (["COMMIT"], COMMITTED_EARLY),
     (["COMMIT AND CHAIN"], COMMITTED_EARLY),
-    ([f"RESET {FLAG}", "COMMIT AND CHAIN"], COMMITTED_EARLY),
+    ([f"SET LOCAL {FLAG} = off", "COMMIT AND CHAIN"], COMMITTED_EARLY),
     ([f"SET {FLAG} = on", "ROLLBACK AND CHAIN"], rolled_back()),
 ]
 VALID_CHANGES = [
@@ -245,6 +245,18 @@ def test_hidden_reset_all_counts_as_an_ending(url, connect):
     assert client.deliver(ending_with("RESET ALL")) == rolled_back()
     assert client.deliver(starting_with("DO 'BEGIN RESET ALL; END'")) == rolled_back()
     assert client.deliver(ending_with("SAVEPOINT mine", "RESET ALL", "ROLLBACK TO mine")) == PROCESSED
+
+
+def test_reset_hides_an_ending_only_if_it_turns_the_setting_on(server, connect):
+    reset_and_commit = ending_with(f"RESET {FLAG}", "COMMIT AND CHAIN")
+    assert connect(server.url()).deliver(reset_and_commit) == COMMITTED_EARLY
+
+    with read_only_by_default(server, "ROLE postgres"):
+        client = connect(server.url(), postgresql_readonly=False)
+        assert client.deliver(reset_and_commit) == COMMITTED_EARLY
+        # PgBouncer 1.26 does this too, if it has cached an earlier default.
+        assert client.deliver(starting_with(f"SET {FLAG} = off")) == PROCESSED
+        assert client.deliver(reset_and_commit) == PROCESSED  # a documented limit
 
 
 def test_option_avoids_the_documented_limits(server, connect):
