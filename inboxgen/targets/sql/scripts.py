@@ -115,7 +115,7 @@ def _statements_script(inbox: Inbox, dialect: Dialect) -> str:
     savepoint_drivers = drivers_checked_by(TransactionCheck.SAVEPOINT, drivers)
     placeholders = {
         "drivers": "" if len(savepoint_drivers) == len(drivers) else f" ({' and '.join(savepoint_drivers)} only)",
-        "psycopg": _PSYCOPG_NOTE if "psycopg" in drivers else "",
+        "psycopg": _PSYCOPG_NOTE if "psycopg" in drivers and not inbox.caller_transaction else "",
         "asyncpg": _ASYNCPG_NOTE if "asyncpg" in savepoint_drivers else "",
         "duplicate_signal": "the row" if dialect is Dialect.MSSQL else "the row count",
         "when": "if no marker is inserted" if dialect is Dialect.MARIADB else "after the claim",
