@@ -22,9 +22,12 @@ class Letter(NamedTuple):
     body: bytes
     raw_headers: str
     content: Values  # every column that describes the message
+    identity_with: Callable[[Key], bytes]  # its identity under another key
     former_identities: Callable[[], list[bytes]] = list  # from earlier releases
     prefix: bytes = b""  # the start of `identity`, if it shares its body
     is_decoded: bool = False  # a user's decoder has read it without crashing
+    # Whether a dead row from before the key was extended holds this message.
+    is_stored_in: Callable[[Row], bool] | None = None
 
     def renamed(self, digest: bytes) -> "Letter":
         """Return the letter with another identity, which finds the same shared body."""

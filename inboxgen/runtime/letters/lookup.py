@@ -1,7 +1,7 @@
 """Finds and locks a message's row, even if an earlier release or spec wrote it."""
 
 from hashlib import sha256
-from typing import TypeVar
+from typing import NamedTuple, TypeVar
 
 import sqlalchemy as sa
 
@@ -12,6 +12,13 @@ from .store import DeadLetters
 from .table import STATUS_FIELDS
 
 _K = TypeVar("_K", bound=Key)
+
+
+class _FormerKey(NamedTuple):
+    values: dict[str, object]
+
+    def columns(self) -> dict[str, object]:
+        return self.values
 
 
 def take_row(
@@ -93,36 +100,49 @@ def _adopt_key_only_row(
 def _adopt_former_key_row(
     connection: sa.Connection, letters: DeadLetters[_K], letter: Letter
 ) -> bool:
-    """Adopt the failing row from before the key was extended, if any."""
+    """Adopt the message's row from before the key was extended, if any."""
     if letter.key is None:
         return False
     for names in letters.keys.former_columns:
         key = letter.key.columns()
         former_key = {name: key[name] for name in names}
-        if identity := _find_failing_row(connection, letters, letter, former_key):
+        if identity := _find_former_row(connection, letters, letter, former_key):
             _adopt_row(connection, letters, identity, letter)
             return True
     return False
 
 
-def _find_failing_row(
+def _find_former_row(
     connection: sa.Connection,
     letters: DeadLetters[_K],
     letter: Letter,
     key: dict[str, object],
 ) -> bytes | None:
-    """Return the identity of the failing row that has this key and the same body."""
-    if counter := letters.identities.counter:
-        identity = identify(letter.consumer, key, counter.remove(letter.body))
-        row = letters.lock_row(connection, identity, ("state", "reason"))
-        if row is not None and not is_dead(row):
-            return identity
-    for body in (letter.body, None):
-        identity = identify(letter.consumer, key, body)
-        row = letters.lock_row(connection, identity, ("state", "reason", "body"))
-        if row is not None and row["body"] == letter.body and not is_dead(row):
+    """Return the identity of the message's row that has this key and the same body."""
+    fields = letters.column.keys()
+    current_form = letter.identity_with(_FormerKey(key))
+    earlier_forms = [
+        identify(letter.consumer, key, body) for body in (letter.body, None)
+    ]
+    for identity in dict.fromkeys([current_form, *earlier_forms]):
+        row = letters.lock_row(connection, identity, fields)
+        if row is None or (identity != current_form and row["body"] != letter.body):
+            continue
+        if _may_adopt(letters, row, letter):
             return identity
     return None
+
+
+def _may_adopt(letters: DeadLetters[_K], row: Row, letter: Letter) -> bool:
+    if not has_body(row):
+        return False  # With the letter's headers, it would seem to have one.
+    if not is_dead(row):
+        return True  # If it is another message, that one is redelivered.
+    # This may be the only copy of a message that differs in the key's new columns.
+    if letter.is_stored_in is None or _holds_other_message(letters, row, letter):
+        return False
+    # The row of an item has no body of its own.
+    return letter.is_stored_in({**row, "body": letter.body})
 
 
 def _adopt_row(

@@ -127,6 +127,9 @@ class DeadLetters(LetterTable, Generic[_K]):
             body=body,
             raw_headers=raw_headers,
             content=content,
+            identity_with=partial(
+                identities.identity_of, consumer, body=body, headers=headers
+            ),
             former_identities=partial(
                 identities.former_identities, consumer, key, body, headers
             ),

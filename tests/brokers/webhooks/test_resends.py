@@ -1,18 +1,16 @@
 """A resend of a dead event runs if `replay --all` would run it without consent, unless the event has crashed."""
 
-import json
 import re
 from collections import Counter
+from contextlib import suppress
 from dataclasses import replace
 
 import pytest
 from sqlalchemy.exc import TimeoutError as PoolTimeout
-from sqlalchemy.orm import sessionmaker
 
 from inboxgen.model.history import History
 from inboxgen.spec import load
-from tests.brokers.webhooks.batches import SPECS, Crash, stripe_event
-from tests.runtime.decoding.support import Package
+from tests.brokers.webhooks.batches import SPECS, Crash, Server, stripe_event
 from tests.support.generated import package_sources
 
 on_every_database = pytest.mark.parametrize("on", ["sqlite", "postgresql", "mysql", "mariadb"])
@@ -151,22 +149,27 @@ def test_an_event_that_is_too_large_to_store_keeps_being_retried(start, monkeypa
     assert (server.post_batch("a"), server.effects, server.rows) == (204, Counter("a"), [])
 
 
-WITH_TENANT = (
-    SPECS["each"]
-    .replace("string(100)}", "string(100), tenant: {type: string(20), backfill: unknown}}")
-    .replace("body.id}", "body.id, tenant: body.tenant}")
-)
 TENANTS_EVENT = [{"id": "a", "tenant": "acme"}]
 
 
 @pytest.fixture
-def with_tenant(start, monkeypatch):
+def tenant_path():
+    return "body.tenant"
+
+
+@pytest.fixture
+def with_tenant(start, monkeypatch, kind, tenant_path):
     """A server whose lock file would record that `tenant` was added to the key."""
+    spec = (
+        SPECS[kind]
+        .replace("string(100)}", "string(100), tenant: {type: string(20), backfill: unknown}}")
+        .replace("body.id}", f"body.id, tenant: {tenant_path}}}")
+    )
     history = History(backfills=(("tenant", "unknown"),))
     with monkeypatch.context() as patch:
         patch.setattr("inboxgen.spec.load", lambda path: replace(load(path), history=history))
-        package_sources(WITH_TENANT)  # caches them
-    return start(WITH_TENANT)
+        package_sources(spec)  # caches them
+    return start(spec)
 
 
 @pytest.mark.parametrize("on", ["sqlite", "postgresql"])
@@ -185,13 +188,49 @@ def test_a_resend_does_not_repeat_what_a_former_key_has_recorded(with_tenant, ca
     assert "its former key has a marker" in caplog.messages[-1]
 
 
-def test_an_event_that_died_before_a_key_change_is_applied_once(with_tenant):
-    server = with_tenant
-    previous = Package(SPECS["each"])
-    key, body = previous.key.MessageKey(message_id="a"), json.dumps(TENANTS_EVENT).encode()
-    error = previous.runtime.PermanentFailure()
-    assert previous.failures.record_failure(sessionmaker(server.engine), "credit", key, body, {}, error).dead
+def store_before_the_key_change(server, kind, *, crashed=False, **headers):
+    """Dead-letter the tenant's event with the package that had no `tenant` in its key."""
+    previous = Server(SPECS[kind], server.engine, call=None)
+    with server.engine.begin() as connection:
+        connection.exec_driver_sql("CREATE UNIQUE INDEX former_key ON inbox (message_id, consumer)")
+        connection.exec_driver_sql("ALTER TABLE inbox ALTER tenant SET DEFAULT 'unknown'")
+    previous.errors["a"] = Crash() if crashed else LookupError()
+    for _ in range(4):
+        with suppress(Crash):
+            previous.post(TENANTS_EVENT, **headers)
+    assert previous.calls
+    assert [reason for _, reason, _ in server.listed()] == ["died" if crashed else "failed"]
+    with server.engine.begin() as connection:
+        connection.exec_driver_sql("DROP INDEX former_key")
 
-    assert server.post(TENANTS_EVENT) == 204
-    assert "its former key has a marker" in server.command("dead-letters replay --all").out
-    assert server.effects == Counter("a")
+
+@both_apis
+@pytest.mark.parametrize("on", ["postgresql"])
+def test_an_event_from_before_a_key_change_keeps_one_row_until_it_is_applied(with_tenant, kind):
+    server = with_tenant
+    store_before_the_key_change(server, kind)
+    server.errors["a"] = LookupError()
+    assert (server.post(TENANTS_EVENT), len(server.listed())) == (204, 1)
+    server.errors.clear()
+    assert (server.post(TENANTS_EVENT), server.effects, server.rows) == (204, Counter("a"), [])
+
+
+@both_apis
+@pytest.mark.parametrize("on", ["postgresql"])
+@pytest.mark.parametrize(("crashed", "days"), [(True, 0), (False, 61)], ids=["crashed", "too old"])
+def test_an_event_from_before_a_key_change_needs_the_same_consent(with_tenant, kind, crashed, days, caplog):
+    server = with_tenant
+    store_before_the_key_change(server, kind, crashed=crashed)
+    server.age(days=days)
+    assert (server.post(TENANTS_EVENT), server.calls, len(server.listed())) == (204, [], 1)
+    assert server.command(f"{logged_command(server, caplog)} --yes").code == 0
+    assert (server.post(TENANTS_EVENT), server.effects, server.rows) == (204, Counter("a"), [])
+
+
+@pytest.mark.parametrize(("on", "tenant_path"), [("postgresql", "header.tenant")])
+def test_another_tenants_event_with_the_same_body_leaves_the_dead_letter(with_tenant, kind):
+    server = with_tenant
+    store_before_the_key_change(server, kind, tenant="acme")
+    before = server.listed()
+    assert (server.post(TENANTS_EVENT, tenant="other"), server.listed()) == (204, before)
+    assert (server.post(TENANTS_EVENT, tenant="acme"), server.effects, server.rows) == (204, Counter("aa"), [])

@@ -31,7 +31,7 @@ from ...commands.letters.replays import (
     not_found,
 )
 from ...commands.log import operations_log
-from ...commands.status.state import State, Status
+from ...commands.status.state import FINISHED_STATES, State, Status
 from ...commands.status.with_letters import MessagesWithLetters
 from ...decoding.decoder import Decoder
 from ...decoding.delivery import Delivery
@@ -145,7 +145,7 @@ class _Replay(Generic[_S, _K]):
 
     async def _offset_problem(self, delivery: Delivery) -> str | None:
         find = self._replayer.offset_problem
-        if find is None or self._status.state is State.APPLIED:
+        if find is None or self._status.state in FINISHED_STATES:
             return None
         return await find(self._sessions, self._consumer, delivery)
 

@@ -14,6 +14,7 @@ from ...definition import Key
 from ...deliveries import transitions
 from ...deliveries.causes import Causes
 from ...deliveries.stored_errors import stored_error
+from ...letters.decoded_keys import as_resend
 from ...letters.failure import Failure, Unfinished
 from ...letters.letter import Letter, Values
 from ...letters.status import (
@@ -85,6 +86,8 @@ class Failures(Generic[_K]):
         if skips_dead and key is not None and self.decoder.runs_user_code:
             # The decoder has returned, so it can show that a crashed row is this one's.
             letter = letter._replace(is_decoded=True)
+        if skips_dead:
+            letter = as_resend(self.letters, self.decoder, letter)
         before, failure = await change_letter(self.letters, sessions, letter, count)
         if is_skipped(before):
             return failure

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 from ...letters.letter import Row, has_body
 from ...text import printable
 from ..status.letter_states import is_incomparable
-from ..status.state import LetterRow, State, Status
+from ..status.state import FINISHED_STATES, LetterRow, State, Status
 from .replay_steps import delivery_of
 from .replays import (
     AMBIGUOUS,
@@ -89,7 +89,7 @@ def _may_be_purged(
     row: Row, letter: LetterRow, status: Status, retention: int | None
 ) -> bool:
     """Return whether the message may have had a marker that no longer exists."""
-    if status.state is State.APPLIED:
+    if status.state in FINISHED_STATES:
         return False
     if letter.was_too_old:
         return True  # Extending the retention period does not restore a marker.

@@ -6,17 +6,13 @@ value, and one with the backfill. Either can be the marker's, or the dead letter
 
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
 from ...decoding.decoder import Decoder
-from ...decoding.delivery import Delivery
-from ...decoding.errors import Undecodable
-from ...definition import Key
-from ...letters.headers import stored_headers
-from ...letters.letter import Row, has_body
+from ...letters.decoded_keys import decode_keys
+from ...letters.letter import has_body
 from .letters import ROWS_PER_QUERY, Letters
 from .markers import Markers
 from .state import KeyValues, LetterRow, MarkerRow
@@ -100,20 +96,6 @@ class FormerKeys:
             for row in filter(
                 has_body, self._letters.select(connection, fields, batch)
             ):
-                for key in self._decode_keys(row):
+                # The spec may have been fixed since the row was stored.
+                for key in decode_keys(self._letters.store, self._decoder, row):
                     yield keyless[row["id"]], key.columns()
-
-    def _decode_keys(self, row: Row) -> list[Key]:
-        """Read a row's keys from its message, because the spec may have been fixed."""
-        keys: list[Key] = []
-        # The user's decoder can raise anything. A replay then runs no handler either.
-        with suppress(Exception):
-            delivery = Delivery(row["body"], stored_headers(row))
-            if self._letters.store.identities.shares_body(delivery.headers):
-                items = [self._decoder.item_of(delivery)]
-            else:
-                items = list(self._decoder.items_of(delivery))
-            for item in items:
-                with suppress(Undecodable):
-                    keys.append(self._decoder.key_of_sample(item))
-        return keys

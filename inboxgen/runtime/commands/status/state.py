@@ -119,7 +119,7 @@ class Status(NamedTuple):
     @property
     def may_repeat_former_key(self) -> bool:
         """Whether a replay could repeat an effect that a former key has recorded."""
-        if self.state is State.APPLIED:
+        if self.state in FINISHED_STATES:
             return False  # Its own marker stops the handler.
         return any(not marker.is_released for marker in self.former_markers)
 

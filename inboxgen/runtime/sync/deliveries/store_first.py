@@ -18,6 +18,7 @@ from ...decoding.errors import Undecodable
 from ...decoding.items import Item
 from ...definition import Key
 from ...deliveries.counters import attempts_of
+from ...letters.decoded_keys import as_resend
 from ...letters.letter import Letter
 from ...letters.status import WAITING, LetterStatus
 from ...letters.store import DeadLetters
@@ -54,7 +55,8 @@ class StoreFirstSplitter(TableSplitter[_K]):
             if not call.ignores(item):
                 key = self._key_of(call, item)
                 body, headers, _ = item.delivery
-                waiting.append(letters.build(call.consumer, key, body, headers))
+                letter = letters.build(call.consumer, key, body, headers)
+                waiting.append(as_resend(letters, call.decoder, letter))
         whole = letters.build(call.consumer, None, delivery.body, delivery.headers)
         if counted_in is not None:
             whole = whole._replace(identity=counted_in, is_decoded=True)
