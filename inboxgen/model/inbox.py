@@ -167,6 +167,7 @@ class Inbox:
         max_retry_age: How long a message is retried after failures that do not count towards `max_failures`.
         caller_transaction: The application begins and commits the transaction, so there are no handlers.
         installed_runtime: The package imports `inboxgen_runtime`, and has no `_core` folder.
+        standalone: The package has no runtime, and needs only SQLAlchemy.
         mssql_online: New revisions build indexes online on SQL Server.
         history: What earlier specs have left in the database, derived from the lock file.
         missing_upgrades: Keys of `SCHEMA_UPGRADES`, derived from the lock file. Upgrades are missing only in the
@@ -204,6 +205,7 @@ class Inbox:
     layout: Layout = DEFAULT_LAYOUT
     caller_transaction: bool = False
     installed_runtime: bool = False
+    standalone: bool = False
     app: App | None = None
     mssql_online: bool = False
     seed: Seed | None = None

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["from_normal_form", "json_schema", "load", "load_tolerating", "normal_form", "schema_of", "with_schema_of"]
 
 # Prefixes of the normal-form lines that affect generated code but not the database schema.
-_CODE_ONLY_PREFIXES = ("consumer.", "message.", "producer=", "limits=", "seed=", "installed_runtime=")
+_CODE_ONLY_PREFIXES = ("consumer.", "message.", "producer=", "limits=", "seed=", "installed_runtime=", "standalone=")
 
 
 def load(path: Path) -> Inbox:

@@ -63,6 +63,7 @@ def build(spec: Spec, report: Report, file_name: str) -> Inbox:
         transport=transport.transport(spec, report),
         caller_transaction=spec.transaction == "caller",
         installed_runtime=spec.runtime == "library",
+        standalone=spec.runtime == "none",
         mssql_online=bool(spec.mssql and spec.mssql.online),
         telemetry=spec.telemetry,
         app=app(spec, report),

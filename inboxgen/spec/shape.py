@@ -496,9 +496,10 @@ class Spec(Section):
     transaction: Annotated[str, Choice("managed", "caller")] = "managed"
     """Who begins and commits the transaction. With `managed`, the generated code does, and calls your handler. With
     `caller`, your application does, and gets a `deduplicate_*` context manager instead of handlers and a worker."""
-    runtime: Annotated[str, Choice("copy", "library")] = "copy"
+    runtime: Annotated[str, Choice("copy", "library", "none")] = "copy"
     """Where the code that is the same for every spec comes from. With `copy`, it is in the package's `_core/`. With
-    `library`, it is a dependency that you install: see `inboxgen explain library`."""
+    `library`, it is a dependency that you install: see `inboxgen explain library`. With `none`, the package is a few
+    hundred lines that need only SQLAlchemy, and has fewer options and guards: see `inboxgen explain standalone`."""
     app: App | None = None
     """Your application's session factory, session class and delivery context."""
     package: Text | None = None

@@ -27,6 +27,7 @@ from inboxgen.targets.package.outbox import OutboxContext
 from inboxgen.targets.package.results import ResultsContext
 from inboxgen.targets.package.runtime import RuntimeContext
 from inboxgen.targets.package.shared import SharedContext
+from inboxgen.targets.package.standalone import standalone_modules
 from inboxgen.targets.package.transport import transport_modules
 from inboxgen.targets.package.versions import VersionsContext
 from inboxgen.targets.package.webhook import VerifyContext, has_verify_module
@@ -41,13 +42,10 @@ if TYPE_CHECKING:
 def package_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
     """Render every file of the package, including the skeletons of the user-owned ones."""
     shared = shared_context(inbox)
-    if inbox.caller_transaction:
-        modules_by_kind = {FileKind.GENERATED: caller_modules(inbox), FileKind.USER_OWNED: {}}
-    else:
-        modules_by_kind = {
-            FileKind.GENERATED: _generated_modules(inbox),
-            FileKind.USER_OWNED: _user_owned_modules(inbox),
-        }
+    modules_by_kind = {
+        FileKind.GENERATED: _generated_modules(inbox),
+        FileKind.USER_OWNED: {} if inbox.caller_transaction else _user_owned_modules(inbox),
+    }
     if inbox.outbox and inbox.outbox.broker is OutboxBroker.OWN:
         modules_by_kind[FileKind.USER_OWNED]["sender"] = SharedContext(inbox)
     texts_by_kind = {
@@ -72,6 +70,10 @@ def _runtime_files(inbox: Inbox, modules: dict[str, str]) -> dict[str, str]:
 
 def _generated_modules(inbox: Inbox) -> dict[str, Context]:
     """Return the context of each module that is regenerated when the spec changes."""
+    if inbox.standalone:
+        return standalone_modules(inbox)
+    if inbox.caller_transaction:
+        return caller_modules(inbox)
     shared = SharedContext(inbox)
     modules: dict[str, Context] = {
         "__init__": ExportsContext(inbox),

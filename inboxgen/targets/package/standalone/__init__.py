@@ -1,0 +1,50 @@
+"""The modules of a package with `runtime: none`, and the contexts of `package/standalone/`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from inboxgen.model import Inbox
+from inboxgen.targets.package.classifier import ClassifierContext
+from inboxgen.targets.package.key import KeyContext
+from inboxgen.targets.package.messages import MessagesContext
+from inboxgen.targets.package.models import model_modules
+from inboxgen.targets.package.shared import SharedContext
+from inboxgen.targets.package.standalone.claim import ClaimContext
+
+if TYPE_CHECKING:
+    from _typeshed import DataclassInstance
+
+
+@dataclass(frozen=True)
+class StandaloneContext:
+    """The context of `__init__.py`. Each property serves the included template of that name."""
+
+    inbox: Inbox
+    source: str = "standalone/__init__"
+
+    @property
+    def key(self) -> KeyContext:
+        """The fields of `MessageKey`."""
+        return KeyContext(self.inbox)
+
+    @property
+    def claim(self) -> ClaimContext:
+        """The statements and the checks of a claim."""
+        return ClaimContext(self.inbox)
+
+    @property
+    def classifier(self) -> ClassifierContext:
+        """The error codes, and the names of the key."""
+        return ClassifierContext(self.inbox)
+
+
+def standalone_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
+    """Return the context of each generated module. A package with a runtime has all of these import paths too."""
+    modules: dict[str, DataclassInstance] = {"__init__": StandaloneContext(inbox), **model_modules(inbox)}
+    if inbox.messages:
+        modules["messages"] = MessagesContext(inbox)
+    if not inbox.caller_transaction:
+        modules["handlers/__init__"] = SharedContext(inbox)
+    return modules

@@ -1,0 +1,62 @@
+"""The context of `package/standalone/claim.j2`, and of the guards around a claim."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from inboxgen.dialects import databases_of
+from inboxgen.dialects.drivers import DRIVERS
+from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
+from inboxgen.runtime.databases.mssql import SQLServer
+from inboxgen.runtime.databases.mysql import MySQL
+from inboxgen.runtime.databases.postgresql import PostgreSQL
+from inboxgen.runtime.databases.sqlite import SQLite
+
+_CLOCKS = {name: database.clock for database in (PostgreSQL, SQLite, MySQL, SQLServer) for name in database.names}
+# How to read the autocommit setting from `driver`, where the pool's connection has no such attribute.
+_AUTOCOMMIT = {
+    **dict.fromkeys(("pymysql", "mysqldb", "aiomysql", "asyncmy"), "driver.get_autocommit()"),
+    **dict.fromkeys(("pysqlite", "aiosqlite"), "not (_begins_lazily(driver) or driver.in_transaction)"),
+    "pymssql": "driver.autocommit_state",
+}
+
+
+@dataclass(frozen=True)
+class ClaimContext:
+    """What differs between the spec's databases and drivers."""
+
+    inbox: Inbox
+
+    @property
+    def clocks(self) -> dict[str, str]:
+        """The SQL for the current time, by SQLAlchemy's `dialect.name`."""
+        return {name: _CLOCKS[name] for database in databases_of(self.inbox.dialects) for name in database.url_names}
+
+    @property
+    def is_mixed(self) -> bool:
+        """Whether the code must look at the connection's dialect. MySQL and MariaDB need the same code."""
+        return len(set(self.clocks.values())) > 1
+
+    @property
+    def has_mysql(self) -> bool:
+        """Whether the spec has MySQL or MariaDB."""
+        return any(dialect in MYSQL_DIALECTS for dialect in self.inbox.dialects)
+
+    @property
+    def watches_statements(self) -> bool:
+        """Whether a database continues its transaction after a failed statement."""
+        return self.inbox.dialects != (Dialect.POSTGRESQL,)
+
+    @property
+    def drivers(self) -> tuple[str, ...]:
+        """The values of SQLAlchemy's `dialect.driver`."""
+        return tuple(DRIVERS[name].sqlalchemy for name in self.inbox.drivers)
+
+    @property
+    def autocommit_checks(self) -> dict[str, tuple[str, ...]]:
+        """The drivers that each expression serves."""
+        checks: dict[str, tuple[str, ...]] = {}
+        for driver in self.drivers:
+            expression = _AUTOCOMMIT.get(driver, "connection.connection.autocommit")
+            checks[expression] = (*checks.get(expression, ()), driver)
+        return checks
