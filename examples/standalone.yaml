@@ -1,0 +1,7 @@
+# A short package that needs only SQLAlchemy. The application calls `claim_credit` in its own transaction.
+inbox: standalone
+dialects: [postgresql]
+runtime: none
+transaction: caller
+consumers: [credit]
+retention: 30d
