@@ -42,6 +42,7 @@ nav:
       - external-effects.md
       - testing.md
   - Integrate:
+      - standalone.md
       - applications.md
       - caller-transaction.md
       - adoption.md

@@ -89,6 +89,14 @@ class Paths:
 
         return Turn(write, _new_ids(SINGLES), SINGLES, SINGLES)
 
+    def claim(self):
+        def write(message_id):
+            with self._sessions.begin() as session:
+                if self._inbox.claim_credit(session, self._inbox.MessageKey(message_id=message_id)):
+                    handle(session, MESSAGE)
+
+        return Turn(write, _new_ids(SINGLES), SINGLES, SINGLES)
+
     def new(self):
         return self._singles(self._inbox.consume_credit, _new_ids(SINGLES), SINGLES)
 

@@ -55,15 +55,19 @@ def add_arguments(parser, *, rounds, seconds):
     parser.add_argument("--seed", type=int, default=0, help="for the order of the turns (default: %(default)s)")
 
 
-def generate(folder, *, api, dialects, checkout=ROOT):
-    """Generate a package with the inboxgen of `checkout`, and return the folder to import it from."""
+def generate_from(spec, folder, checkout=ROOT):
     folder.mkdir()
-    client = "faststream" if api == "async" else "pika"
-    (folder / "orders.yaml").write_text(SPEC.format(api=api, client=client, dialects=", ".join(dialects)))
+    (folder / "orders.yaml").write_text(spec)
     command = [sys.executable, "-m", "inboxgen", "new", folder / "orders.yaml"]
     result = subprocess.run(command, cwd=checkout, capture_output=True, text=True)
     if result.returncode:
         raise RuntimeError(f"`inboxgen new` of {checkout} failed:\n{result.stdout}{result.stderr}")
+
+
+def generate(folder, *, api, dialects, checkout=ROOT):
+    """Generate a package with the inboxgen of `checkout`, and return the folder to import it from."""
+    client = "faststream" if api == "async" else "pika"
+    generate_from(SPEC.format(api=api, client=client, dialects=", ".join(dialects)), folder, checkout)
     for consumer in ("credit", "lookup", "each"):
         ledger.install_handler(folder / PACKAGE, consumer, ledger.handle_async if api == "async" else ledger.handle)
     if api == "sync":

@@ -1,4 +1,4 @@
-"""Follow the FastAPI example of "Adding an inbox to an application" in the application that it describes."""
+"""Follow the guides that add an inbox to an application, in the application that they describe."""
 
 import json
 import sqlite3
@@ -65,3 +65,28 @@ def test_a_repeated_event_stores_one_payment_and_one_task(tmp_path):
         ((task, body),) = database.execute("SELECT aggregatetype, payload FROM orders_outbox").fetchall()
     assert task == "shop.tasks.send_receipt"
     assert json.loads(body) == {"account": "a-7", "amount": 10}
+
+
+DELIVER_TWICE = """
+from shop.db import SessionLocal
+from shop.payments import record_payment
+
+for _ in range(2):
+    record_payment(SessionLocal(), "evt_1", "a-7", 10)
+import shop.cleanup
+"""
+
+
+@pytest.mark.slow
+def test_a_standalone_inbox_stores_one_payment(tmp_path):
+    write_application(tmp_path)
+    terminal = Terminal(tmp_path)
+    with closing(sqlite3.connect(tmp_path / "shop.db")) as database:
+        database.execute("CREATE TABLE payment (id INTEGER PRIMARY KEY, account TEXT, amount INTEGER)")
+
+        for block in blocks(read_page("standalone.md")):
+            terminal.follow(block)
+        terminal.run(f"python -c '{DELIVER_TWICE}'")
+
+        assert database.execute("SELECT account, amount FROM payment").fetchall() == [("a-7", 10)]
+    assert terminal.output == "0 markers deleted\n"
