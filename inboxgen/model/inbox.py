@@ -168,6 +168,7 @@ class Inbox:
         caller_transaction: The application begins and commits the transaction, so there are no handlers.
         installed_runtime: The package imports `inboxgen_runtime`, and has no `_core` folder.
         standalone: The package has no runtime, and needs only SQLAlchemy.
+        app_metadata: The MODULE:NAME path of the application's `MetaData`, if the tables are declared on it.
         mssql_online: New revisions build indexes online on SQL Server.
         history: What earlier specs have left in the database, derived from the lock file.
         missing_upgrades: Keys of `SCHEMA_UPGRADES`, derived from the lock file. Upgrades are missing only in the
@@ -207,6 +208,7 @@ class Inbox:
     installed_runtime: bool = False
     standalone: bool = False
     app: App | None = None
+    app_metadata: str = ""
     mssql_online: bool = False
     seed: Seed | None = None
     outbox: OutboxSettings | None = None

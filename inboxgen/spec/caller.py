@@ -42,6 +42,10 @@ def reject_managed_options(report: Report) -> None:
     """Report each option that needs the managed mode. Call this after the other rules."""
     for loc in report.keys:
         option = (loc[0], *loc[2:]) if loc[0] == "consumers" else loc
+        if loc[0] == "app" and report.has("app", "metadata"):
+            if loc in (("app",), ("app", "metadata")):
+                continue
+            option = ("app",)  # Report the other keys one by one, because the section can stay.
         value = report.scalars.get(loc)
         is_disabled = value is False or (loc[-1], value) == ("effect", "transaction")
         is_for_outbox = option == ("messages",) and report.has("outbox")

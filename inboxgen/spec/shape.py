@@ -406,7 +406,7 @@ class Outbox(Section):
 
 
 class App(Section):
-    """Your application's objects, each as `MODULE:NAME`. The generated code imports them on first use."""
+    """Your application's objects, each as `MODULE:NAME`. All but `metadata` are imported on first use."""
 
     sessions: AppObject | None = None
     """A `sessionmaker`, a `scoped_session`, an engine, or a function that returns a session. The worker, the commands,
@@ -418,6 +418,9 @@ class App(Section):
     flask: AppObject | None = None
     """Your Flask application. Each delivery gets a new application context: of the current application if there is
     one, as in a test, and otherwise of this one."""
+    metadata: AppObject | None = None
+    """The `MetaData` on which to declare the inbox's tables, such as `shop.db:Base.metadata`, so that `create_all()`
+    and your fixtures see them. It works with every `runtime` and `transaction`, and enables nothing else."""
 
 
 class Mssql(Section):
@@ -501,7 +504,7 @@ class Spec(Section):
     `library`, it is a dependency that you install: see `inboxgen explain library`. With `none`, the package is a few
     hundred lines that need only SQLAlchemy, and has fewer options and guards: see `inboxgen explain standalone`."""
     app: App | None = None
-    """Your application's session factory, session class and delivery context."""
+    """Your application's session factory, session class, delivery context and metadata."""
     package: Text | None = None
     """The path of the generated package, relative to the spec. Defaults to the inbox name followed by `_inbox`."""
     import_name: Text | None = None

@@ -18,7 +18,8 @@ def target_metadata(
         # Given only the inbox, autogenerate would drop all of the application's tables.
         return None
     listed = [yours] if isinstance(yours, sa.MetaData) else list(yours)
-    combined = _TargetMetadata([*listed, inbox])
+    # With `app.metadata`, it is listed already. Alembic rejects duplicate tables.
+    combined = _TargetMetadata(listed if inbox in listed else [*listed, inbox])
     # With a plain list, your migrations would ignore your naming convention.
     combined.naming_convention = getattr(yours, "naming_convention", None)
     return combined

@@ -93,6 +93,14 @@ class Column:
 
 
 @dataclass(frozen=True)
+class AppMetadata:
+    """The source code that imports the application's metadata, and the expression that then refers to it."""
+
+    statement: str
+    expression: str
+
+
+@dataclass(frozen=True)
 class ModelsContext:
     """The inbox's tables as SQLAlchemy source code."""
 
@@ -164,6 +172,16 @@ class ModelsContext:
         if self.inbox.outbox_table:
             types[_OUTBOX_STRING] = column_type(self.inbox, OUTBOX_TYPES["type"])
         return {name: expression for name, expression in types.items() if "with_variant" in expression}
+
+    @property
+    def app_metadata(self) -> AppMetadata | None:
+        """The spec's `app.metadata`, under an alias because models.py has its own `Base`."""
+        if not self.inbox.app_metadata:
+            return None
+        module, _, path = self.inbox.app_metadata.partition(":")
+        name, dot, attributes = path.partition(".")
+        alias = _app_alias(name)
+        return AppMetadata(f"from {module} import {name} as {alias}", f"{alias}{dot}{attributes}")
 
     @property
     def timestamp_type(self) -> str:
@@ -286,6 +304,13 @@ class ModelsContext:
         """Replace the column's type with the constant for `marker_field`, if they are the same type."""
         name = _constant_name(marker_field)
         return replace(column, type=name) if self.type_constants.get(name) == column.type else column
+
+
+def _app_alias(name: str) -> str:
+    """Return a private alias in the same case style, as naming linters require."""
+    if name.isupper():
+        return f"_APP_{name}"
+    return f"_app_{name}" if name.islower() else f"_App{name}"
 
 
 def _constant_name(field: str) -> str:
