@@ -22,7 +22,7 @@ def keep_existing_objects(
     loose_columns: tuple[str, ...],
     in_any_schema: bool = False,
 ) -> None:
-    """Copy the table's other columns and constraints to the model, likewise.
+    """Copy the table's other columns and constraints to the model on reflection.
 
     The id and the `loose_columns` can have defaults and other types than the model's,
     such as a wider string. `in_any_schema` is for a table that each tenant has.

@@ -1,4 +1,4 @@
-"""The context of `package/key.py.j2`."""
+"""The context of `package/key.py.j2` and `package/standalone/key.j2`."""
 
 from __future__ import annotations
 
@@ -39,16 +39,26 @@ class KeyContext:
     @property
     def database_limits(self) -> list[str]:
         """The arguments of `KeyChecks`, which describe the values that the spec's databases cannot store unchanged."""
-        kinds = {column.type.kind for column in self.inbox.key}
-        databases = databases_of(self.inbox.dialects)
         arguments = []
         if Dialect.MSSQL in self.inbox.dialects:
             arguments.append("sql_server=True")
         if "pymssql" in self.inbox.drivers:
             arguments.append("pymssql=True")
-        if titles := [database.title for database in databases if database.ignores_trailing_spaces & kinds]:
-            arguments.append(f"ignores_trailing_spaces={python_literal(titles[0])}")
+        if self.database_ignoring_spaces:
+            arguments.append(f"ignores_trailing_spaces={python_literal(self.database_ignoring_spaces)}")
         return arguments
+
+    @property
+    def database_ignoring_spaces(self) -> str | None:
+        """The title of a database that ignores trailing spaces in the key, if the spec has one."""
+        kinds = {column.type.kind for column in self.inbox.key}
+        databases = databases_of(self.inbox.dialects)
+        return next((database.title for database in databases if database.ignores_trailing_spaces & kinds), None)
+
+    @property
+    def checks(self) -> set[str]:
+        """The checks that the key's columns need."""
+        return {self.check_for(column) for column in self.inbox.key}
 
     def check_for(self, column: KeyColumn) -> str:
         """Return the method of `KeyChecks` that validates `column`."""

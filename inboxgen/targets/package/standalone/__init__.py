@@ -9,9 +9,9 @@ from inboxgen.model import Inbox
 from inboxgen.targets.package.classifier import ClassifierContext
 from inboxgen.targets.package.key import KeyContext
 from inboxgen.targets.package.messages import MessagesContext
-from inboxgen.targets.package.models import model_modules
 from inboxgen.targets.package.shared import SharedContext
 from inboxgen.targets.package.standalone.claim import ClaimContext
+from inboxgen.targets.package.standalone.models import model_modules
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
