@@ -15,7 +15,7 @@ from .mssql_drivers import is_client_timeout, number_and_text
 
 _ANY_SCHEMA = r"(?:[^\s.'\"]+\.)?"
 # Connection errors reported by DB-Library, which pymssql uses.
-_DB_LIBRARY_ERRORS = (20002, 20003, 20004, 20006, 20009, 20047)
+DB_LIBRARY_ERRORS = (20002, 20003, 20004, 20006, 20009, 20047)
 _NOT_WRITABLE = (
     976,  # A secondary replica that allows no queries.
     978,  # A secondary replica that allows only connections with read-only intent.
@@ -23,7 +23,7 @@ _NOT_WRITABLE = (
     3906,  # A read-only database, which includes a readable secondary.
     3908,  # A database in emergency mode.
 )
-_FAULTS = {
+FAULTS = {
     # Deadlock, a snapshot's conflict with an update or DDL, or an in-memory conflict.
     **dict.fromkeys((1205, 3960, 3961, 41301, 41302, 41305, 41325), Fault.RETRY),
     # LOCK_TIMEOUT expired.
@@ -77,9 +77,9 @@ class SQLServerErrors(DatabaseErrors):
         if number in self.unique_violations:
             is_dedup_key = self._duplicate_message.match(text)
             return Fault.UNIQUE_OURS if is_dedup_key else Fault.UNIQUE_OTHER
-        if number in _DB_LIBRARY_ERRORS and package_of(error) == "pymssql":
+        if number in DB_LIBRARY_ERRORS and package_of(error) == "pymssql":
             return Fault.UNAVAILABLE
-        return _FAULTS.get(number, Fault.OTHER)
+        return FAULTS.get(number, Fault.OTHER)
 
     def is_read_only(self, error: BaseException) -> bool:
         """Detect a read-only database, or a replica that is not the primary."""

@@ -9,7 +9,7 @@ _CONNECTION_LOST = 10054  # Used for client errors, which have no server error n
 # Before 1.19, mssql-python reports no error number. It is inferred from the driver's
 # error category, or else from the start of the server's English message.
 _CONSTRAINT_VIOLATION = 2627
-_DRIVER_ERRORS = {
+DRIVER_ERRORS = {
     "Integrity constraint violation": _CONSTRAINT_VIOLATION,
     "Serialization failure": 1205,
     "Base table or view not found": 208,
@@ -115,7 +115,7 @@ def _parse_pymssql(error: BaseException) -> tuple[int, str]:
 def _parse_mssql_python(error: BaseException) -> tuple[int, str]:
     """Return the error's number, or 0 if it is unknown, and its text."""
     text = _STEP_PREFIX.sub("", getattr(error, "ddbc_error", ""))
-    inferred = _DRIVER_ERRORS.get(getattr(error, "driver_error", ""), 0)
+    inferred = DRIVER_ERRORS.get(getattr(error, "driver_error", ""), 0)
     reported: int | None = getattr(error, "native_error", None)
     if inferred == _CONSTRAINT_VIOLATION:
         before_value = text.partition("(")[0]

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from . import DatabaseErrors, Fault, package_of
 
 _READ_ONLY = (1290, 1792, 1836)
-_FAULTS = {
+FAULTS = {
     # Deadlock or Galera conflict; on MariaDB, a row changed since the snapshot.
     **dict.fromkeys((1213, 1020), Fault.RETRY),
     # innodb_lock_wait_timeout expired, or NOWAIT found a lock.
@@ -60,7 +60,7 @@ class MySQLErrors(DatabaseErrors):
             return Fault.UNIQUE_OURS if is_dedup_key else Fault.UNIQUE_OTHER
         if number == -1 and package_of(error) == "mysql":
             return Fault.UNAVAILABLE  # mysql-connector lost an idle connection.
-        return _FAULTS.get(number, Fault.OTHER)
+        return FAULTS.get(number, Fault.OTHER)
 
     def is_read_only(self, error: BaseException) -> bool:
         """Detect read_only, super_read_only or transaction_read_only."""

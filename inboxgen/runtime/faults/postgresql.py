@@ -28,7 +28,7 @@ _CITUS_COMMIT_ROUTINES = (
     "ErrorIfPostCommitFailedShardPlacements",
 )
 # A two-character key matches a whole class of codes.
-_FAULTS = {
+FAULTS = {
     "55P03": Fault.LOCK_WAIT,  # lock_not_available
     "40001": Fault.RETRY,  # serialization_failure
     "40P01": Fault.RETRY,  # deadlock_detected
@@ -99,7 +99,7 @@ class PostgreSQLErrors(DatabaseErrors):
             return Fault.UNAVAILABLE
         if self.partitions and fields.routine == "ExecFindPartition":
             return Fault.UNDEPLOYED  # The row's partition is missing.
-        return _FAULTS.get(sqlstate) or _FAULTS.get(sqlstate[:2], Fault.OTHER)
+        return FAULTS.get(sqlstate) or FAULTS.get(sqlstate[:2], Fault.OTHER)
 
     def is_read_only(self, error: BaseException) -> bool:
         """Detect a standby, or a server whose transactions default to read-only."""

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from . import DatabaseErrors, Fault, package_of
 
-_FAULTS = {
+FAULTS = {
     1: Fault.UNDEPLOYED,  # SQLITE_ERROR: a table, column or key is missing
     5: Fault.LOCK_WAIT,  # SQLITE_BUSY
     6: Fault.LOCK_WAIT,  # SQLITE_LOCKED
@@ -37,4 +37,4 @@ class SQLiteErrors(DatabaseErrors):
             is_dedup_key = str(error) in self.messages
             return Fault.UNIQUE_OURS if is_dedup_key else Fault.UNIQUE_OTHER
         primary_code = code & 0xFF  # The low byte of an extended result code.
-        return _FAULTS.get(code) or _FAULTS.get(primary_code, Fault.OTHER)
+        return FAULTS.get(code) or FAULTS.get(primary_code, Fault.OTHER)

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from inboxgen.model import Inbox
-from inboxgen.targets.package.classifier import ClassifierContext
 from inboxgen.targets.package.key import KeyContext
 from inboxgen.targets.package.messages import MessagesContext
 from inboxgen.targets.package.shared import SharedContext
 from inboxgen.targets.package.standalone.claim import ClaimContext
+from inboxgen.targets.package.standalone.classifier import StandaloneClassifierContext
 from inboxgen.targets.package.standalone.models import model_modules
 
 if TYPE_CHECKING:
@@ -35,9 +35,9 @@ class StandaloneContext:
         return ClaimContext(self.inbox)
 
     @property
-    def classifier(self) -> ClassifierContext:
+    def classifier(self) -> StandaloneClassifierContext:
         """The error codes, and the names of the key."""
-        return ClassifierContext(self.inbox)
+        return StandaloneClassifierContext(self.inbox)
 
 
 def standalone_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
