@@ -4,7 +4,7 @@ from uuid import uuid4
 
 import pytest
 
-from tests.generator.adoption.inboxes import is_new, url_text
+from tests.generator.adoption.inboxes import sessions_for, url_text
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import Repository, execute
 from tests.generator.changes.test_adoption import SPEC, create, insert, rejected
@@ -17,7 +17,8 @@ OTHER_COLUMNS = """, body TEXT, tries INT NOT NULL DEFAULT 0, trace VARCHAR(40),
     CONSTRAINT has_parent FOREIGN KEY (parent) REFERENCES processed_messages (id) ON DELETE CASCADE"""
 
 
-def test_wide_table_is_adopted_and_autogenerate_leaves_it_alone(url, inboxgen, tmp_path):
+@pytest.mark.parametrize("runtime", ["copy", "none"])
+def test_wide_table_is_adopted_and_autogenerate_leaves_it_alone(url, runtime, inboxgen, tmp_path, monkeypatch):
     engine = url.get_backend_name()
     execute(
         url,
@@ -36,13 +37,17 @@ def test_wide_table_is_adopted_and_autogenerate_leaves_it_alone(url, inboxgen, t
     insert(url, ("m1", "Shop.Credit"))
     spec = inboxgen("adopt", "--url", url_text(url), "--table", TABLE).out
     assert "dedup_key: once" in spec
+    spec += f"runtime: {runtime}\n"
     repository = Repository(tmp_path)
     assert repository.new(spec, "--init-alembic").code == 0
     env = tmp_path / "migrations/env.py"
     env.write_text(env.read_text().replace("target_metadata=", "compare_server_default=True, target_metadata="))
     assert SILENT in up(repository, url, "upgrade head", "check")
-    deliveries = [is_new(generated(spec), url, "Shop.Credit", message_id=key) for key in ("m1", "M1", "M1")]
-    assert deliveries == [False, True, False]
+    package = generated(spec)
+    monkeypatch.setattr(f"{package.__name__}.handlers.shop_credit.handle", lambda *_: None)
+    keys = [package.MessageKey(message_id=key) for key in ("m1", "M1", "M1")]
+    outcomes = [package.consume_shop_credit(sessions_for(url), key, {}).outcome.name for key in keys]
+    assert outcomes == ["DUPLICATE", "PROCESSED", "DUPLICATE"]
 
 
 @pytest.fixture(scope="module")

@@ -12,6 +12,7 @@ def deliver(root, url, messages):
     """Deliver messages written as "column=value,...", and return the name of each outcome or error."""
     sys.path[:0] = [str(root), str(root / "src")]
     package = import_module("orders_inbox")
+    import_module("orders_inbox.handlers.credit").handle = lambda session, message: None
     sessions = sessionmaker(create_engine(url))
     results = []
     for message in messages:
@@ -20,7 +21,7 @@ def deliver(root, url, messages):
             values["tenant"] = UUID(int=int(values["tenant"][1:]))
         try:
             key = package.MessageKey(**values)
-            handled = package.runtime.consume(sessions, "credit", key, None, lambda session, message: None)
+            handled = package.consume_credit(sessions, key, {})
             results.append(handled.outcome.name)
         except Exception as error:
             results.append(type(error).__name__)

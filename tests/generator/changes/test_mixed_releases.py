@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import dataclass
 from pathlib import Path
 
+import pytest
 from sqlalchemy import URL
 
 from tests.databases.migrations.processes import call
-from tests.generator.changes.cases import CASES
-from tests.generator.changes.databases import except_on
+from tests.generator.changes.cases import CASES, ENGINES, Case
 from tests.generator.changes.instance import deliver
 from tests.generator.changes.repositories import Repository, count
 from tests.generator.changes.test_upgrade import up
+from tests.support.matrix import FULL_MATRIX
 
 
 @dataclass(frozen=True)
@@ -27,9 +29,28 @@ class Replicas:
         return call(deliver, self.root, self.url, messages)
 
 
-def expanded(name: str, url: URL, folder: Path) -> tuple[Repository, Replicas, Replicas]:
+class StandaloneCase(Case):
+    """The same change with `runtime: none`, which takes a retention period in place of a broker."""
+
+    @property
+    def specs(self) -> tuple[str, ...]:
+        specs = (re.sub(r"broker:\n(  .*\n)+", "retention: 30d\n", spec) for spec in super().specs)
+        return tuple(spec + "runtime: none\n" for spec in specs)
+
+
+def case_with(runtime: str, name: str) -> Case:
+    return StandaloneCase(name) if runtime == "none" else CASES[name]
+
+
+def on_both_runtimes(*, copy: str, none: str) -> pytest.MarkDecorator:
+    """Run a test with each runtime on the named engines, or on all of them in the full matrix."""
+    engines = {"copy": copy.split(), "none": none.split()}
+    cases = [(runtime, engine) for runtime in engines for engine in (ENGINES if FULL_MATRIX else engines[runtime])]
+    return pytest.mark.parametrize(("runtime", "url"), cases, indirect=["url"])
+
+
+def expanded(case: Case, url: URL, folder: Path) -> tuple[Repository, Replicas, Replicas]:
     """Migrate to the second spec, and keep a copy of the first release's code."""
-    case = CASES[name]
     roots = [folder / "old", folder / "new"]
     for root in roots:
         root.mkdir()
@@ -41,41 +62,45 @@ def expanded(name: str, url: URL, folder: Path) -> tuple[Repository, Replicas, R
     return new, Replicas(roots[0], url), Replicas(roots[1], url)
 
 
-@except_on("mysql")
-def test_add_key_column(tmp_path: Path, url: URL) -> None:
-    repository, old, new = expanded("add_key_column", url, tmp_path)
+@on_both_runtimes(copy="sqlite postgresql mariadb", none="postgresql mariadb")
+def test_add_key_column(tmp_path: Path, url: URL, runtime: str) -> None:
+    case = case_with(runtime, "add_key_column")
+    repository, old, new = expanded(case, url, tmp_path)
     assert old.deliver("message_id=a", "message_id=b", "message_id=a") == ["PROCESSED", "PROCESSED", "DUPLICATE"]
     # The old key still applies. A different message that violates it raises, and one that matches the backfill value is
     # a duplicate.
     deliveries = ("message_id=a,tenant=main", "message_id=b,tenant=x", "message_id=c,tenant=x", "message_id=c,tenant=y")
     assert new.deliver(*deliveries) == ["DUPLICATE", "RefusedWithoutMarker", "PROCESSED", "RefusedWithoutMarker"]
     assert old.deliver("message_id=c") == ["DUPLICATE"]
-    assert repository.new(CASES["add_key_column"].specs[1], "--settled").code == 0
+    assert repository.new(case.specs[1], "--settled").code == 0
     up(repository, url, "-x settle_inbox=inbox upgrade head", "check")
     assert new.deliver("message_id=c,tenant=x", "message_id=c,tenant=y") == ["DUPLICATE", "PROCESSED"]
     assert old.deliver("message_id=d")[0].endswith("Error")
     assert count(url, "inbox") == 4
 
 
-@except_on("mariadb")
-def test_remove_key_column(tmp_path: Path, url: URL) -> None:
-    repository, old, new = expanded("remove_key_column", url, tmp_path)
+@on_both_runtimes(copy="sqlite postgresql mysql", none="sqlite")
+def test_remove_key_column(tmp_path: Path, url: URL, runtime: str) -> None:
+    case = case_with(runtime, "remove_key_column")
+    repository, old, new = expanded(case, url, tmp_path)
     assert old.deliver("message_id=a,tenant=#1", "message_id=a,tenant=#2") == ["PROCESSED", "RefusedWithoutMarker"]
     assert new.deliver("message_id=a", "message_id=b", "message_id=b") == ["DUPLICATE", "PROCESSED", "DUPLICATE"]
     assert old.deliver("message_id=b,tenant=#1") == ["RefusedWithoutMarker"]
-    assert repository.new(CASES["remove_key_column"].specs[1], "--settled").code == 0
+    assert repository.new(case.specs[1], "--settled").code == 0
     up(repository, url, "upgrade head", "check")
     assert new.deliver("message_id=b", "message_id=c") == ["DUPLICATE", "PROCESSED"]
     assert count(url, "inbox") == 3
 
 
-def test_rename_table(tmp_path: Path, url: URL) -> None:
-    repository, old, new = expanded("rename_table", url, tmp_path)
+@on_both_runtimes(copy="sqlite postgresql mariadb mysql", none="postgresql")
+def test_rename_table(tmp_path: Path, url: URL, runtime: str) -> None:
+    case = case_with(runtime, "rename_table")
+    repository, old, new = expanded(case, url, tmp_path)
     assert new.deliver("message_id=a", "message_id=a") == ["PROCESSED", "DUPLICATE"]
     # SQLite has no insertable views.
     seen = ["OperationalError"] * 2 if url.get_backend_name() == "sqlite" else ["DUPLICATE", "PROCESSED"]
     assert old.deliver("message_id=a", "message_id=b") == seen
-    assert repository.new(CASES["rename_table"].specs[1], "--settled").code == 0
+    assert repository.new(case.specs[1], "--settled").code == 0
     up(repository, url, "upgrade head", "check")
     assert old.deliver("message_id=c")[0].endswith("Error")
     assert new.deliver("message_id=a") == ["DUPLICATE"]

@@ -11,7 +11,7 @@ from sqlalchemy import Engine, create_engine, event
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.delivery import Counter
-from tests.support.generated import Change, generated
+from tests.support.generated import SYNC, Change, generated
 
 # Includes characters that are missing from latin1, utf8mb3 or cp1251.
 NAMES = ("😀", "😁", "ж", "я", "字", "文", "é", "e", "?", "'\\")
@@ -65,6 +65,16 @@ def statuses(counter: Counter, engine: Engine, package: Any) -> list[str]:
 def test_distinct_ids_stay_distinct(setting: str, counter: Counter, engine_with: Callable[[str], Engine]) -> None:
     expected = ["PROCESSED"] * len(NAMES) + ["DUPLICATE"] * len(NAMES)
     assert statuses(counter, engine_with(setting), counter.package) == expected
+
+
+@pytest.mark.parametrize("setting", SETTINGS)
+def test_distinct_ids_stay_distinct_without_the_runtime(setting: str, engine_with: Callable[[str], Engine]) -> None:
+    package = generated(SYNC + "transaction: caller\nruntime: none\n")
+    prefix = uuid4().hex
+    keys = [package.MessageKey(message_id=prefix + name) for name in NAMES]
+    with Session(engine_with(setting)) as session, session.begin():
+        assert all(package.claim_credit(session, key) for key in keys)
+        assert not any(package.claim_credit(session, key) for key in keys)
 
 
 @pytest.mark.parametrize("setting", SETTINGS[:2])

@@ -1,0 +1,81 @@
+"""A standalone package has the runtime's tables and revisions, and Alembic finds no difference from its model."""
+
+import re
+
+import pytest
+import sqlalchemy as sa
+from alembic.migration import MigrationContext
+from alembic.operations import Operations
+
+from tests.generator.changes.cases import CASES
+from tests.generator.changes.databases import DRIVERS, url_of
+from tests.generator.changes.repositories import Repository
+from tests.generator.changes.test_adoption import SPEC as ADOPTED
+from tests.generator.changes.test_upgrade import SILENT, up
+from tests.runtime.standalone.test_keys import ALL_TYPES, SERVERS
+from tests.support.generated import generated
+
+STANDALONE = "runtime: none\n"
+RENAMED = f"""\
+inbox: orders
+key: {ALL_TYPES}
+consumers: [credit]
+retention: 30d
+names: {{consumer: Handler, received_at: order, processed_at: done at, dedup_key: Once}}
+"""
+SPECS = {
+    "mixed": f"{RENAMED}{SERVERS}\nuniqueness: alternate-key\n",
+    "schema": f"{RENAMED}dialects: [postgresql, mssql]\ntable: {{schema: Messaging}}\n",
+}
+
+
+def compare_server_defaults(repository):
+    env = repository.root / "migrations/env.py"
+    env.write_text(env.read_text().replace("target_metadata=", "compare_server_default=True, target_metadata="))
+
+
+@pytest.mark.parametrize(("name", "servers"), [("mixed", DRIVERS), ("schema", ["postgresql"])])
+def test_alembic_check_is_silent(request, tmp_path, name, servers):
+    repository = Repository(tmp_path)
+    answer = repository.new(SPECS[name] + STANDALONE, "--init-alembic")
+    assert answer.code == 0, answer.output
+    compare_server_defaults(repository)
+    for server in servers:
+        assert SILENT in up(repository, url_of(request, server), "upgrade head", "check")
+
+
+def schema_files(root, specs):
+    root.mkdir()
+    repository = Repository(root)
+    first, *later = specs
+    answers = [repository.new(first, "--init-alembic")]
+    for spec in later:
+        answers += [repository.new(spec), repository.new(spec, "--settled")]
+    assert all(answer.code == 0 for answer in answers), answers
+    return {path: text for path, text in repository.files().items() if re.search(r"versions/|schema\.sql", path)}
+
+
+@pytest.mark.parametrize(
+    "specs", [[SPECS["schema"]], [ADOPTED], CASES["remove_key_column"].specs], ids=["schema", "adopted", "key change"]
+)
+def test_revisions_and_schema_equal_those_with_the_runtime(tmp_path, specs):
+    expected = schema_files(tmp_path / "copy", specs)
+    assert {path.rpartition(".")[2] for path in expected} == {"py", "sql"}
+    assert schema_files(tmp_path / "none", [spec + STANDALONE for spec in specs]) == expected
+
+
+def test_import_adds_no_reflection_listener():
+    before = len(sa.Table("any", sa.MetaData()).dispatch.column_reflect)
+    generated(ADOPTED.replace("orders", "imported_once") + STANDALONE)
+    assert len(sa.Table("any", sa.MetaData()).dispatch.column_reflect) == before
+
+
+def test_with_inbox_keeps_the_naming_convention(capsys):
+    models = generated("inbox: orders\ndialects: [postgresql]\nconsumers: [credit]\n" + STANDALONE).models
+    yours = sa.MetaData(naming_convention={"uq": "one_%(column_0_name)s"})
+    assert models.with_inbox(None) is None
+    assert models.with_inbox([yours]) == models.with_inbox(yours) == [yours, models.Base.metadata]
+    options = {"as_sql": True, "target_metadata": models.with_inbox(yours)}
+    context = MigrationContext.configure(dialect_name="postgresql", opts=options)
+    Operations(context).create_unique_constraint(None, "users", ["email"])
+    assert "one_email" in capsys.readouterr().out
