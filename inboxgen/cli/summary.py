@@ -127,7 +127,7 @@ def _test_steps(inbox: Inbox, plan: Plan, handlers: list[str]) -> list[str]:
         f"run pytest {quote(plan.repository.shown(inbox.test_path))} locally and in CI, "
         f"with {inbox.test_variable} set to the URL of a migrated database"
     )
-    if not handlers:
+    if not handlers or inbox.standalone:
         return [step] if plan.before is None else []
     fixtures = [f"{PurePosixPath(path).stem}_message" for path in handlers]
     names = ", ".join(fixtures) if len(fixtures) <= MAX_LISTED_HANDLERS else "CONSUMER_message"

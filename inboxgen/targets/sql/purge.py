@@ -177,8 +177,9 @@ class PurgeScriptContext:
 
 
 def purge_scripts(inbox: Inbox) -> tuple[RenderedFile, ...]:
-    """Return one script per dialect, or none if the spec has no retention period."""
-    if not inbox.retention:
+    """Return one script per dialect, or none if the spec has no retention period or no runtime."""
+    # Without `probe`, nothing would detect an installed script whose rules are outdated.
+    if not inbox.retention or inbox.standalone:
         return ()
     seconds = int(inbox.retention.window.total_seconds())
     files = []

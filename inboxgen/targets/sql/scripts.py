@@ -197,7 +197,7 @@ def _consumer_privileges(inbox: Inbox, dialect: Dialect) -> str:
 
 def _operator_privileges(inbox: Inbox, dialect: Dialect) -> str:
     grants = "\n".join(f"{grant} TO operator_user;" for grant in DATABASES[dialect].operator_grants(inbox))
-    if inbox.caller_transaction and inbox.retention and grants:
+    if (inbox.caller_transaction or inbox.standalone) and inbox.retention and grants:
         return f"A separate database user can call `{inbox.module}.purge()`, with these privileges:\n{grants}"
     if not (inbox.has_cli and grants):
         return ""

@@ -15,7 +15,7 @@ from inboxgen.targets.rendering.render import render
 
 @dataclass(frozen=True)
 class ConcurrencyContext(SharedContext):
-    """The context of `tests/concurrency.py.j2`."""
+    """The context of the templates in `tests/`."""
 
     @property
     def top_level_package(self) -> str:
@@ -54,8 +54,10 @@ class ConcurrencyContext(SharedContext):
 def concurrency_test_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
     """Render `tests/test_<package>.py`, and copy the runtime modules that it imports."""
     template = "caller" if inbox.caller_transaction else "concurrency"
+    if inbox.standalone:
+        template = "standalone"
     text = render(f"tests/{template}.py.j2", ConcurrencyContext(inbox), inbox=inbox)
-    if inbox.installed_runtime:
+    if inbox.installed_runtime or inbox.standalone:
         return (RenderedFile(inbox.test_path, text, FileKind.GENERATED),)
     copies = core_files({"test.py": text.replace(f"from {inbox.module}.", "from .")})
     texts = {inbox.test_path: text, **{f"{inbox.package}/{path}": copy for path, copy in copies.items()}}

@@ -12,6 +12,7 @@ from inboxgen.targets.package.shared import SharedContext
 from inboxgen.targets.package.standalone.claim import ClaimContext
 from inboxgen.targets.package.standalone.classifier import StandaloneClassifierContext
 from inboxgen.targets.package.standalone.models import model_modules
+from inboxgen.targets.package.standalone.purge import StandalonePurgeContext
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
@@ -33,6 +34,11 @@ class StandaloneContext:
     def claim(self) -> ClaimContext:
         """The statements and the checks of a claim."""
         return ClaimContext(self.inbox)
+
+    @property
+    def purge(self) -> StandalonePurgeContext:
+        """The rules for an expired marker."""
+        return StandalonePurgeContext(self.inbox)
 
     @property
     def classifier(self) -> StandaloneClassifierContext:
