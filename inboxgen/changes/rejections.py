@@ -143,6 +143,17 @@ _MESSAGES = {
         "the lock file is from before inboxgen 0.4, when this was the name of a field; now it means the entire body",
         "{other}; see `inboxgen explain R625`",
     ),
+    "R626": (
+        "`runtime: none` has to wait until the removal of options is finished: {detail}",
+        "the database may still hold unfinished work, which only the runtime can recognize and resolve",
+        "restore the previous `runtime`, run `inboxgen new ...` and deploy; run `inboxgen new ... --settled` and "
+        "migrate; then set `runtime: none`",
+    ),
+    "R627": (
+        "`runtime: none` cannot keep the legacy behavior `decoded_event_ids`",
+        "existing markers can hold percent-encoded ids, so a resent event could be applied again",
+        "restore the previous `runtime` and `broker`; see `inboxgen explain R627`",
+    ),
     "R631": (
         "{detail} is not possible with `table.{other}`",
         "the database can make this change only to an ordinary table",

@@ -1,4 +1,4 @@
-"""The manual steps of `transaction: caller`, and of a switch between the two modes."""
+"""The manual steps of `transaction: caller` and `runtime: none`, and of a switch between the modes."""
 
 from __future__ import annotations
 
@@ -10,17 +10,32 @@ from inboxgen.spec.normal import from_normal_form
 def caller_steps(inbox: Inbox, plan: Plan) -> list[str]:
     """List the calls that the application must add or replace."""
     previous = from_normal_form(plan.before.spec) if plan.before and plan.before.spec else None
-    was_caller = previous is not None and previous.caller_transaction
-    if not inbox.caller_transaction:
-        return ["move the code of each deduplicate_... block to its handler"] if was_caller else []
-    known = {consumer.identifier for consumer in previous.consumers} if previous and was_caller else set()
-    added = [f"deduplicate_{consumer.identifier}" for consumer in inbox.consumers if consumer.identifier not in known]
-    steps = []
-    if added:
-        steps.append(
-            f"wrap each message's work in {' or '.join(added)} (from {inbox.module}), commit, then acknowledge"
-        )
-    if inbox.retention and not (previous and was_caller and previous.retention):
-        replaced = f" instead of `python -m {inbox.module} purge`" if previous and previous.retention else ""
-        steps.append(f"schedule {inbox.module}.purge(sessions){replaced}")
-    return steps
+    return [*_call_steps(inbox, previous), *_purge_steps(inbox, previous)]
+
+
+def _call_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
+    known = set()
+    if previous and previous.caller_transaction:
+        if not inbox.caller_transaction:
+            code = "after each claim_... call" if previous.standalone else "of each deduplicate_... block"
+            return [f"move the code {code} to its handler"]
+        loses_blocks = inbox.standalone and not previous.standalone
+        if not loses_blocks:
+            known = {consumer.identifier for consumer in previous.consumers}
+    added = [consumer.identifier for consumer in inbox.consumers if consumer.identifier not in known]
+    if not (inbox.caller_transaction and added):
+        return []
+    if inbox.standalone:
+        calls = " or ".join(f"claim_{name}(session, key)" for name in added)
+        return [f"do each message's work only if {calls} (from {inbox.module}) returns True, commit, then acknowledge"]
+    blocks = " or ".join(f"deduplicate_{name}" for name in added)
+    return [f"wrap each message's work in {blocks} (from {inbox.module}), commit, then acknowledge"]
+
+
+def _purge_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
+    if inbox.has_cli or not inbox.retention:
+        return []
+    step = f"schedule {inbox.module}.purge(sessions)"
+    if not (previous and previous.retention):
+        return [step]
+    return [f"{step} instead of `python -m {inbox.module} purge`"] if previous.has_cli else []

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from pathlib import Path
 from shlex import quote
 
@@ -12,6 +13,7 @@ from inboxgen.diagnostics import Diagnostic, Location, RepositoryError
 from inboxgen.names import snake_case
 
 STARTER = Path(__file__).with_name("starter.yaml")
+STANDALONE_STARTER = STARTER.with_name("standalone_starter.yaml")
 
 
 @click.command()
@@ -21,7 +23,10 @@ STARTER = Path(__file__).with_name("starter.yaml")
     metavar="NAME",
     help="Start from a producer preset, such as stripe, github, sns or masstransit.",
 )
-def init(spec: str, producer: str | None) -> None:
+@click.option(
+    "--standalone", is_flag=True, help="Start with `runtime: none`: a short package that needs only SQLAlchemy."
+)
+def init(spec: str, producer: str | None, standalone: bool) -> None:
     """Write a commented starter spec to SPEC, which must not exist yet.
 
     The databases, sync or async, the sessions, the Alembic environment and the locations of the package and the test
@@ -32,14 +37,18 @@ def init(spec: str, producer: str | None) -> None:
     from inboxgen.repository.application import Application, read_application
     from inboxgen.repository.apply import create
 
+    if standalone and producer is not None:
+        raise click.UsageError("--standalone cannot be combined with --producer: decoding messages needs the runtime.")
     path = Path(spec)
     name = _inbox_name(path)
     try:
         application = read_application(path.parent)
     except OSError:  # Detection is optional, and an unusable path is reported below.
         application = Application()
+    if standalone:  # The application passes its sessions to each call.
+        application = replace(application, app={}, app_candidates=())
     settings = detected_settings(application, name)
-    starter = _starter(name, producer, is_async=application.is_async)
+    starter = _starter(name, producer, is_async=application.is_async, standalone=standalone)
     if producer:
         settings.pop("api", None)  # The starter has the API of its client library.
         if ("\napi: async" in starter) != application.is_async:
@@ -83,9 +92,10 @@ def _inbox_name(path: Path) -> str:
     return name if re.fullmatch(INBOX.pattern, name) and not is_yaml_literal else "orders"
 
 
-def _starter(name: str, producer: str | None, *, is_async: bool) -> str:
+def _starter(name: str, producer: str | None, *, is_async: bool, standalone: bool) -> str:
     if producer is None:
-        return STARTER.read_text(encoding="utf-8").replace("orders", name)
+        starter = STANDALONE_STARTER if standalone else STARTER
+        return starter.read_text(encoding="utf-8").replace("orders", name)
     # A click.Choice would import the model for `--help`.
     from inboxgen.cli.producer_starter import producer_starter
     from inboxgen.model.presets import PRODUCER_PRESETS

@@ -76,6 +76,7 @@ def new(
     if after and workspace.lock and workspace.lock.head and not (amend or squashed or workspace.lock.interrupted):
         raise click.UsageError(f"--after applies only to the first revision, and {spec} already has one. Omit --after.")
     from inboxgen.cli.retry import keeping_options
+    from inboxgen.cli.standalone_notes import standalone_note
     from inboxgen.cli.summary import dead_letters_note, format_changed_files, format_warnings, next_steps
     from inboxgen.diagnostics import RepositoryError
     from inboxgen.pipeline.planning import prepare
@@ -106,6 +107,7 @@ def new(
     print_message(format_warnings(plan, has_color(err=True)))
     if plan.changes:
         print_message(dead_letters_note(inbox))
+        print_message(standalone_note(inbox, plan))
     if not dry_run:
         print_message(next_steps(inbox, plan))
     return Exit.DONE

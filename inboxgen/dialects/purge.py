@@ -150,7 +150,7 @@ def _old_markers(inbox: Inbox, database: Database, retention_seconds: int) -> Ch
     # A purge starts at the lowest id, so checking that row is enough.
     is_first = f"{marker_id} = (SELECT MIN({marker_id}) {from_markers}\n    WHERE {can_expire})"
     query = f"SELECT {received_at} {from_markers}\nWHERE {is_first}\n    AND {received_at} <= {cutoff}"
-    fix = f"Call {inbox.module}.purge()" if inbox.caller_transaction else package_command(inbox, "purge")
+    fix = package_command(inbox, "purge") if inbox.has_cli else f"Call {inbox.module}.purge()"
     if inbox.letters:
         fix = f"Resolve old dead letters, then run {fix}"
     return Check("old-markers", query, fix)

@@ -393,9 +393,14 @@ class Inbox:
     @property
     def has_cli(self) -> bool:
         """Whether the package has the inbox's commands. With `transaction: caller`, only an outbox has any."""
-        if self.caller_transaction:
+        if self.caller_transaction or self.standalone:
             return False
-        return bool(self.retention or self.claim_columns or self.letters or self.transport or self.seed or self.outbox)
+        return bool(self.retention) or self.needs_commands
+
+    @property
+    def needs_commands(self) -> bool:
+        """Whether an option other than `retention` is operated through commands."""
+        return bool(self.claim_columns or self.letters or self.transport or self.seed or self.outbox)
 
     @property
     def version_table(self) -> VersionTable | None:

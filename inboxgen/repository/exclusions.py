@@ -151,7 +151,7 @@ def _patterns(inbox: Inbox, plan: Plan, tool: _Tool) -> list[str]:
         folders = {path.parent for path in modules if path.is_relative_to(inbox.package)} - {inbox.package / FOLDER}
         core = inbox.package / CORE_FOLDER
         patterns = [f"{folder}/*.py" for folder in sorted(folders) if not folder.is_relative_to(core)]
-        if not inbox.installed_runtime:
+        if not (inbox.installed_runtime or inbox.standalone):
             patterns.append(f"{core}/**")
     patterns.append(inbox.test_path)
     if version_folder := next((path.parent for path, kind in modules.items() if kind == FileKind.IMMUTABLE), None):

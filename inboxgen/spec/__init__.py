@@ -15,7 +15,16 @@ if TYPE_CHECKING:
     from inboxgen.model import Inbox
     from inboxgen.spec.report import Report
 
-__all__ = ["from_normal_form", "json_schema", "load", "load_tolerating", "normal_form", "schema_of", "with_schema_of"]
+__all__ = [
+    "could_be_standalone",
+    "from_normal_form",
+    "json_schema",
+    "load",
+    "load_tolerating",
+    "normal_form",
+    "schema_of",
+    "with_schema_of",
+]
 
 # Prefixes of the normal-form lines that affect generated code but not the database schema.
 _CODE_ONLY_PREFIXES = ("consumer.", "message.", "producer=", "limits=", "seed=", "installed_runtime=", "standalone=")
@@ -64,6 +73,20 @@ def _validate(text: str, report: Report, file_name: str) -> Inbox:
     if report.diagnostics:
         report.stop()
     return inbox
+
+
+def could_be_standalone(path: Path) -> bool:
+    """Return whether the valid spec at `path` chooses no `runtime`, and has no option that needs one."""
+    from inboxgen.spec.reading import read
+    from inboxgen.spec.report import Report
+    from inboxgen.spec.source import parse
+    from inboxgen.spec.standalone import runtime_options
+
+    report = Report(path.as_posix())
+    text = read(path, report)
+    if text is None or parse(text, report) is None:
+        return False
+    return not report.has("runtime") and not any(runtime_options(report))
 
 
 def normal_form(inbox: Inbox) -> tuple[str, ...]:

@@ -50,7 +50,7 @@ def reject_managed_options(report: Report) -> None:
         is_disabled = value is False or (loc[-1], value) == ("effect", "transaction")
         is_for_outbox = option == ("messages",) and report.has("outbox")
         if option in _REASONS and not is_disabled and not is_for_outbox:
-            _discard_diagnostics(report, loc)
+            report.discard(loc)
             report.key(
                 loc,
                 "E326",
@@ -58,12 +58,3 @@ def reject_managed_options(report: Report) -> None:
                 _REASONS[option],
                 f"remove `{loc[-1]}`, or use `transaction: managed`",
             )
-
-
-def _discard_diagnostics(report: Report, option: Loc) -> None:
-    """Drop the other diagnostics of `option`, which would advise adding more options that cannot apply."""
-    sources = (*report.keys.items(), *report.values.items())
-    positions = {position for loc, position in sources if loc[: len(option)] == option}
-    report.diagnostics[:] = [
-        found for found in report.diagnostics if (found.location.line, found.location.column) not in positions
-    ]

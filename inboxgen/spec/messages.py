@@ -13,7 +13,7 @@ from inboxgen.spec.formats import FIELD_TYPE
 from inboxgen.spec.options import required_columns
 from inboxgen.spec.producer import check_path
 from inboxgen.spec.report import Loc, Report
-from inboxgen.spec.reserved import CLASSES, LETTER_CLASSES, OUTBOX_CLASSES, TYPES, WORK_CLASSES
+from inboxgen.spec.reserved import CLASSES, LETTER_CLASSES, OUTBOX_CLASSES, STANDALONE_CLASSES, TYPES, WORK_CLASSES
 from inboxgen.spec.tables import identifier
 
 _MAX_PRECISION = 38
@@ -132,6 +132,8 @@ def _check_message_names(spec: shape.Spec, report: Report) -> None:
         reserved |= LETTER_CLASSES
     if spec.outbox:
         reserved |= OUTBOX_CLASSES
+    if spec.runtime == "none":
+        reserved |= STANDALONE_CLASSES
     seen: dict[str, str] = {}
     for name in spec.messages:
         loc = ("messages", name)

@@ -68,6 +68,14 @@ class Report:
         """Add a diagnostic that leaves the spec valid."""
         self.tolerated.append(Diagnostic(Location(self.path), code, f"warning: {what}", fix=fix))
 
+    def discard(self, option: Loc) -> None:
+        """Drop the diagnostics of a rejected option, which would advise adding more options that cannot apply."""
+        sources = (*self.keys.items(), *self.values.items())
+        positions = {position for loc, position in sources if loc[: len(option)] == option}
+        self.diagnostics[:] = [
+            found for found in self.diagnostics if (found.location.line, found.location.column) not in positions
+        ]
+
     def stop(self) -> NoReturn:
         """Raise SpecError with the diagnostics so far."""
         raise SpecError(self.diagnostics)

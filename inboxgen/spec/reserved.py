@@ -25,6 +25,9 @@ LETTER_CLASSES = {"DeadLetter", "Delivery", "Failure", "PastFailures", "Undecoda
 OUTBOX_CLASSES = {"messages", "outbox", "publish", "publisher", "sender"}
 """Additional reserved message names when the spec has an `outbox`."""
 
+STANDALONE_CLASSES = {"Purged"}
+"""Additional reserved message names with `runtime: none`, whose only module imports the messages."""
+
 TYPES = {"Any", "Decimal", "Reference", "UUID", "bool", "bytes", "int", "str"}
 """Type names that a field would shadow in the annotations of later fields."""
 

@@ -16,6 +16,7 @@ from inboxgen.spec.producer import producer
 from inboxgen.spec.report import Report
 from inboxgen.spec.seed import seed
 from inboxgen.spec.shape import Spec
+from inboxgen.spec.standalone import reject_runtime_options
 from inboxgen.spec.tombstones import check_tombstones
 
 
@@ -77,6 +78,8 @@ def build(spec: Spec, report: Report, file_name: str) -> Inbox:
     check_own_classes(inbox.consumers, report)
     check_broker_names(inbox, report)
     check_tombstones(spec, report, messages, inbox.producer)
+    if inbox.standalone:
+        reject_runtime_options(report)
     if inbox.caller_transaction:
         reject_managed_options(report)
     return inbox

@@ -22,6 +22,7 @@ from inboxgen.targets.key_notes import key_notes
 from inboxgen.targets.package import package_files
 from inboxgen.targets.revision import render_revision
 from inboxgen.targets.revision.recorded import earlier_schema, removed_dialect_entries
+from inboxgen.targets.runtime_removal import reject_runtime_removal
 from inboxgen.targets.sql import scripts
 from inboxgen.targets.sql.purge import purge_scripts
 from inboxgen.targets.sql.seed import seed_scripts
@@ -72,6 +73,7 @@ def render_tree(
     if creates_environment:
         environment = new_environment(alembic.INI, alembic.SCRIPT_FOLDER)
     inbox = replace(inbox, legacy_behaviors=legacy_behaviors(lock, settled=settled), history=history_of(inbox, lock))
+    reject_runtime_removal(inbox, lock)
     revision = render_revision(inbox, lock, environment, after=after, settled=settled)
     inbox = without_dropped_versions(with_key_history(revision, lock))
     reject_shared_names(inbox)

@@ -197,7 +197,9 @@ def _consumer_privileges(inbox: Inbox, dialect: Dialect) -> str:
 
 def _operator_privileges(inbox: Inbox, dialect: Dialect) -> str:
     grants = "\n".join(f"{grant} TO operator_user;" for grant in DATABASES[dialect].operator_grants(inbox))
-    if (inbox.caller_transaction or inbox.standalone) and inbox.retention and grants:
+    # This does not depend on `runtime`, so that changing it leaves schema.sql as it is.
+    has_other_commands = inbox.has_cli and inbox.needs_commands
+    if not has_other_commands and inbox.retention and grants:
         return f"A separate database user can call `{inbox.module}.purge()`, with these privileges:\n{grants}"
     if not (inbox.has_cli and grants):
         return ""

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from inboxgen.model import Inbox
 from inboxgen.targets.package.key import KeyContext
-from inboxgen.targets.package.messages import MessagesContext
+from inboxgen.targets.package.messages import MessagesContext, has_references
 from inboxgen.targets.package.shared import SharedContext
 from inboxgen.targets.package.standalone.claim import ClaimContext
 from inboxgen.targets.package.standalone.classifier import StandaloneClassifierContext
@@ -24,6 +24,11 @@ class StandaloneContext:
 
     inbox: Inbox
     source: str = "standalone/__init__"
+
+    @property
+    def has_references(self) -> bool:
+        """Whether `messages.py` has the `Reference` class."""
+        return has_references(self.inbox.messages)
 
     @property
     def key(self) -> KeyContext:

@@ -1,0 +1,60 @@
+"""Mention `runtime: none` to a new inbox that could use it, and list what an existing one loses with it."""
+
+from __future__ import annotations
+
+import ast
+from pathlib import Path
+
+from inboxgen.model import Inbox
+from inboxgen.repository.plan import Plan
+from inboxgen.repository.syntax import parse_or_empty
+from inboxgen.spec import could_be_standalone, from_normal_form
+
+_SUGGESTION = (
+    "note: with `runtime: none`, this spec gives a much smaller package, which has fewer guards: "
+    "see `inboxgen explain standalone`\n"
+)
+_CALLER_GUARDS = ("a commit or rollback before a message's writes are complete",)
+_MANAGED_GUARDS = ("a handler's writes in another session", "a handler that commits through the driver")
+_SHARED_GUARDS = ("acknowledging a duplicate whose marker has not reached a synchronous standby",)
+
+
+def standalone_note(inbox: Inbox, plan: Plan) -> str:
+    """Return the note for this run, or an empty string."""
+    if not (plan.before and plan.before.spec):
+        return _SUGGESTION if could_be_standalone(Path(plan.spec)) else ""
+    previous = from_normal_form(plan.before.spec)
+    if previous.standalone or not inbox.standalone:
+        return ""
+    losses = []
+    for file, module in (("__init__.py", previous.module), ("models.py", f"{previous.module}.models")):
+        if names := _lost_names(plan, f"{previous.package}/{file}", f"{inbox.package}/{file}"):
+            losses.append(f"these names in {module}: {', '.join(names)}")
+    losses.append("the deleted modules")
+    if previous.has_cli:
+        losses.append(f"the commands of `python -m {previous.module}`; `inboxgen verify` replaces `probe`")
+    guards = _CALLER_GUARDS if previous.caller_transaction else _MANAGED_GUARDS
+    losses += [f"the guard against {guard}" for guard in (*guards, *_SHARED_GUARDS)]
+    listed = "".join(f"  - {loss}\n" for loss in losses)
+    return f"warning: with `runtime: none`, the package loses (see `inboxgen explain standalone`):\n{listed}"
+
+
+def _lost_names(plan: Plan, old_path: str, new_path: str) -> list[str]:
+    steps = {step.path: step for step in plan.changes}
+    if old_path not in steps or new_path not in steps:
+        return []
+    return sorted(_public_names(steps[old_path].old) - _public_names(steps[new_path].new))
+
+
+def _public_names(source: str | None) -> set[str]:
+    """Return the public names that a module defines or explicitly exports."""
+    names: set[str] = set()
+    for statement in parse_or_empty(source or "").body:
+        match statement:
+            case ast.ClassDef(name=name) | ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name):
+                names.add(name)
+            case ast.ImportFrom(names=aliases):
+                names.update(alias.name for alias in aliases if alias.asname == alias.name)
+            case ast.Assign(targets=[ast.Name(id="__all__")], value=ast.List(elts=items)):
+                names.update(str(item.value) for item in items if isinstance(item, ast.Constant))
+    return {name for name in names if not name.startswith("_")}

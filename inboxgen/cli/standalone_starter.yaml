@@ -1,0 +1,20 @@
+# The `orders` inbox deduplicates messages. Run `inboxgen new` on this file after each edit.
+inbox: orders
+
+# A short package that needs only SQLAlchemy. See `inboxgen explain standalone`.
+runtime: none
+
+# The databases to support: postgresql, mssql, sqlite, mysql, mariadb.
+dialects: [postgresql, sqlite]
+
+# Each consumer processes each message once.
+consumers: [orders_consumer]
+
+# transaction: caller             # claim messages in your own transaction; default: managed, with handlers
+# key: {event_id: string(255)}    # the id that the producer reuses when it retries; default: {message_id: uuid}
+# retention: 30d                  # how long `purge` keeps a marker; default: forever
+# api: async                      # generate asyncio code; default: sync
+# app: {metadata: "shop.db:Base.metadata"}   # declare the table on your metadata
+# package: src/orders_inbox       # default: orders_inbox next to this file
+# tests: tests/integration        # the directory of the generated test; default: tests
+# migrations: none                # SQL scripts only; default: use the nearest Alembic environment

@@ -1,0 +1,59 @@
+"""Rejects the options that need the runtime, for specs with `runtime: none`."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from inboxgen.spec.report import Loc, Report
+from inboxgen.spec.shape import App, Consumer, Section, Spec, Table
+from inboxgen.spec.tables import PER_TENANT
+
+# The keys that work without the runtime, for each section. A new option is rejected until it is listed here.
+_SPEC_KEYS = {
+    "api", "app", "consumers", "dialects", "drivers", "golden", "import_name", "inbox", "key", "messages", "migrations",
+    "mssql", "names", "naming", "package", "python", "retention", "runtime", "table", "tests", "transaction",
+    "uniqueness",
+}  # fmt: skip
+_APP_KEYS = {"metadata"}
+_TABLE_KEYS = {"name", "schema", "was"}
+_CONSUMER_KEYS = {"handles", "stored_as"}
+
+# Like `false`, these values enable nothing.
+_DEFAULTS = (("decoder", "json"), ("effect", "transaction"))
+
+
+def reject_runtime_options(report: Report) -> None:
+    """Report each option that needs the runtime. Call this after the other rules."""
+    for loc, option in runtime_options(report):
+        report.discard(loc)
+        # Removing `seed` too early would lose the record of the processed messages.
+        fix = "set `runtime: copy` until you have seeded" if loc == ("seed",) else "set `runtime: copy`, or remove it"
+        report.key(
+            loc,
+            "E326",
+            f"{option} cannot be combined with `runtime: none`",
+            "it needs the runtime, which a standalone package does not have",
+            fix,
+        )
+
+
+def runtime_options(report: Report) -> Iterator[tuple[Loc, str]]:
+    """Yield the path and the description of each option that needs the runtime."""
+    yield from _other_keys(report, (), Spec, _SPEC_KEYS)
+    yield from _other_keys(report, ("app",), App, _APP_KEYS)
+    yield from _other_keys(report, ("table",), Table, _TABLE_KEYS)
+    if report.scalars.get(("table", "schema")) == PER_TENANT:
+        yield ("table", "schema"), f"`schema: {PER_TENANT}`"
+    for name in report.children("consumers"):
+        yield from _other_keys(report, ("consumers", name), Consumer, _CONSUMER_KEYS)
+        if report.children("consumers", name, "handles"):
+            yield ("consumers", name, "handles"), "`handles` with a mapping of types"
+
+
+def _other_keys(report: Report, loc: Loc, section: type[Section], supported: set[str]) -> Iterator[tuple[Loc, str]]:
+    for key in report.children(*loc):
+        value = report.scalars.get((*loc, key))
+        is_disabled = value is False or (key, value) in _DEFAULTS
+        # An unknown key keeps its own diagnostic, which suggests the right spelling.
+        if key in section.model_fields and key not in supported and not is_disabled:
+            yield (*loc, key), f"`{key}`"
