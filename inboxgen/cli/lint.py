@@ -126,9 +126,10 @@ def _check_folder(linter: Linter, folder: Path, specs: list[Spec], pattern: byte
 
 
 def _files_containing(pattern: bytes, folder: Path, specs: list[Spec]) -> Iterator[Path]:
-    """Yield the application's files that are worth parsing, without tests and generated packages."""
+    """Yield the application's files that match `pattern` or name a claim, without tests and generated packages."""
     from inboxgen.repository.project import source_files
 
+    pattern = b"|".join([pattern, *(name.encode() for spec in specs for name in spec.claim_names)])
     for path in source_files(folder):
         is_generated = any(path.is_relative_to(spec.package) for spec in specs)
         if is_generated or path.name.startswith("test_") or not path.is_file():

@@ -51,7 +51,7 @@ def retry_wrapper(call: Call, is_write: bool) -> Site | None:
         if has_retry_name or _RETRY_LIBRARY.match(site.value.name):
             names = _names(site.node, site.scope)
             is_filtered = any(re.search(r"Error$|Exception$|Timeout$|retry_if", name) for name in names)
-            if is_write or not is_filtered or _catches_database_errors(names):
+            if is_write or not is_filtered or catches_database_errors(names):
                 return site
     return None
 
@@ -78,13 +78,25 @@ def swallower(call: Call) -> Site | None:
     return next(filter(None, map(_catcher, enclosing(call))), None)
 
 
+def catchers(site: Site) -> dict[Site, set[str]]:
+    """Return the clauses of a `try` statement, or a `suppress` block, with the names of the errors that they catch."""
+    if isinstance(site, Manager) and site.value.name == "contextlib.suppress()":
+        return {Site(site.node, site.scope): _names(site.node, site.scope)}
+    clauses = site.node.handlers if isinstance(site.node, ast.Try | ast.TryStar) else []
+    return {Site(clause, site.scope): _caught_names(clause, site.scope) for clause in clauses}
+
+
+def _caught_names(clause: ast.ExceptHandler, scope: Scope) -> set[str]:
+    return _names(clause.type, scope) if clause.type else set(_ANY_ERROR)
+
+
 def _catcher(site: Site) -> Site | None:
     if isinstance(site, Manager) and site.value.name == "contextlib.suppress()":
-        return site if _catches_database_errors(_names(site.node, site.scope)) else None
+        return site if catches_database_errors(_names(site.node, site.scope)) else None
     if isinstance(site.node, ast.Try | ast.TryStar):
         for clause in site.node.handlers:
-            names = _names(clause.type, site.scope) if clause.type else set(_ANY_ERROR)
-            if not _catches_database_errors(names):
+            names = _caught_names(clause, site.scope)
+            if not catches_database_errors(names):
                 continue
             # A broad clause that raises conditionally may be selecting errors other than the database's.
             may_select = names & _ANY_ERROR and "isinstance" in _names(clause, site.scope)
@@ -103,13 +115,14 @@ def _always_raises(block: list[ast.stmt], scope: Scope) -> bool:
         case [ast.With(body=body) | ast.AsyncWith(body=body)]:
             return _always_raises(body, scope)
         case [ast.Return(value=returned)]:
-            return _call_raises(returned, scope) or _always_raises(block[:-1], scope)
+            return call_raises(returned, scope) or _always_raises(block[:-1], scope)
         case [ast.Expr(value=expression)]:
-            return _call_raises(expression, scope)
+            return call_raises(expression, scope)
     return False
 
 
-def _call_raises(node: ast.expr | None, scope: Scope) -> bool:
+def call_raises(node: ast.expr | None, scope: Scope) -> bool:
+    """Return whether an expression calls a function that raises instead of returning."""
     if isinstance(node, ast.Await):
         node = node.value
     if not isinstance(node, ast.Call):
@@ -124,7 +137,8 @@ def _call_raises(node: ast.expr | None, scope: Scope) -> bool:
     return function.name.rpartition(".")[2] in ("exit", "abort", "retry", "reraise")
 
 
-def _catches_database_errors(names: Iterable[str]) -> bool:
+def catches_database_errors(names: Iterable[str]) -> bool:
+    """Return whether any of the exception classes includes database errors."""
     return any(name in _ANY_ERROR or _DATABASE_ERROR.fullmatch(name) for name in names)
 
 

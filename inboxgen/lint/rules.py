@@ -52,26 +52,43 @@ _ADVICE = {
         "leave markers to the generated package; use `purge` to delete old ones",
     ),
     "L109": (
-        "the block also runs for a duplicate, so a redelivery repeats its work",
+        "the code also runs for a duplicate, so a redelivery repeats its work",
         "write `with deduplicate_...(session, key) as is_new:`, and put the work under `if is_new:`",
     ),
     "L110": (
         "with `effect: natural`, the handler also runs for a duplicate, and receivers take a new id for a new message",
         "pass a `message_id` that is computed from the incoming message, for example with `uuid.uuid5`",
     ),
+    "L111": (
+        "a coroutine is always true and inserts no marker, so every duplicate counts as new",
+        "write `if await claim_...(session, key):`",
+    ),
+    "L112": (
+        "the commit either fails, or stores the marker without all of the work, so that the retry is skipped",
+        "raise it again, call `session.rollback()` and have the message retried, "
+        "or put `with session.begin_nested():` inside the block that catches it",
+    ),
+}
+# These replace the fixes that name something that a standalone package lacks.
+_STANDALONE_FIXES = {
+    "L101": "write through the session that holds the marker",
+    "L102": "call `flush()` instead of committing, and raise an exception instead of rolling back",
+    "L105": "do it after the commit, for new messages only, if a crash may lose it; "
+    "otherwise use `outbox`, which needs `runtime: copy`",
 }
 
 
 @dataclass(frozen=True)
 class Violation:
-    """A rule that is broken at `site`. `context` leads there from the handler."""
+    """A rule that is broken at `site`. `context` leads there from the handler. `fix` replaces the usual one."""
 
     code: str
     what: str
     site: Site
     context: tuple[Site, ...] = ()
+    fix: str = ""
 
-    def diagnostic(self) -> Diagnostic | None:
+    def diagnostic(self, *, standalone: bool) -> Diagnostic | None:
         """Return the diagnostic, unless a comment silences it at its position or at a call that leads to it."""
         callers = [site for site in self.context if isinstance(site, Caller)]
         if any(site.scope.source.ignores(site.node, self.code) for site in (self.site, *callers)):
@@ -81,11 +98,14 @@ class Violation:
         if callers and callers[0].scope.source is not source:
             what += f" (reached from {callers[0].scope.source.location(callers[0].node)})"
         why, fix = _ADVICE[self.code]
+        if standalone:
+            fix = _STANDALONE_FIXES.get(self.code, fix)
         location = source.location(self.site.node)
-        return Diagnostic(location, self.code, what, why, fix, source.lines[location.line - 1])
+        return Diagnostic(location, self.code, what, why, self.fix or fix, source.lines[location.line - 1])
 
 
-def _at_call(code: str, call: Call, predicate: str) -> Violation:
+def at_call(code: str, call: Call, predicate: str) -> Violation:
+    """Return a violation whose message is the name of the called function, followed by `predicate`."""
     function = call.node.func
     if isinstance(function, ast.Attribute) and function.attr == EXIT:
         name = f"with {_name(function.value)}"
@@ -106,18 +126,18 @@ def check_transactional(calls: Sequence[Call], transaction: Transaction) -> Iter
     """Check the calls that run in the marker's transaction."""
     yield from _other_session_writes(calls, transaction)
     for call in sharing_calls(calls, transaction):
-        yield _at_call("L107", call, "passes the session to a thread or task")
+        yield at_call("L107", call, "passes the session to a thread or task")
     effects = [call for call in calls if effect_of(call)]
     for call in effects:
         if not _has_own_key(call, effects):
-            yield _at_call("L105", call, f"{effect_of(call)} inside the transaction")
+            yield at_call("L105", call, f"{effect_of(call)} inside the transaction")
     for call in calls:
         operation = transaction.operation(call.target)
         if operation and database.has_replaced_scoped_session(call):
             continue
         if operation and database.ends_transaction(call, operation):
             if not transaction.is_scope_exit(call):
-                yield _at_call("L102", call, "ends the inbox's transaction")
+                yield at_call("L102", call, "ends the inbox's transaction")
         elif operation:
             yield from _unsafe_recovery(call, operation, transaction)
 
@@ -132,7 +152,7 @@ def _other_session_writes(calls: Sequence[Call], transaction: Transaction) -> It
             implies_write = operation == "commit" and not is_manager and session.steps not in written
             if implies_write or database.is_write(call, operation):
                 written.add(session.steps)
-                yield _at_call("L101", call, "writes through another session or connection")
+                yield at_call("L101", call, "writes through another session or connection")
 
 
 def _unsafe_recovery(call: Call, operation: str, transaction: Transaction) -> Iterator[Violation]:
@@ -154,7 +174,7 @@ def check_marker_writes(
     for call in calls:
         operation = _any_operation(call, transaction)
         if operation and database.writes_marker(call, operation, tables):
-            yield _at_call("L108", call, "writes to the inbox table")
+            yield at_call("L108", call, "writes to the inbox table")
 
 
 def _any_operation(call: Call, transaction: Transaction) -> str | None:
@@ -230,9 +250,9 @@ def check_natural(calls: Sequence[Call]) -> Iterator[Violation]:
             continue
         message_id = call.keywords.get("message_id") or call.keywords.get("*") or Literal(None)
         if isinstance(message_id, Literal) and message_id.constant is None:
-            yield _at_call("L110", call, "has no `message_id`")
+            yield at_call("L110", call, "has no `message_id`")
         elif message_id.name in _NEW_UUIDS:
-            yield _at_call("L110", call, "has a new `message_id` on every delivery")
+            yield at_call("L110", call, "has a new `message_id` on every delivery")
 
 
 def check_external(calls: Sequence[Call], claim: Value, handler: Site, *, retries: bool) -> Iterator[Violation]:
@@ -242,7 +262,7 @@ def check_external(calls: Sequence[Call], claim: Value, handler: Site, *, retrie
         effect = effect_of(call)
         # Mail servers and most brokers accept no key, which matters only if unknown results are retried.
         if (retries or effect == HTTP) and not _receives_key(call, claim, effects):
-            yield _at_call("L106", call, f"{effect} without `claim.idempotency_key`")
+            yield at_call("L106", call, f"{effect} without `claim.idempotency_key`")
     is_skeleton = all(call.method == "NotApplied" for call in calls)
     if retries and not effects and not is_skeleton and not any(_receives_key(call, claim) for call in calls):
         yield Violation("L106", "the handler has `on_unknown: retry` but never uses `claim.idempotency_key`", handler)

@@ -1,4 +1,4 @@
-"""Find the handlers and `deduplicate_*` blocks in a file, and apply the rules that fit each one."""
+"""Find the handlers, `deduplicate_*` blocks and `claim_*` calls in a file, and apply the rules that fit each one."""
 
 from __future__ import annotations
 
@@ -13,12 +13,12 @@ from pathlib import Path
 from shlex import quote
 
 from inboxgen.diagnostics import Diagnostic, Location
-from inboxgen.lint import rules
+from inboxgen.lint import claims, rules
 from inboxgen.lint.database import Transaction, scoped_registry
 from inboxgen.lint.sources import FunctionNode, Source, Sources, display_path, module_file, unreadable
 from inboxgen.lint.tracer import Tracer
-from inboxgen.lint.values import Call, Class, Function, Instance, Manager, Site, Value
-from inboxgen.model import Batch, Consumer, Dialect, Effect, Inbox, OnUnknown
+from inboxgen.lint.values import GENERATED, Call, Class, Function, Instance, Manager, Site, Value
+from inboxgen.model import Api, Batch, Consumer, Dialect, Effect, Inbox, OnUnknown
 from inboxgen.repository.project import project_folders
 
 _BLOCK = re.compile(r".*inbox>?\.(consumers\.)?deduplicate_\w+")
@@ -44,12 +44,18 @@ class Spec:
         stems = {self.package / "handlers" / consumer.identifier: consumer for consumer in consumers}
         return {module_file(stem) or stem.with_suffix(".py"): consumer for stem, consumer in stems.items()}
 
+    @cached_property
+    def claim_names(self) -> list[str]:
+        """The names of the package's `claim_*` functions."""
+        consumers = self.inbox.consumers if self.inbox.caller_transaction else ()
+        return [f"claim_{consumer.identifier}" for consumer in consumers]
+
 
 class Linter:
     """Collects the diagnostics of several files. Functions that match one of `patterns` count as handlers too.
 
     Attributes:
-        checked: The position of each handler and block that was checked.
+        checked: The position of each handler, block and claim that was checked.
         errors: The files and handlers that could not be checked.
     """
 
@@ -68,7 +74,7 @@ class Linter:
         return sorted(self._found.values())
 
     def check_file(self, path: Path, *, only_blocks: bool = False) -> None:
-        """Check the handlers and blocks in a file."""
+        """Check the handlers, blocks and claims in a file."""
         source = self.sources.read(path)
         if source is None:
             self._report_unreadable(path)
@@ -78,6 +84,8 @@ class Linter:
                 self._check_handlers(source)
             if any("deduplicate_" in line for line in source.lines):
                 self._check_blocks(source)
+            if any(name in line for spec in self._specs for name in spec.claim_names for line in source.lines):
+                self._check_claims(source)
         except RecursionError as error:
             self.errors.add(unreadable(path, error))
 
@@ -97,10 +105,12 @@ class Linter:
         roots = dict.fromkeys(root for folder in folders for root in (folder, folder / "src"))
         return Tracer(self.sources, list(roots), [spec.package for spec in self._specs])
 
-    def _report(self, site: Site, violations: Iterable[rules.Violation]) -> None:
+    def _report(self, site: Site, violations: Iterable[rules.Violation], inboxes: Sequence[Inbox] = ()) -> None:
+        """Record violations, with advice that suits the `inboxes` that the code may belong to. The default is all."""
+        standalone = any(inbox.standalone for inbox in inboxes or [spec.inbox for spec in self._specs])
         self.checked.add(site.scope.source.location(site.node))
         for violation in violations:
-            if diagnostic := violation.diagnostic():
+            if diagnostic := violation.diagnostic(standalone=standalone):
                 self._found.setdefault((diagnostic.location, diagnostic.code), diagnostic)
 
     def _check_handlers(self, source: Source) -> None:
@@ -137,7 +147,7 @@ class Linter:
             # A natural consumer has no marker to commit with. A staged one is already being made external.
             allowed = {Effect.NATURAL: "L101", Effect.EXTERNAL: "L105"}.get(consumer.effect)
             violations = self._violations(tracer.calls, transaction)
-            self._report(_site(function), (violation for violation in violations if violation.code != allowed))
+            self._report(_site(function), (violation for violation in violations if violation.code != allowed), [inbox])
             if consumer.effect is Effect.NATURAL:
                 self._report(_site(function), rules.check_natural(tracer.calls))
 
@@ -151,6 +161,8 @@ class Linter:
         sessions = {parameter.arg: Value() for parameter in parameters if _is_session(parameter)}
         tracer.sessions += sessions.values()
         tracer.run(function, [], {**sessions, "*": Value()})
+        if any(map(self._claimed_inboxes, tracer.calls)):
+            return  # It owns its transaction, so the rules for claims apply.
         transaction = Transaction(tuple(sessions.values()), includes_scoped=True, includes_opened=not sessions)
         self._report(_site(function), self._violations(tracer.calls, transaction))
 
@@ -188,14 +200,38 @@ class Linter:
                 for call in calls
                 if block in call.context
             ]
-            session = opening.keywords.get("session") or opening.inputs[0]
-            transaction = Transaction(
-                (scoped_registry(session) or session,),
-                includes_scoped=session.name.startswith("?"),
-                survives_errors=survives_errors,
-            )
+            transaction = replace(_caller_transaction(opening), survives_errors=survives_errors)
             self._report(block, self._violations(inside, transaction))
             self._report(block, rules.check_tests_is_new(inside, transaction, block))
+
+    def _check_claims(self, source: Source) -> None:
+        tracer = self._tracer(source)
+        tracer.execute(source.tree.body, tracer.module_scope(source))
+        self._check_traced_claims(tracer)
+        for node, owner in _functions(source.tree):
+            tracer = self._tracer(source)
+            tracer.run(_function(tracer, source, node, owner), [], {"*": Value()})
+            self._check_traced_claims(tracer)
+
+    def _claimed_inboxes(self, call: Call) -> list[Inbox]:
+        """Return the inboxes whose `claim_*` function this may be a call of."""
+        if call.target.steps[0] != GENERATED or not call.inputs:
+            return []
+        return [spec.inbox for spec in self._specs if call.method in spec.claim_names]
+
+    def _check_traced_claims(self, tracer: Tracer) -> None:
+        for call in tracer.calls:
+            if inboxes := self._claimed_inboxes(call):
+                is_async = all(inbox.api is Api.ASYNC for inbox in inboxes)
+                self._report(call.site, claims.check_result(call, is_async=is_async), inboxes)
+                violations = claims.check_until_commit(call, tracer, _caller_transaction(call), self._tables)
+                self._report(call.site, violations, inboxes)
+
+
+def _caller_transaction(call: Call) -> Transaction:
+    """Return the transaction of the session that is passed to `deduplicate_*` or `claim_*`."""
+    session = call.keywords.get("session") or call.inputs[0]
+    return Transaction((scoped_registry(session) or session,), includes_scoped=session.name.startswith("?"))
 
 
 def _unresolved_handler(source: Source, name: str) -> Iterator[Diagnostic]:

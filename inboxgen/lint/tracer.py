@@ -61,6 +61,7 @@ class Tracer:
 
     def __init__(self, sources: Sources, roots: Sequence[Path], packages: Sequence[Path]) -> None:
         self.calls: list[Call] = []
+        self.callees: dict[Caller, Scope] = {}  # The scope of each call that was followed.
         self.sessions: list[Value] = []  # These are known not to be None.
         self._sources = sources
         self._roots = roots
@@ -217,13 +218,17 @@ class Tracer:
         yield
         self._context = outer
 
-    def run(self, function: Function, arguments: list[Value], keywords: dict[str, Value]) -> Value:
+    def run(
+        self, function: Function, arguments: list[Value], keywords: dict[str, Value], caller: Caller | None = None
+    ) -> Value:
         """Trace a function's body, and return what it returns or yields. The keyword `*` stands for unpacked values."""
         node = function.node
         if node in self._running or len(self._running) >= MAX_CALL_DEPTH:
             return Value(inputs=[*arguments, *keywords.values()])
         self._running.append(node)
         scope = Scope(function.scope.source, function.scope, node)
+        if caller:
+            self.callees[caller] = scope
         self._bind(function, scope, arguments, keywords)
         if isinstance(node, ast.Lambda):
             scope.results.append(self._evaluate(node.body, scope))
@@ -283,8 +288,9 @@ class Tracer:
         if isinstance(target, Function):
             self._visits[call.node, target.node] += 1
             if self._visits[call.node, target.node] <= MAX_VISITS_PER_CALL:
-                with self._inside(Caller(call.node, call.scope)):
-                    return self.run(target, call.arguments, call.keywords)
+                caller = Caller(call.node, call.scope)
+                with self._inside(caller):
+                    return self.run(target, call.arguments, call.keywords, caller)
         elif isinstance(target, Class):
             return self._instantiate(target, call)
         elif call.arguments and target.name in _THREAD_RUNNERS:
@@ -332,6 +338,11 @@ class Tracer:
         return instance
 
     # Expressions
+
+    def peek(self, node: ast.expr, scope: Scope) -> Value:
+        """Return the value of an expression, without recording its calls."""
+        with self.unrecorded():
+            return self._evaluate(node, scope)
 
     def _evaluate_all(self, nodes: Iterable[ast.AST], scope: Scope) -> list[Value]:
         return [self._evaluate(node, scope) for node in nodes if isinstance(node, ast.expr)]

@@ -1,0 +1,189 @@
+"""Check a `claim_*` call, and the code between it and its commit."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+
+from inboxgen.lint import database, recovery, rules
+from inboxgen.lint.database import Transaction
+from inboxgen.lint.flow import Flow, Step, reachable
+from inboxgen.lint.rules import Violation, at_call
+from inboxgen.lint.tracer import Tracer
+from inboxgen.lint.values import EXIT, Call, Caller, Class, Function, Manager, Scope, Site, ancestry
+
+_TEST_RESULT = "write `if claim_...(session, key):`, and put the work under it"
+
+
+def check_result(claim: Call, *, is_async: bool) -> Iterator[Violation]:
+    """Check that a claim is awaited if it must be, and that its result is used."""
+    enclosing = claim.scope.function or claim.scope.source.tree
+    parents = {child: parent for parent in ast.walk(enclosing) for child in ast.iter_child_nodes(parent)}
+    is_awaited = isinstance(parents[claim.node], ast.Await)
+    users = _users(parents[claim.node] if is_awaited else claim.node, parents)
+    is_only_tested = all(isinstance(user, ast.If | ast.UnaryOp | ast.Assert | ast.Compare) for user in users)
+    if is_async and not is_awaited and is_only_tested:
+        yield at_call("L111", claim, "is not awaited")
+    elif not users:
+        yield replace(at_call("L109", claim, "has a result that is never used"), fix=_TEST_RESULT)
+
+
+def _users(result: ast.AST, parents: dict[ast.AST, ast.AST]) -> list[ast.AST]:
+    """Return the nodes that use an expression's result, directly or through a local variable."""
+    match parent := parents[result]:
+        case ast.Expr():
+            return []
+        case ast.BoolOp():
+            return _users(parent, parents) or [parent]
+        case ast.Assign(targets=[ast.Name(id=name)]) | ast.AnnAssign(target=ast.Name(id=name)):
+            return _variable_users(name, parents)
+        case ast.NamedExpr():
+            return [*_users(parent, parents), *_variable_users(parent.target.id, parents)]
+    return [parent]
+
+
+def _variable_users(name: str, parents: dict[ast.AST, ast.AST]) -> list[ast.AST]:
+    users = []
+    for node, parent in parents.items():
+        if isinstance(node, ast.Name) and node.id == name and isinstance(node.ctx, ast.Load):
+            users.append(parents[parent] if isinstance(parent, ast.BoolOp) else parent)
+        elif isinstance(node, ast.Global | ast.Nonlocal) and name in node.names:
+            users.append(node)
+    return users
+
+
+def check_until_commit(
+    claim: Call, tracer: Tracer, transaction: Transaction, tables: Collection[str]
+) -> Iterator[Violation]:
+    """Check the calls that run after a claim and before its commit."""
+    paths = _Paths(claim, tracer, transaction, is_new=True)
+    calls = paths.calls_before_commit()
+    # A retry around the claim repeats the claim too.
+    inside = [replace(call, context=_inner_context(call, claim)) for call in calls]
+    # Unlike in a block, the application may catch an error here, provided that it then does not commit.
+    yield from (found for found in rules.check_transactional(inside, transaction) if found.code != "L104")
+    yield from rules.check_marker_writes(inside, transaction, tables)
+    for call in (claim, *calls):
+        for catcher in paths.committing_catchers(call):
+            yield Violation("L112", "a caught error reaches the commit without a rollback", catcher, call.context)
+    if _Paths(claim, tracer, transaction, is_new=False).commits_untested_write():
+        yield replace(at_call("L109", claim, "is followed by a write before its result is tested"), fix=_TEST_RESULT)
+
+
+def _inner_context(call: Call, claim: Call) -> tuple[Site, ...]:
+    return tuple(site for site in call.context if isinstance(site, Caller) or site not in claim.context)
+
+
+class _Paths:
+    """The paths that follow a claim whose result is `is_new`."""
+
+    def __init__(self, claim: Call, tracer: Tracer, transaction: Transaction, *, is_new: bool) -> None:
+        root = next((site.scope for site in claim.context if isinstance(site, Caller)), claim.scope)
+        self._claim = claim
+        self._calls = tracer.calls
+        self._transaction = transaction
+        self._flow = Flow(tracer, root, {claim.site.value: is_new})
+        self._starts = [step for step in self._flow.calls if step.call is claim]
+        self._ends = {step for step in self._flow.calls if step.call and self._may_end(step.call)}
+        self._commits = {step for step in self._ends if step.call and self._is_commit(step.call)}
+        if _has_committing_dependency(root, tracer, transaction):
+            self._commits.add(self._flow.end)
+
+    def _may_end(self, call: Call) -> bool:
+        if operation := self._transaction.operation(call.target):
+            return database.ends_transaction(call, operation) or operation in ("begin().commit", "begin().rollback")
+        if self._transaction.other_session(call.target) or database.joined_operation(call.target):
+            return False
+        # An unknown object, such as a unit of work, may wrap the session.
+        return "commit" in call.method.removeprefix("after_commit") or "rollback" in call.method
+
+    def _is_commit(self, call: Call) -> bool:
+        is_own = self._transaction.operation(call.target) is not None
+        is_service = database.has_replaced_scoped_session(call)
+        return is_own and not is_service and call.target.name.endswith((".commit", f".begin().{EXIT}"))
+
+    def _is_write(self, call: Call) -> bool:
+        operation = self._transaction.operation(call.target) or ""
+        return database.is_write(call, operation) or database.changes_loaded_row(operation)
+
+    def _until_end(self, *starts: Step) -> set[Step]:
+        return reachable(starts, self._ends.__contains__)
+
+    def _always_commits(self, start: Step, excluded: Collection[Step] = ()) -> bool:
+        """Return whether every path commits. If one does not, a flag may select it whenever it is needed."""
+        steps = reachable([start], lambda step: step in self._ends or step in excluded)
+        last_steps = {step for step in steps if step in self._ends or not step.successors}
+        return bool(last_steps) and last_steps <= self._commits
+
+    def calls_before_commit(self) -> list[Call]:
+        """Return the calls that lead to the commit, without those that can also run after the transaction."""
+        steps = self._until_end(*self._starts)
+        later = reachable(steps & self._ends, self._starts.__contains__)
+        pending = (step for step in steps - later if step.call and self._until_end(step) & self._commits)
+        identities = {id(step.call) for step in pending}
+        return [call for call in self._calls if id(call) in identities and call is not self._claim]
+
+    def commits_untested_write(self) -> bool:
+        """Return whether a write is committed that comes before the first use of the claim's variable."""
+        result = self._claim.site.value
+        steps = reachable(self._starts, lambda step: step in self._ends or step.reads is result or step.is_branch)
+        if not any(step.reads is result for step in steps):
+            return False
+        return any(
+            (self._is_write(step.call) or database.registers_callback(step.call)) and self._always_commits(step)
+            for step in steps
+            if step.call
+        )
+
+    def committing_catchers(self, call: Call) -> Iterator[Site]:
+        """Yield the `except` clauses and `suppress` blocks that cut the work at `call` short, and then commit."""
+        # In a loop over messages, the next message's commit includes what this one left.
+        loop_ends = [end for loop, end in self._flow.loop_ends.items() if loop in self._claim.context]
+        for site in recovery.enclosing(call):
+            catchers = recovery.catchers(site)
+            if isinstance(site, Manager) and not catchers and site in self._claim.context:
+                return  # A context manager around the claim probably rolls back.
+            for catcher, errors in catchers.items():
+                start = self._flow.after_error[catcher]
+                commits = self._always_commits(start) or self._always_commits(start, loop_ends)
+                if commits and self._loses_work(call, catcher, errors):
+                    yield catcher
+            steps = self._until_end(*(self._flow.after_error[catcher] for catcher in catchers))
+            if (steps & self._ends) - self._commits:
+                return  # The error may be raised again after a rollback.
+
+    def _loses_work(self, call: Call, catcher: Site, errors: set[str]) -> bool:
+        if recovery.catches_database_errors(errors):
+            is_opaque = not isinstance(call.target, Function | Class)
+            takes_session = is_opaque and any(self._transaction.operation(given) == "" for given in call.inputs)
+            operation = self._transaction.operation(call.target) or ""
+            return takes_session or database.reaches_server(operation) or self._is_write(call)
+        # A clause for a missing row, or one that writes something else, is an ordinary branch of the work.
+        if any(name.endswith("NoResultFound") for name in errors):
+            return False
+        nodes = set(ast.walk(catcher.node)) if isinstance(catcher.node, ast.ExceptHandler) else set()
+        writes = filter(self._is_write, self._calls)
+        has_write = any(site.node in nodes for write in writes for site in (write.site, *write.context))
+        has_assignment = any(isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) for node in nodes)
+        return self._is_write(call) and not (has_write or has_assignment)
+
+
+def _has_committing_dependency(scope: Scope, tracer: Tracer, transaction: Transaction) -> bool:
+    """Return whether the session is a parameter with FastAPI's `Depends`, whose generator commits it."""
+    if not (scope.function and scope.parent):
+        return False
+    signature = scope.function.args
+    declarations = [
+        *zip(reversed(signature.args), reversed(signature.defaults), strict=False),
+        *zip(signature.kwonlyargs, signature.kw_defaults, strict=True),
+        *((parameter, parameter.annotation) for parameter in (*signature.args, *signature.kwonlyargs)),
+    ]
+    for parameter, declaration in declarations:
+        if declaration and scope.variables.get(parameter.arg) in transaction.sessions:
+            for value in ancestry(tracer.peek(declaration, scope.parent)):
+                dependency = value.inputs[1] if value.name == "fastapi.Depends()" and value.inputs[1:] else None
+                if isinstance(dependency, Function):
+                    before, _, after = ast.unparse(dependency.node).rpartition("yield ")
+                    return bool(before) and (".begin()" in before or ".commit()" in after)
+    return False
