@@ -157,18 +157,12 @@ def _seed_steps(inbox: Inbox, plan: Plan) -> list[str]:
 
 def _purge_script_steps(plan: Plan) -> list[str]:
     """Describe what to do about an installed `purge.sql`, which keeps its old rules."""
-    scripts = [step for step in plan.changes if step.path.endswith("/purge.sql")]
-    actions = {step.action for step in scripts if _without_commands(step.old) != _without_commands(step.new)}
+    actions = {step.action for step in plan.changes if step.path.endswith("/purge.sql")}
     if Action.UPDATE in actions:
         return ["purge.sql has changed: if you installed it, reinstall it before it runs again"]
     if Action.DELETE in actions:
         return ["if you installed a purge.sql that this run deleted, remove its job: it would keep deleting markers"]
     return []
-
-
-def _without_commands(script: str | None) -> str:
-    """Remove the commands that a script's comments name, which depend on `runtime` and `transaction`."""
-    return re.sub(r"(?m)^(--.*?)`.*?`", r"\1", script or "")
 
 
 def _is_new(identifier: str, handlers: list[str]) -> bool:
