@@ -8,7 +8,8 @@ from pathlib import Path
 from inboxgen.model import Inbox
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.syntax import parse_or_empty
-from inboxgen.spec import could_be_standalone, from_normal_form
+from inboxgen.spec import could_be_standalone
+from inboxgen.spec.normal import from_normal_form
 
 _SUGGESTION = (
     "note: with `runtime: none`, this spec gives a much smaller package, which has fewer guards: "
@@ -23,8 +24,10 @@ def standalone_note(inbox: Inbox, plan: Plan) -> str:
     """Return the note for this run, or an empty string."""
     if not (plan.before and plan.before.spec):
         return _SUGGESTION if could_be_standalone(Path(plan.spec)) else ""
+    if not inbox.standalone:
+        return ""
     previous = from_normal_form(plan.before.spec)
-    if previous.standalone or not inbox.standalone:
+    if previous.standalone:
         return ""
     losses = []
     for file, module in (("__init__.py", previous.module), ("models.py", f"{previous.module}.models")):

@@ -25,7 +25,11 @@ LETTER_CLASSES = {"DeadLetter", "Delivery", "Failure", "PastFailures", "Undecoda
 OUTBOX_CLASSES = {"messages", "outbox", "publish", "publisher", "sender"}
 """Additional reserved message names when the spec has an `outbox`."""
 
-STANDALONE_CLASSES = {"Purged"}
+STANDALONE_CLASSES = {
+    "NoReturn", "Purged", "SessionTransaction", "SessionTransactionOrigin", "WeakKeyDictionary", "async_scoped_session",
+    "builtins", "column_types", "event", "exc", "handlers", "hashlib", "messages", "models", "payloads", "postgresql",
+    "purge", "re", "sa", "scoped_session", "sqlite", "sys", "timedelta", "walk_tb",
+}  # fmt: skip
 """Additional reserved message names with `runtime: none`, whose only module imports the messages."""
 
 TYPES = {"Any", "Decimal", "Reference", "UUID", "bool", "bytes", "int", "str"}

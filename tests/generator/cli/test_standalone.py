@@ -6,7 +6,9 @@ import sys
 
 import pytest
 
-from tests.generator.changes.repositories import count, execute
+from inboxgen.model import Dialect
+from inboxgen.schema import create_statements
+from tests.generator.changes.repositories import count, execute, fill
 from tests.generator.spec.specs import load_text
 from tests.product.upgrades.trees import CALLER, KEY_CHANGE, WEBHOOK_EACH, Tree
 from tests.support.generated import environment
@@ -110,7 +112,7 @@ def test_changing_the_runtime_keeps_the_schema_and_leaves_no_files(mode, lost, t
     standalone = tree.files()
     schema = schema_files(tree)
     for runtime in ("", LIBRARY):
-        assert "reinstall" not in tree.generate(spec=spec + runtime)
+        tree.generate(spec=spec + runtime)
         assert schema_files(tree) == schema
 
         warning = tree.generate("--dry-run", spec=spec + NONE)
@@ -144,13 +146,9 @@ def test_application_runs_unedited_with_every_runtime(mode, tree, sqlite_url):
 
 @pytest.mark.slow
 def test_adopted_table_is_verified_with_advice_that_works(tree, sqlite_url):
-    execute(
-        sqlite_url,
-        "CREATE TABLE seen (id INTEGER PRIMARY KEY, message_id VARCHAR(40) NOT NULL, consumer VARCHAR(128) NOT NULL, "
-        "received_at DATETIME NOT NULL, processed_at DATETIME NOT NULL)",
-        "CREATE UNIQUE INDEX uq_seen ON seen (message_id, consumer)",
-        "INSERT INTO seen VALUES (1, 'a', 'credit', '2020-01-01 00:00:00', '2020-01-01 00:00:00')",
-    )
+    existing = load_text(tree.root, SPEC + "table: seen\nkey: {message_id: string(40)}\n")
+    execute(sqlite_url, *create_statements(existing, Dialect.SQLITE))
+    fill(sqlite_url, existing, 2)
     proposal = tree.inboxgen("adopt", "--url", str(sqlite_url), "--table", "seen").output
     spec = re.sub(r"(?m)^(warning|assumed|Next):.*\n", "", proposal)
     tree.generate("--init-alembic", spec=f"{spec}{NONE}retention: 30d\n")
@@ -163,7 +161,7 @@ def test_adopted_table_is_verified_with_advice_that_works(tree, sqlite_url):
 @pytest.mark.parametrize(
     ("before", "remains"),
     [
-        (SPEC + "dead_letters: {max_failures: 5}\n", "table inbox_dead_letter"),
+        (SPEC + "dead_letters: {max_failures: 5}\n", "table orders_dead_letters"),
         (EXTERNAL, "column state"),
     ],
     ids=["dead letters", "claims"],

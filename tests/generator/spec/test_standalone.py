@@ -24,7 +24,7 @@ MESSAGES = "messages: {Paid: {order: int, version: int}}\n"
         ("sessions", "app: {metadata: 'shop:metadata', sessions: 'shop:sessions'}"),
         ("partition", "table: {partition: {by: message_id}}"),
         ("schema: per-tenant", "table: {schema: per-tenant}"),
-        ("effect", "consumers: {credit: {effect: natural}}"),
+        ("effect", "consumers: {credit: {effect: natural}, email: {}}"),
         ("effect", "consumers: {credit: {effect: external}}"),
         ("fast_path", "consumers: {credit: {fast_path: true}}"),
         ("batch", "consumers: {credit: {batch: each}}"),

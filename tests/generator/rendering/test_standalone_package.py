@@ -1,0 +1,130 @@
+"""What a standalone package promises about its source and its interface."""
+
+import ast
+import re
+import subprocess
+import sys
+from importlib import import_module
+
+import pytest
+
+from inboxgen.spec.reserved import CLASSES, STANDALONE_CLASSES
+from tests.product.upgrades.interface import breaks, of_package
+from tests.support.generated import environment, generated, package_sources
+
+NONE = "runtime: none\n"
+CALLER = "transaction: caller\nconsumers: [credit]\n"
+MANAGED = "messages: {Paid: {amount: int, receipt: reference}}\nconsumers: {credit: {handles: Paid}}\n"
+ALL_DIALECTS = """
+inbox: orders
+dialects: [postgresql, mssql, sqlite, mysql, mariadb]
+key: {event_id: uuid, text: string(40), code: ascii(8), data: bytes(8), number: bigint, content: digest}
+retention: 30d
+"""
+SPECS = {
+    "caller": ALL_DIALECTS + CALLER,
+    "managed": ALL_DIALECTS + MANAGED,
+    "async caller": f"{ALL_DIALECTS}{CALLER}api: async\n",
+    "async managed": f"{ALL_DIALECTS}{MANAGED}api: async\n",
+}
+WORDS = {
+    "postgresql": "postgres|psycopg|asyncpg|pg8000",
+    "mssql": "mssql|sql server|odbc",
+    "sqlite": "sqlite",
+    "mysql": "mysql|mariadb|innodb",
+}
+# Prints the target of each listener that the packages register, other than on their own tables.
+IMPORT_PACKAGES = """
+import importlib, sys
+import sqlalchemy.ext.asyncio
+from sqlalchemy import Table, event
+
+listen = event.listen
+def record(target, *arguments, **options):
+    module = sys._getframe(1).f_globals["__name__"]
+    if module.startswith(("sqlalchemy.event.api", *sys.argv[1:])) and not isinstance(target, Table):
+        if module != "sqlalchemy.event.api" or not arguments[1].__module__.startswith("sqlalchemy"):
+            print(target, arguments[0])
+    listen(target, *arguments, **options)
+event.listen = event.api.listen = record
+for name in sys.argv[1:]:
+    importlib.import_module(name)
+"""
+
+
+@pytest.fixture(params=SPECS)
+def spec(request):
+    return SPECS[request.param]
+
+
+def nodes_of(spec):
+    return [node for text in package_sources(spec + NONE).values() for node in ast.walk(ast.parse(text))]
+
+
+def public_definitions(source):
+    names = set()
+    for statement in ast.parse(source).body:
+        match statement:
+            case ast.ClassDef(name=name) | ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name):
+                names.add(name)
+            case ast.Assign(targets=[ast.Name(id=name)]) | ast.AnnAssign(target=ast.Name(id=name)):
+                names.add(name)
+    return {name for name in names if not name.startswith("_")}
+
+
+def test_imports_only_sqlalchemy_and_the_standard_library(spec):
+    nodes = nodes_of(spec)
+    modules = {alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names}
+    modules |= {node.module for node in nodes if isinstance(node, ast.ImportFrom) and not node.level}
+    assert {module.partition(".")[0] for module in modules} - sys.stdlib_module_names == {"sqlalchemy"}
+    assert [path for path in package_sources(spec + NONE) if "_core" in path] == []
+
+
+def test_uses_no_private_name_of_another_module(spec):
+    names = []
+    for node in nodes_of(spec):
+        match node:
+            case ast.Attribute(value=ast.Name(id="self")):
+                pass
+            case ast.Attribute(attr=name) | ast.alias(name=name) | ast.ImportFrom(module=str(name)):
+                names += name.split(".")
+            case ast.Call(func=ast.Name(id="getattr" | "hasattr"), args=[_, ast.Constant(value=name), *_]):
+                names.append(name)
+    assert [name for name in names if name.startswith("_") and not name.endswith("__")] == []
+
+
+def test_runtime_has_every_module_name_and_signature(spec):
+    copy = generated(spec)
+    interface = of_package(generated(spec + NONE))
+    # The runtime's result has further fields, so applications must read `rows` by name.
+    interface.pop("Purged is a tuple of 1", None)
+    assert breaks(interface, of_package(copy)) == []
+    for path, source in package_sources(spec + NONE).items():
+        name = f"{copy.__name__}/{path}".removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+        assert public_definitions(source) - set(dir(import_module(name))) == set(), path
+
+
+def test_message_cannot_shadow_a_name_of_the_module():
+    names = {name for spec in SPECS.values() for name in vars(generated(spec + NONE))}
+    fixed = {name for name in names if not name.startswith("_") and "credit" not in name} - {"Paid"}
+    assert sorted(fixed - CLASSES - STANDALONE_CLASSES) == []
+
+
+@pytest.mark.slow
+def test_import_registers_no_process_wide_listener():
+    def listeners(*specs):
+        command = [sys.executable, "-c", IMPORT_PACKAGES, *(generated(spec).__name__ for spec in specs)]
+        return subprocess.check_output(command, env=environment(), text=True)
+
+    assert listeners(*(spec + NONE for spec in SPECS.values())) == ""
+    assert listeners(SPECS["managed"]) != ""
+
+
+@pytest.mark.parametrize("mode", [CALLER, MANAGED], ids=["caller", "managed"])
+@pytest.mark.parametrize("dialect", WORDS)
+def test_has_no_code_for_other_dialects(dialect, mode):
+    sources = package_sources(f"inbox: orders\ndialects: [{dialect}]\nretention: 30d\n{mode}{NONE}")
+    others = re.compile("|".join(words for name, words in WORDS.items() if name != dialect), re.IGNORECASE)
+    # A comment may compare one database with another.
+    code = re.sub(r'(?s:""".*?""")|# .*', "", "".join(sources.values()))
+    assert [line for line in code.splitlines() if others.search(line)] == []
