@@ -1,6 +1,7 @@
 """A standalone package has the runtime's tables and revisions, and Alembic finds no difference from its model."""
 
 import re
+from importlib import import_module
 
 import pytest
 import sqlalchemy as sa
@@ -9,22 +10,22 @@ from alembic.operations import Operations
 
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import DRIVERS, url_of
-from tests.generator.changes.repositories import Repository
+from tests.generator.changes.repositories import Repository, execute
 from tests.generator.changes.test_adoption import SPEC as ADOPTED
 from tests.generator.changes.test_upgrade import SILENT, up
 from tests.runtime.standalone.test_keys import ALL_TYPES, SERVERS
-from tests.support.generated import generated
+from tests.support.generated import generated, packages_folder
 
 STANDALONE = "runtime: none\n"
-RENAMED = f"""\
+RENAMED = """\
 inbox: orders
-key: {ALL_TYPES}
 consumers: [credit]
 retention: 30d
-names: {{consumer: Handler, received_at: order, processed_at: done at, dedup_key: Once}}
+names: {consumer: Handler, received_at: order, processed_at: done at, dedup_key: Once}
 """
 SPECS = {
-    "mixed": f"{RENAMED}{SERVERS}\nuniqueness: alternate-key\n",
+    "mixed": f"{RENAMED}{SERVERS}\nkey: {ALL_TYPES}\n",
+    "alternate key": f"{RENAMED}{SERVERS}\nkey: cloudevents\nuniqueness: alternate-key\n",
     "schema": f"{RENAMED}dialects: [postgresql, mssql]\ntable: {{schema: Messaging}}\n",
 }
 
@@ -34,12 +35,16 @@ def compare_server_defaults(repository):
     env.write_text(env.read_text().replace("target_metadata=", "compare_server_default=True, target_metadata="))
 
 
-@pytest.mark.parametrize(("name", "servers"), [("mixed", DRIVERS), ("schema", ["postgresql"])])
+@pytest.mark.parametrize(
+    ("name", "servers"), [("mixed", DRIVERS), ("alternate key", DRIVERS), ("schema", ["postgresql"])]
+)
 def test_alembic_check_is_silent(request, tmp_path, name, servers):
     repository = Repository(tmp_path)
     answer = repository.new(SPECS[name] + STANDALONE, "--init-alembic")
     assert answer.code == 0, answer.output
     compare_server_defaults(repository)
+    if name == "schema":
+        execute(url_of(request, "postgresql"), 'CREATE SCHEMA "Messaging"')
     for server in servers:
         assert SILENT in up(repository, url_of(request, server), "upgrade head", "check")
 
@@ -79,3 +84,13 @@ def test_with_inbox_keeps_the_naming_convention(capsys):
     context = MigrationContext.configure(dialect_name="postgresql", opts=options)
     Operations(context).create_unique_constraint(None, "users", ["email"])
     assert "one_email" in capsys.readouterr().out
+
+
+def test_with_inbox_lists_the_applications_metadata_once():
+    convention = {"ix": "x%(constraint_name)s"}
+    source = f'import sqlalchemy as sa\nmetadata = sa.MetaData("shop", naming_convention={convention})'
+    (packages_folder() / "standalone_shop.py").write_text(source)
+    package = generated(f"{RENAMED}dialects: [postgresql]\napp: {{metadata: 'standalone_shop:metadata'}}\n{STANDALONE}")
+    yours = import_module("standalone_shop").metadata
+    assert package.models.with_inbox(yours) == [yours]
+    assert [index.name for index in yours.tables["inbox"].indexes if index.unique] == ["Once"]
