@@ -44,9 +44,9 @@ def test_wide_table_is_adopted_and_autogenerate_leaves_it_alone(url, runtime, in
     env.write_text(env.read_text().replace("target_metadata=", "compare_server_default=True, target_metadata="))
     assert SILENT in up(repository, url, "upgrade head", "check")
     package = generated(spec)
-    monkeypatch.setattr(f"{package.__name__}.handlers.shop_credit.handle", lambda *_: None)
+    monkeypatch.setattr(f"{package.__name__}.handlers.credit.handle", lambda *_: None)
     keys = [package.MessageKey(message_id=key) for key in ("m1", "M1", "M1")]
-    outcomes = [package.consume_shop_credit(sessions_for(url), key, {}).outcome.name for key in keys]
+    outcomes = [package.consume_credit(sessions_for(url), key, {}).outcome.name for key in keys]
     assert outcomes == ["DUPLICATE", "PROCESSED", "DUPLICATE"]
 
 

@@ -17,6 +17,7 @@ from tests.runtime.standalone.test_keys import ALL_TYPES, SERVERS
 from tests.support.generated import generated, packages_folder
 
 STANDALONE = "runtime: none\n"
+REVISION_ID = re.compile(r"\b[0-9a-f]{12}(?![0-9a-f])")
 RENAMED = """\
 inbox: orders
 consumers: [credit]
@@ -57,7 +58,12 @@ def schema_files(root, specs):
     for spec in later:
         answers += [repository.new(spec), repository.new(spec, "--settled")]
     assert all(answer.code == 0 for answer in answers), answers
-    return {path: text for path, text in repository.files().items() if re.search(r"versions/|schema\.sql", path)}
+    # A revision's id is a hash of the whole spec, so it is the one difference.
+    return {
+        REVISION_ID.sub("ID", path): REVISION_ID.sub("ID", text)
+        for path, text in repository.files().items()
+        if "versions/" in path or path.endswith("schema.sql")
+    }
 
 
 @pytest.mark.parametrize(
