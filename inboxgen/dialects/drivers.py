@@ -93,7 +93,8 @@ def minimum_sqlalchemy(inbox: Inbox) -> str:
     if drivers_for(Dialect.MSSQL, inbox.drivers) == ("mssql-python",):
         return SQLALCHEMY_FOR_MSSQL_PYTHON
     drivers = [name for name in inbox.drivers if name in DRIVERS_FOR_OLDEST_SQLALCHEMY]
-    if inbox.caller_transaction or not all(drivers_for(dialect, drivers) for dialect in inbox.dialects):
+    has_blocks = inbox.caller_transaction and not inbox.standalone
+    if has_blocks or not all(drivers_for(dialect, drivers) for dialect in inbox.dialects):
         return SQLALCHEMY_FOR_ALL_DRIVERS
     return OLDEST_SQLALCHEMY
 

@@ -13,6 +13,7 @@ from inboxgen.dialects.layout import wrap
 from inboxgen.dialects.steps import Steps
 from inboxgen.model import Dialect, FileKind, Inbox, Kind, RenderedFile
 from inboxgen.schema import create_statements
+from inboxgen.targets.sql.standalone import standalone_statements
 from inboxgen.targets.sql.statements import runtime_statements
 
 _LINE_LENGTH = 120
@@ -122,8 +123,11 @@ def _statements_script(inbox: Inbox, dialect: Dialect) -> str:
         "when": "if no marker is inserted" if dialect is Dialect.MARIADB else "after the claim",
     }
     parts = [f"-- Statements that the inbox {inbox.name} executes on {database.title}"]
-    for name, sql in runtime_statements(inbox, dialect).items():
-        parts.append(f"{comment(_STATEMENT_COMMENTS[name].format(**placeholders))}\n{sql};")
+    if inbox.standalone:
+        parts += [f"{comment(text)}\n{sql};" for text, sql in standalone_statements(inbox, dialect).items()]
+    else:
+        for name, sql in runtime_statements(inbox, dialect).items():
+            parts.append(f"{comment(_STATEMENT_COMMENTS[name].format(**placeholders))}\n{sql};")
     return _paragraphs(*parts) + "\n"
 
 

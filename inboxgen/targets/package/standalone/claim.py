@@ -5,12 +5,19 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from inboxgen.dialects import databases_of
-from inboxgen.dialects.drivers import DRIVERS
+from inboxgen.dialects.drivers import (
+    DRIVERS,
+    SQLALCHEMY_FOR_ALL_DRIVERS,
+    TransactionCheck,
+    drivers_checked_by,
+    drivers_for,
+)
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
 from inboxgen.runtime.databases.mssql import SQLServer
 from inboxgen.runtime.databases.mysql import MySQL
 from inboxgen.runtime.databases.postgresql import PostgreSQL
 from inboxgen.runtime.databases.sqlite import SQLite
+from inboxgen.targets.sql.standalone import XACT_ABORT
 
 _CLOCKS = {name: database.clock for database in (PostgreSQL, SQLite, MySQL, SQLServer) for name in database.names}
 # How to read the autocommit setting from `driver`, where the pool's connection has no such attribute.
@@ -26,6 +33,8 @@ class ClaimContext:
     """What differs between the spec's databases and drivers."""
 
     inbox: Inbox
+    sqlalchemy: str = SQLALCHEMY_FOR_ALL_DRIVERS
+    xact_abort: str = XACT_ABORT
 
     @property
     def clocks(self) -> dict[str, str]:
@@ -46,6 +55,26 @@ class ClaimContext:
     def watches_statements(self) -> bool:
         """Whether a database continues its transaction after a failed statement."""
         return self.inbox.dialects != (Dialect.POSTGRESQL,)
+
+    @property
+    def rollbacks(self) -> tuple[str, ...]:
+        """How the statements start that roll back a savepoint or a two-phase transaction."""
+        starts = ["ROLLBACK TO"] if self.has_mysql or Dialect.SQLITE in self.inbox.dialects else []
+        if self.has_mysql:
+            starts.append("XA END")
+        if Dialect.MSSQL in self.inbox.dialects:
+            starts.append("ROLLBACK TRANSACTION ")
+        return tuple(starts)
+
+    @property
+    def status_drivers(self) -> tuple[str, ...]:
+        """The PostgreSQL drivers that report an aborted transaction."""
+        return drivers_checked_by(TransactionCheck.STATUS, self.inbox.drivers)
+
+    @property
+    def probing_drivers(self) -> tuple[str, ...]:
+        """The PostgreSQL drivers that need a statement to detect one."""
+        return drivers_checked_by(TransactionCheck.SAVEPOINT, drivers_for(Dialect.POSTGRESQL, self.inbox.drivers))
 
     @property
     def drivers(self) -> tuple[str, ...]:

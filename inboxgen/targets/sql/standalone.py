@@ -1,0 +1,41 @@
+"""The statements of a delivery with `runtime: none`, for `statements.sql`. Tests compare them with what is sent."""
+
+from __future__ import annotations
+
+import sqlalchemy as sa
+
+from inboxgen.dialects.drivers import TransactionCheck, drivers_checked_by, drivers_for
+from inboxgen.model import Dialect, Inbox
+from inboxgen.targets.sql.compiler import readable_sql
+from inboxgen.targets.sql.runtime_objects import build_inbox
+
+XACT_ABORT = "SELECT @@OPTIONS & 16384"
+
+
+def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
+    """Return each statement's SQL by its comment."""
+    core = build_inbox(inbox, dialect)
+    table, names = core.table, inbox.table
+    database = core.backends[dialect].database
+    key = [table.c[name] for name in inbox.dedup_columns]
+    fields = {column.column: column.field for column in inbox.key} | {names.consumer: "consumer"}
+
+    insert = sa.insert(table).returning(table.c[names.id]) if dialect is Dialect.MSSQL else database.insert(table, key)
+    insert = insert.values({names.received_at: database.now(), names.processed_at: database.now()}).inline()
+    claim = readable_sql(insert, dialect, fields, inbox.dedup_columns)
+    query = sa.select(table.c[names.id]).where(*(column == sa.bindparam(column.name) for column in key))
+    query = query.with_hint(table, "ONLY") if dialect is Dialect.POSTGRESQL else database.lookup(query, table)
+    find = readable_sql(query, dialect, fields)
+
+    if dialect is Dialect.MSSQL:
+        return {
+            "Read the marker before the claim, and after a rejected one.": find,
+            "Claim a message.": claim,
+            "After a unique violation: has XACT_ABORT ended the transaction?": XACT_ABORT,
+            "Before COMMIT. Must return 1.": "SELECT @@TRANCOUNT",
+        }
+    statements = {"Claim a message.": claim, "Read the marker after a rejected claim.": find}
+    drivers = drivers_checked_by(TransactionCheck.SAVEPOINT, drivers_for(dialect, inbox.drivers))
+    if dialect is Dialect.POSTGRESQL and drivers:
+        statements[f"Detect an aborted transaction before COMMIT ({' and '.join(drivers)} only)."] = "SELECT 1"
+    return statements
