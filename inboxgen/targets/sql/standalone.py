@@ -10,6 +10,9 @@ from inboxgen.targets.sql.compiler import readable_sql
 from inboxgen.targets.sql.runtime_objects import build_inbox
 
 XACT_ABORT = "SELECT @@OPTIONS & 16384"
+# On PostgreSQL, either condition proves that the claim's own INSERT did not write the marker through a trigger.
+IS_OLDER = "age(xmin) > 0"
+HAS_NO_TRIGGER = "tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7)"  # BEFORE INSERT, for each row
 
 
 def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
@@ -24,7 +27,10 @@ def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     insert = insert.values({names.received_at: database.now(), names.processed_at: database.now()}).inline()
     claim = readable_sql(insert, dialect, fields, inbox.dedup_columns)
     query = sa.select(table.c[names.id]).where(*(column == sa.bindparam(column.name) for column in key))
-    query = query.with_hint(table, "ONLY") if dialect is Dialect.POSTGRESQL else database.lookup(query, table)
+    if dialect is Dialect.POSTGRESQL:
+        query = query.where(sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER))).with_hint(table, "ONLY")
+    else:
+        query = database.lookup(query, table)
     find = readable_sql(query, dialect, fields)
 
     if dialect is Dialect.MSSQL:

@@ -54,13 +54,13 @@ class _AsyncContext:
 class Application:
     """One new message, and a driver for the database of the engine `observer`."""
 
-    def __init__(self, observer, drivername, is_async):
+    def __init__(self, observer, drivername, is_async, spec=SPEC):
         self.observer = observer
         self.database = observer.dialect.name
         self.url = observer.url.set(drivername=drivername)
         self.is_async = is_async
         # A package for one dialect has simpler statements and guards, so each form gets half of the drivers.
-        self.package = generated(SPEC + "api: async\n" if is_async else with_one_dialect(SPEC, self.database))
+        self.package = generated(spec + "api: async\n" if is_async else with_one_dialect(spec, self.database))
         self.message = uuid4().hex
 
     def run(self, function):

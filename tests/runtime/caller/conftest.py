@@ -43,11 +43,16 @@ def observers(tmp_path_factory):
 
 @pytest.fixture(params=drivers_of("sqlite", "postgresql", "mariadb", "mysql"))
 def app(request, observers, monkeypatch):
-    server, drivername, is_async = ALL_DRIVERS[request.param]
-    pytest.importorskip(MODULES.get(request.param, request.param.partition("-")[0]))
+    return Application(*connect(request.param, observers, monkeypatch))
+
+
+def connect(driver, observers, monkeypatch):
+    """Return the arguments of `Application` for a driver."""
+    server, drivername, is_async = ALL_DRIVERS[driver]
+    pytest.importorskip(MODULES.get(driver, driver.partition("-")[0]))
     monkeypatch.setenv("SSL_CERT_FILE", os.devnull)  # PyMySQL loads the certificates for every connection
     try:
-        return Application(observers(server), drivername, is_async)
+        return observers(server), drivername, is_async
     except NoServer as error:
         missing(str(error))
 

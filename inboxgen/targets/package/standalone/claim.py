@@ -17,7 +17,7 @@ from inboxgen.runtime.databases.mssql import SQLServer
 from inboxgen.runtime.databases.mysql import MySQL
 from inboxgen.runtime.databases.postgresql import PostgreSQL
 from inboxgen.runtime.databases.sqlite import SQLite
-from inboxgen.targets.sql.standalone import XACT_ABORT
+from inboxgen.targets.sql.standalone import HAS_NO_TRIGGER, IS_OLDER, XACT_ABORT
 
 _CLOCKS = {name: database.clock for database in (PostgreSQL, SQLite, MySQL, SQLServer) for name in database.names}
 # How to read the autocommit setting from `driver`, where the pool's connection has no such attribute.
@@ -35,6 +35,8 @@ class ClaimContext:
     inbox: Inbox
     sqlalchemy: str = SQLALCHEMY_FOR_ALL_DRIVERS
     xact_abort: str = XACT_ABORT
+    is_older: str = IS_OLDER
+    has_no_trigger: str = HAS_NO_TRIGGER
 
     @property
     def clocks(self) -> dict[str, str]:

@@ -154,7 +154,7 @@ class Session:
         functions = {
             "@@TRANCOUNT": self._depth,
             "@@ROWCOUNT": self._row_count,
-            "@@OPTIONS": 2 if self._is_on("IMPLICIT_TRANSACTIONS") else 0,
+            "@@OPTIONS": 2 * self._is_on("IMPLICIT_TRANSACTIONS") + 16384 * self._is_on("XACT_ABORT"),
             "@@LOCK_TIMEOUT": self._options["LOCK_TIMEOUT"],
             "SCOPE_IDENTITY()": self._identity or "NULL",
             "SCHEMA_NAME()": "'dbo'",

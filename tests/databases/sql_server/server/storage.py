@@ -79,7 +79,7 @@ class Storage:
         """Reject what SQL Server rejects and SQLite would accept."""
         if "DATEADD(second, NULL" in sql:
             raise ServerError(8116, "Argument data type NULL is invalid for argument 2 of dateadd function.")
-        if output := re.match(r"(UPDATE|DELETE)(?: FROM)? \[(\w+)\].* OUTPUT ", sql):
+        if output := re.match(r"(INSERT|UPDATE|DELETE)(?: INTO| FROM)? \[(\w+)\].* OUTPUT ", sql):
             triggers = "SELECT 1 FROM sqlite_master WHERE type = 'trigger' AND instr(sql, ?) AND tbl_name = ?"
             if self._sqlite.execute(triggers, output.groups()).fetchall():
                 raise ServerError(334, "The target table of the DML statement cannot have any enabled triggers.")

@@ -1,0 +1,105 @@
+"""`claim_*` of a standalone package on SQL Server."""
+
+import asyncio
+from contextlib import suppress
+
+import pytest
+from sqlalchemy import event, exc, text
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+
+from tests.databases.sql_server.deliveries import SPEC, apply, raw, swallow_an_error
+from tests.support.generated import generated
+
+STANDALONE = SPEC + "transaction: caller\nruntime: none\n"
+
+
+def deliver(session, message):
+    package = generated(STANDALONE)
+    if is_new := package.claim_credit(session, package.MessageKey(message_id=message)):
+        apply(session, message)
+    return is_new
+
+
+def lose_race(bench, session, message):
+    """Let a rival commit between the claim's SELECT and its INSERT."""
+
+    @event.listens_for(session.connection(), "before_cursor_execute", named=True)
+    def rival(statement, **_):
+        if statement.startswith("INSERT"):
+            with bench.sessions().begin() as other:
+                assert deliver(other, message)
+
+    return deliver(session, message)
+
+
+@pytest.mark.parametrize("setting", ["", "SET NOCOUNT ON", "SET XACT_ABORT ON"])
+def test_message_is_applied_once(bench, setting):
+    message, sessions = bench.message(), bench.sessions(setting)
+    for is_new in (True, False):
+        with sessions.begin() as session:
+            assert [deliver(session, message), deliver(session, message)] == [is_new, False]
+    assert bench.count(message) == (1, 1)
+
+
+@pytest.mark.parametrize("ignore_dup_key", [False, True])
+def test_loser_of_a_race_is_a_duplicate(scripted, ignore_dup_key):
+    scripted.database.configure(ignore_dup_key=ignore_dup_key)
+    with scripted.sessions("SET NOCOUNT ON").begin() as session:
+        assert not lose_race(scripted, session, "a")
+    assert scripted.count("a") == (1, 1)
+
+
+def test_loser_of_a_race_cannot_commit_after_xact_abort(scripted):
+    with scripted.sessions("SET XACT_ABORT ON")() as session:
+        with pytest.raises(generated(STANDALONE).AtomicityError, match="XACT_ABORT"):
+            lose_race(scripted, session, "a")
+        with pytest.raises(exc.PendingRollbackError):
+            session.commit()
+
+
+def test_insert_trigger_is_an_error(scripted):
+    """The runtime accepts a harmless trigger, but needs private parts of SQLAlchemy to read the INSERT's results."""
+    scripted.database.query("CREATE TRIGGER t AFTER INSERT ON inbox BEGIN DELETE FROM inbox; END")
+    with scripted.sessions()() as session, pytest.raises(exc.DBAPIError, match="triggers"):
+        deliver(session, "a")
+
+
+@pytest.mark.parametrize("fault", ["caught error", "nested transaction"])
+def test_fault_prevents_the_commit(bench, fault):
+    message = bench.message()
+    with pytest.raises(generated(STANDALONE).AtomicityError), bench.sessions().begin() as session:
+        assert deliver(session, message)
+        swallow_an_error(session) if fault == "caught error" else raw("BEGIN TRANSACTION")(session, message)
+    assert bench.count(message) == (0, 0)
+
+
+def test_savepoint_contains_an_error(bench):
+    message = bench.message()
+    with bench.sessions().begin() as session:
+        assert deliver(session, message)
+        with suppress(exc.IntegrityError), session.begin_nested():
+            session.execute(text("INSERT INTO orders (number) VALUES ('twice'), ('twice')"))
+    assert bench.count(message) == (1, 1)
+
+
+def test_autocommit_is_rejected(bench):
+    with bench.sessions()() as session, pytest.raises(generated(STANDALONE).AtomicityError, match="AUTOCOMMIT"):
+        session.connection(execution_options={"isolation_level": "AUTOCOMMIT"})
+        deliver(session, bench.message())
+
+
+def test_aioodbc(new_bench, stand_in):
+    package = generated(STANDALONE + "api: async\n")
+    url = stand_in.url("aioodbc", new_bench("pyodbc").database)
+
+    async def claim(**options):
+        engine = create_async_engine(url, **options)
+        try:
+            async with AsyncSession(engine) as session, session.begin():
+                return await package.claim_credit(session, package.MessageKey(message_id="a"))
+        finally:
+            await engine.dispose()
+
+    with pytest.raises(package.AtomicityError, match="AUTOCOMMIT"):
+        asyncio.run(claim(isolation_level="AUTOCOMMIT"))
+    assert [asyncio.run(claim()), asyncio.run(claim())] == [True, False]

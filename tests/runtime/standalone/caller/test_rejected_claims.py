@@ -1,0 +1,43 @@
+"""A table that rejects a new message must not make it look like a duplicate."""
+
+import pytest
+from sqlalchemy import exc
+from sqlalchemy.orm import Session
+
+from tests.conftest import missing
+from tests.runtime.caller.application import SPEC
+from tests.runtime.guards.test_rejected_claims import TABLE_FAULTS
+from tests.runtime.races.databases import database
+from tests.support.generated import generated
+from tests.support.servers import NoServer
+
+# PostgreSQL and SQLite raise these errors themselves. The runtime wraps the unique violations among them.
+DATABASE_ERRORS = {
+    "sequence behind its table",
+    "rule",
+    "foreign unique index on postgresql",
+    "foreign unique index on sqlite",
+}
+
+
+@pytest.mark.parametrize("fault", [name for name, (server, *_) in TABLE_FAULTS.items() if server != "mysql"])
+def test_rejected_claim_raises(fault, runtime, tmp_path):
+    package = generated(f"{SPEC}runtime: {runtime}\n")
+    server, statements, _ = TABLE_FAULTS[fault]
+    expected = exc.DBAPIError if fault in DATABASE_ERRORS else package.RefusedWithoutMarker
+    old, new = package.MessageKey(message_id="old"), package.MessageKey(message_id="new")
+    try:
+        with database(server, generated(SPEC), tmp_path, "wal") as engine, Session(engine) as session:
+            assert package.claim_credit(session, old)
+            for statement in statements:
+                session.connection().exec_driver_sql(statement)
+            session.commit()
+            with pytest.raises(expected):
+                package.claim_credit(session, new)
+            session.rollback()
+            with pytest.raises(expected), session.begin_nested():
+                package.claim_credit(session, package.MessageKey(message_id="nested"))
+            if fault == "trigger that returns NULL":
+                assert not package.claim_credit(session, old)
+    except NoServer as error:
+        missing(str(error))
