@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import sqlalchemy as sa
 
 from inboxgen.dialects.drivers import TransactionCheck, drivers_checked_by, drivers_for
@@ -26,9 +28,9 @@ def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     insert = sa.insert(table).returning(table.c[names.id]) if dialect is Dialect.MSSQL else database.insert(table, key)
     insert = insert.values({names.received_at: database.now(), names.processed_at: database.now()}).inline()
     claim = readable_sql(insert, dialect, fields, inbox.dedup_columns)
-    query = sa.select(table.c[names.id]).where(*(column == sa.bindparam(column.name) for column in key))
+    query: sa.Select[Any] = sa.select(table.c[names.id]).where(*(column == sa.bindparam(column.name) for column in key))
     if dialect is Dialect.POSTGRESQL:
-        query = query.where(sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER))).with_hint(table, "ONLY")
+        query = query.with_only_columns(sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER))).with_hint(table, "ONLY")
     else:
         query = database.lookup(query, table)
     find = readable_sql(query, dialect, fields)

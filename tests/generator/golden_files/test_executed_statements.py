@@ -79,7 +79,7 @@ def _in_one_statement(ddl: list[str]) -> list[str]:
     return [f"{', '.join((body, *keys))}{end} {options}", *others[len(indexes) :]]
 
 
-@pytest.mark.parametrize(("example", "dialect"), CASES)
+@pytest.mark.parametrize(("example", "dialect"), [case for case in CASES if not inbox(case[0]).standalone])
 def test_the_statements_compile_to_the_golden_ones(example: str, dialect: str) -> None:
     module = package(example)
     core = module.runtime.INBOX

@@ -11,10 +11,9 @@ from tests.runtime.races.databases import database
 from tests.support.generated import generated
 from tests.support.servers import NoServer
 
-# PostgreSQL and SQLite raise these errors themselves. The runtime wraps the unique violations among them.
+# PostgreSQL and SQLite raise a violation of another unique key themselves. The runtime wraps it.
 DATABASE_ERRORS = {
     "sequence behind its table",
-    "rule",
     "foreign unique index on postgresql",
     "foreign unique index on sqlite",
 }
@@ -35,6 +34,8 @@ def test_rejected_claim_raises(fault, runtime, tmp_path):
             with pytest.raises(expected):
                 package.claim_credit(session, new)
             session.rollback()
+            if fault == "sequence behind its table":  # The failed claim has advanced it.
+                session.connection().exec_driver_sql(statements[0])
             with pytest.raises(expected), session.begin_nested():
                 package.claim_credit(session, package.MessageKey(message_id="nested"))
             if fault == "trigger that returns NULL":
