@@ -5,7 +5,8 @@ from typing import Any, NoReturn
 from sqlalchemy.ext.asyncio import async_scoped_session
 from sqlalchemy.orm import Session
 
-from ..caller.block import Block, Deduplicator
+from ..caller.block import Block
+from ..caller.claim import Deduplicator
 from ..definition import Key
 from .sessions import AnySession, current_session
 
@@ -27,10 +28,8 @@ class Deduplication:
         self._session = current_session(session)
         if isinstance(session, async_scoped_session):
             self._scoped = session
-        if not isinstance(key, deduplicator.key_class):
-            raise TypeError(f"key must be of type MessageKey, got {key!r}")
         self._deduplicator = deduplicator
-        self._marker = deduplicator.inbox.values(consumer, key)
+        self._marker = deduplicator.marker(consumer, key)
 
     def __bool__(self) -> NoReturn:
         """Reject `if deduplicate_...():`, which would treat every message as new."""

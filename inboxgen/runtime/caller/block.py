@@ -1,39 +1,24 @@
-"""Claims a message inside the caller's transaction.
+"""Runs a `deduplicate_*` block inside the caller's transaction.
 
-A marker is a row that records that a consumer has processed a message, and the claim is
-its INSERT. The claim and the block share a savepoint, so both are kept or neither is.
+The claim and the block share a savepoint, so both are kept or neither is.
 """
 
 from collections.abc import Mapping
 from contextlib import ExitStack, suppress
-from dataclasses import dataclass, field
 from typing import cast
 
 from sqlalchemy import exc
 from sqlalchemy.orm import Session, SessionTransaction
 
-from ..definition import InboxDefinition, Key
-from ..errors import NO_MARKER, AtomicityError, RefusedWithoutMarker
+from ..errors import AtomicityError
 from ..faults import Fault
 from ..translated_errors import is_database_error, raise_hidden_violation
+from .claim import Claim, Deduplicator, connection_of
 from .guard import TRANSACTION_ENDED, Guard
 from .loaded_objects import loaded_values, restore_objects
 from .lost_work import fail_connection_commit, fail_session_commit, restore_as_failed
 from .nesting import innermost_block
 from .zope_sessions import mark_changed_for_zope
-
-_CLAIM_SAVEPOINT = "inbox_claim"
-# The marker that rejected a claim can be purged before it is read.
-_CLAIM_ATTEMPTS = 2
-
-
-@dataclass(frozen=True)
-class Deduplicator:
-    """An inbox in caller mode. `guards` has the special ones, by dialect name."""
-
-    inbox: InboxDefinition
-    key_class: type[Key]
-    guards: Mapping[str, type[Guard]] = field(default_factory=dict[str, type[Guard]])
 
 
 class Block:
@@ -52,16 +37,7 @@ class Block:
             self._cleanup = cleanup.pop_all()
 
     def _begin(self, session: Session, guards: Mapping[str, type[Guard]]) -> None:
-        bind = self._inbox.bind
-        try:
-            # session.connection() would send a pending savepoint before the check.
-            if root := session.get_transaction():
-                connection = root.connection(bind["mapper"], clause=bind["clause"])
-            else:
-                connection = session.connection(bind_arguments=dict(bind))
-        except exc.UnboundExecutionError:
-            self._inbox.check_binds(session)
-            raise
+        connection = connection_of(self._inbox, session)
         self._connection = connection
         self._dialect = connection.dialect
         self._root = cast("SessionTransaction", session.get_transaction())
@@ -77,7 +53,7 @@ class Block:
         """Claim the message, and return whether it is new."""
         try:
             mark_changed_for_zope(self._session)
-            return self._claim()
+            return Claim(self._guard, self._marker).execute(self._session)
         except BaseException as error:
             self.exit(error)
             raise
@@ -111,48 +87,6 @@ class Block:
             if is_callers_connection and not self._transaction.is_active:
                 fail_connection_commit(self._transaction)
             raise
-
-    def _claim(self) -> bool:
-        is_known = self._guard.reads_first and self._has_marker()
-        # This sends the SAVEPOINT.
-        self._session.connection(bind_arguments=dict(self._inbox.bind))
-        if is_known:
-            return False
-        # Rolling back the session's own savepoint could expire the caller's objects.
-        self._dialect.do_savepoint(self._connection, _CLAIM_SAVEPOINT)
-        for _ in range(_CLAIM_ATTEMPTS):
-            if self._insert_marker():
-                return True
-            self._dialect.do_rollback_to_savepoint(self._connection, _CLAIM_SAVEPOINT)
-            # A trigger or another unique key can also reject a new message.
-            if self._has_marker():
-                return False
-        raise RefusedWithoutMarker(f"{self._marker}: {NO_MARKER}")
-
-    def _insert_marker(self) -> bool:
-        try:
-            return self._guard.insert_marker(self._marker)
-        except Exception as error:  # a handle_error listener can replace the DBAPIError
-            fault = self._inbox.classifier.diagnose(error)
-            if fault in (Fault.UNIQUE_OURS, Fault.UNIQUE_OTHER):
-                return False
-            raise
-
-    def _has_marker(self) -> bool:
-        backend = self._guard.backend
-        # InnoDB's locking read also sees a marker that is newer than the snapshot.
-        row = self._connection.execute(backend.find, self._marker).mappings().first()
-        if row is None:
-            return False
-        if self._inbox.leases and self._inbox.leases.read(row):
-            raise RefusedWithoutMarker(
-                f"{self._marker}: an external effect is unfinished. Resolve it with "
-                "the release that has `effect: external`."
-            )
-        barrier = backend.database.replication_barrier(row)
-        if barrier is not None:
-            self._connection.execute(barrier)
-        return True
 
     def _is_intact(self) -> bool:
         """Return False if the savepoint is already known to be unusable."""

@@ -1,4 +1,4 @@
-"""Watches one session and its connection while a `deduplicate_*` block is open."""
+"""Watches one session and its connection during a claim or a `deduplicate_*` block."""
 
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
@@ -19,6 +19,10 @@ _COMMIT_IN_BLOCK = (
 TRANSACTION_ENDED = (
     "the transaction failed or ended inside the block. Roll back the session. To undo "
     "the block's work, raise an exception instead of calling rollback()."
+)
+CAUGHT_ERROR = (
+    "a database error was caught outside a savepoint, after a claim. Roll back. To "
+    "recover from an error, catch it around `with session.begin_nested():`."
 )
 
 # The references are weak because an exception from a signal handler can skip close().
@@ -103,6 +107,14 @@ class Guard:
         """Return whether the rollback to the savepoint has undone the whole block."""
         return True
 
+    @staticmethod
+    def raise_pending_error(cursor: Any, context: Any) -> None:
+        """Raise a statement's error that the driver has not reported yet."""
+
+    @staticmethod
+    def confirm_commit(connection: Connection) -> None:
+        """Raise AtomicityError if a COMMIT would succeed without storing anything."""
+
     def _register(self, info: dict[Any, Any]) -> None:
         """Let a delivery in the block set `violation`. See guards/other_sessions.py."""
         guards = info.setdefault(__name__, WeakSet[Guard]())
@@ -152,6 +164,15 @@ class Guard:
             self.has_rolled_back = True
             self.undone_error = self.original_error()
             del self.errors[self._errors_before_savepoint.get(sql.split()[-1], 0) :]
+
+
+def has_open_block(connection: Connection) -> bool:
+    """Return whether a block of any inbox is open on the connection."""
+    return any(
+        guards
+        for key, guards in connection.info.items()
+        if str(key).endswith(".caller.guard")
+    )
 
 
 def _record_error(context: ExceptionContext) -> None:

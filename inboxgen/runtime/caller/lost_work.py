@@ -7,7 +7,7 @@ events cannot stop every rollback. This module therefore sets private attributes
 from contextlib import suppress
 from typing import Any
 
-from sqlalchemy import RootTransaction
+from sqlalchemy import RootTransaction, TwoPhaseTransaction
 from sqlalchemy.orm.session import SessionTransaction, SessionTransactionState
 
 
@@ -27,6 +27,17 @@ def restore_as_failed(root: SessionTransaction, reason: Exception) -> None:
     private._state = SessionTransactionState.DEACTIVE
     private._rollback_exception = reason
     private.session._transaction = root
+
+
+def reopen(transaction: RootTransaction) -> bool:
+    """Make a rolled-back transaction fire its commit event. Return whether it will."""
+    connection: Any = transaction.connection
+    # A second rollback of a two-phase transaction would fail.
+    if connection.get_transaction() or isinstance(transaction, TwoPhaseTransaction):
+        return False
+    connection._transaction = transaction
+    transaction.is_active = True
+    return True
 
 
 def fail_connection_commit(transaction: RootTransaction) -> None:

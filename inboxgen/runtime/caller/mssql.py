@@ -48,6 +48,21 @@ class SQLServerGuard(Guard):
         """Look for a nested BEGIN TRANSACTION, which a savepoint does not undo."""
         return bool(self.connection.scalar(TRANCOUNT) == 1)
 
+    @staticmethod
+    def raise_pending_error(cursor: Any, context: Any) -> None:
+        """Read past the row counts that precede an error."""
+        if context is not None:
+            skip_row_counts(cursor, context)
+
+    @staticmethod
+    def confirm_commit(connection: Connection) -> None:
+        """Require that the COMMIT ends the outermost transaction."""
+        if connection.scalar(TRANCOUNT) != 1:
+            raise AtomicityError(
+                "@@TRANCOUNT is not 1, so the commit would not store the claim. Roll "
+                "back, and look for a procedure that begins or ends a transaction."
+            )
+
     def _before_statement(self, conn: Connection, statement: str, **_: object) -> None:
         super()._before_statement(conn, statement)
         # pymssql would autocommit if an error has ended the transaction.

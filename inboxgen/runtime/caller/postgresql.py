@@ -1,6 +1,9 @@
 """Guards a block on PostgreSQL, where every error aborts the transaction."""
 
-from .guard import Guard
+from sqlalchemy import Connection, exc
+
+from ..errors import AtomicityError
+from .guard import CAUGHT_ERROR, Guard
 
 
 class PostgreSQLGuard(Guard):
@@ -13,3 +16,13 @@ class PostgreSQLGuard(Guard):
     def can_recover(self) -> bool:
         """Return False if the block swallowed the first error and continued."""
         return len(self.errors) <= 1
+
+    @staticmethod
+    def confirm_commit(connection: Connection) -> None:
+        """Detect an error that bypassed SQLAlchemy, as in the driver's COPY."""
+        try:
+            connection.exec_driver_sql("SELECT 1").close()
+        except exc.DBAPIError as error:
+            if error.connection_invalidated:
+                raise
+            raise AtomicityError(CAUGHT_ERROR) from error

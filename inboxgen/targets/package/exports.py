@@ -48,8 +48,12 @@ def _names_by_module(inbox: Inbox) -> dict[str, list[str]]:
 
 
 def _caller_names(inbox: Inbox) -> dict[str, list[str]]:
+    blocks = [f"deduplicate_{consumer.identifier}" for consumer in inbox.consumers]
+    claims = [f"claim_{consumer.identifier}" for consumer in inbox.consumers]
+    message_names = {message.name for message in inbox.messages}
     return {
-        "consumers": [f"deduplicate_{consumer.identifier}" for consumer in inbox.consumers],
+        # `claim_*` is not reserved, because an existing spec may use the name.
+        "consumers": blocks + [name for name in claims if name not in message_names],
         "_core.errors": ["AtomicityError", "RefusedWithoutMarker"],
     }
 

@@ -67,3 +67,29 @@ def test_swallowed_error_is_raised_although_the_transaction_survived(bench):
         swallow_an_error(session)
         apply(session, message)
     assert bench.count(message) == (0, 0)
+
+
+def claim(session, message):
+    package = generated(CALLER)
+    return package.claim_credit(session, package.MessageKey(message_id=message))
+
+
+@pytest.mark.parametrize("setting", ["", "SET NOCOUNT ON", "SET XACT_ABORT ON"])
+def test_claimed_message_is_applied_once(bench, setting):
+    message = bench.message()
+    for _ in range(2):
+        with bench.sessions(setting).begin() as session, session.begin_nested():
+            if claim(session, message):
+                apply(session, message)
+    assert bench.count(message) == (1, 1)
+
+
+@pytest.mark.parametrize("mistake", [swallow_an_error, lambda session: session.execute(text("BEGIN TRANSACTION"))])
+def test_commit_after_a_claim_raises_if_it_would_lose_work(bench, mistake):
+    message = bench.message()
+    with bench.sessions()() as session:
+        assert claim(session, message)
+        mistake(session)
+        with pytest.raises(generated(CALLER).AtomicityError):
+            session.commit()
+    assert bench.count(message) == (0, 0)

@@ -91,6 +91,11 @@ class Application:
         key = self.package.MessageKey(message_id=self.message)
         return self.entered(deduplicate(async_session(session) or session, key))
 
+    def claim(self, session, consumer="credit"):
+        claim = getattr(self.package, f"claim_{consumer}")
+        key = self.package.MessageKey(message_id=self.message)
+        return await_only(claim(async_session(session), key)) if self.is_async else claim(session, key)
+
     def add(self, session, name):
         entry = Entry(message=self.message, name=name)
         session.add(entry)

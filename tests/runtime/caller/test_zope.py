@@ -57,3 +57,10 @@ def test_other_sessions_do_not_join_a_zope_transaction(app, scoped):
         transaction.abort()
         session.commit()
     assert app.committed() == {"credit", "effect"}
+
+
+def test_claim_without_orm_writes_is_committed(app, manager, scoped):
+    for expected in (True, False):
+        with manager:
+            assert app.claim(scoped) is expected
+        assert app.committed() == {"credit"}

@@ -1,0 +1,141 @@
+"""Watches the caller's transaction from its first `claim_*` until it ends.
+
+After a failed statement, only a rollback is allowed, as PostgreSQL itself requires.
+Otherwise the marker could commit without that write, or the commit could store nothing.
+
+The listeners stay on their session and connection, because a listener cannot be removed
+while its event runs. They ignore transactions without a claim.
+"""
+
+import re
+from dataclasses import dataclass, field
+from typing import Any
+from weakref import WeakKeyDictionary, WeakSet
+
+from sqlalchemy import Connection, RootTransaction, event
+from sqlalchemy.orm import Session, SessionTransaction
+
+from ..databases import COMMENTS
+from ..errors import AtomicityError
+from .guard import CAUGHT_ERROR, Guard, has_open_block
+from .lost_work import fail_session_commit, reopen
+
+_ROLLBACK_TO_SAVEPOINT = re.compile(rf"(?i){COMMENTS}ROLLBACK\s+(WORK\s+)?(TO|TRAN)")
+
+
+@dataclass
+class _Watch:
+    guard_class: type[Guard]
+    # This is also true while a statement runs. A handle_error listener could miss a
+    # failure, because SQLAlchemy skips it once one of the application's has raised.
+    has_failed: bool = False
+    is_reopened: bool = False
+    savepoints_since_claim: set[str] = field(default_factory=set[str])
+
+
+# Weak references let an abandoned session return its connection to the pool.
+_watches: WeakKeyDictionary[RootTransaction, _Watch] = WeakKeyDictionary()
+_claimed_in: WeakKeyDictionary[SessionTransaction, WeakSet[RootTransaction]] = (
+    WeakKeyDictionary()
+)
+
+
+def watch_transaction(
+    root: SessionTransaction, connection: Connection, guard_class: type[Guard]
+) -> None:
+    """Make the commit of `root` or `connection` raise after a caught database error."""
+    transaction = connection.get_transaction() or connection.begin()
+    # SQLAlchemy ignores a listener that the target already has.
+    if transaction not in _watches:
+        _watches[transaction] = _Watch(guard_class)
+        event.listen(connection, "before_cursor_execute", _before_statement, named=True)
+        event.listen(connection, "after_cursor_execute", _after_statement, named=True)
+        event.listen(connection, "commit", _before_connection_commit)
+        event.listen(connection, "rollback_twophase", _allow_twophase_rollback)
+        if connection.dialect.name == "sqlite":
+            event.listen(connection, "release_savepoint", _keep_earlier_savepoint)
+    if root not in _claimed_in:
+        _claimed_in[root] = WeakSet()
+        fail_session_commit(root)
+        event.listen(root.session, "before_commit", _before_session_commit)
+        event.listen(root.session, "after_soft_rollback", _after_session_rollback)
+    _claimed_in[root].add(transaction)
+
+
+def _watch_of(connection: Connection) -> _Watch | None:
+    transaction = connection.get_transaction()
+    return _watches.get(transaction) if transaction else None
+
+
+def _before_statement(conn: Connection, statement: str, **_: object) -> None:
+    if watch := _watch_of(conn):
+        if watch.has_failed and not _ROLLBACK_TO_SAVEPOINT.match(statement):
+            raise AtomicityError(CAUGHT_ERROR)
+        watch.has_failed = True
+
+
+def _after_statement(
+    conn: Connection, cursor: Any, statement: str, context: Any, **_: object
+) -> None:
+    if watch := _watch_of(conn):
+        watch.guard_class.raise_pending_error(cursor, context)
+        watch.has_failed = False
+        if statement.startswith("SAVEPOINT "):
+            watch.savepoints_since_claim.add(statement.split()[1])
+
+
+def _before_connection_commit(connection: Connection) -> None:
+    watch = _watch_of(connection)
+    if watch is None or connection.invalidated:  # SQLAlchemy raises for the latter
+        return
+    try:
+        if watch.has_failed:
+            raise AtomicityError(CAUGHT_ERROR)
+        watch.guard_class.confirm_commit(connection)
+    except BaseException:
+        # After a failed commit, SQLAlchemy would not send a ROLLBACK.
+        if not connection.invalidated:
+            connection.connection.rollback()
+        raise
+
+
+def _before_session_commit(session: Session) -> None:
+    """Raise before another database commits, and in a session that sends no COMMIT."""
+    if root := session.get_transaction():
+        for transaction in _claimed_in.get(root, ()):
+            if _watches[transaction].has_failed:
+                raise AtomicityError(CAUGHT_ERROR)
+
+
+def _after_session_rollback(_session: Session, ended: SessionTransaction) -> None:
+    """Keep the connection from committing between a failed flush and a rollback."""
+    if ended.parent is None:
+        for transaction in _claimed_in.get(ended, ()):
+            if _watches[transaction].is_reopened and transaction.is_active:
+                transaction.rollback()
+    elif not ended.nested:  # a flush
+        for transaction in _claimed_in.get(ended.parent, ()):
+            watch = _watches[transaction]
+            if reopen(transaction):
+                watch.has_failed = watch.is_reopened = True
+
+
+def _allow_twophase_rollback(connection: Connection, *_: object) -> None:
+    """Let through the statements with which MySQL rolls back."""
+    if watch := _watch_of(connection):
+        watch.has_failed = False
+
+
+def _keep_earlier_savepoint(connection: Connection, name: str, _: object) -> None:
+    """Keep SQLite from committing at the RELEASE of a savepoint that had no BEGIN.
+
+    RELEASE applies to the newest savepoint of that name, so this sets another one. The
+    earlier one then lasts until the transaction ends.
+    """
+    watch = _watch_of(connection)
+    if watch is None or name in watch.savepoints_since_claim:
+        return
+    driver: Any = connection.connection.driver_connection
+    # A block relies on its RELEASE to fail if the transaction has ended.
+    if driver.in_transaction and not has_open_block(connection):
+        connection.dialect.do_savepoint(connection, name)
