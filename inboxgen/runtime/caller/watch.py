@@ -51,6 +51,7 @@ def watch_transaction(
         event.listen(connection, "before_cursor_execute", _before_statement, named=True)
         event.listen(connection, "after_cursor_execute", _after_statement, named=True)
         event.listen(connection, "commit", _before_connection_commit)
+        event.listen(connection, "prepare_twophase", _confirm_commit)
         event.listen(connection, "rollback_twophase", _allow_twophase_rollback)
         if connection.dialect.name == "sqlite":
             event.listen(connection, "release_savepoint", _keep_earlier_savepoint)
@@ -84,14 +85,18 @@ def _after_statement(
             watch.savepoints_since_claim.add(statement.split()[1])
 
 
-def _before_connection_commit(connection: Connection) -> None:
+def _confirm_commit(connection: Connection, *_xid: object) -> None:
     watch = _watch_of(connection)
     if watch is None or connection.invalidated:  # SQLAlchemy raises for the latter
         return
+    if watch.has_failed:
+        raise AtomicityError(CAUGHT_ERROR)
+    watch.guard_class.confirm_commit(connection)
+
+
+def _before_connection_commit(connection: Connection) -> None:
     try:
-        if watch.has_failed:
-            raise AtomicityError(CAUGHT_ERROR)
-        watch.guard_class.confirm_commit(connection)
+        _confirm_commit(connection)
     except BaseException:
         # After a failed commit, SQLAlchemy would not send a ROLLBACK.
         if not connection.invalidated:
