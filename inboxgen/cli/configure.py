@@ -14,7 +14,7 @@ from tempfile import TemporaryDirectory
 from inboxgen.cli.output import print_message, print_result
 from inboxgen.diagnostics.report import printable
 from inboxgen.model import Inbox
-from inboxgen.repository.configure import add_exclusion, add_metadata
+from inboxgen.repository.configure import add_exclusion, add_metadata, add_models_import
 from inboxgen.repository.exclusions import missing_exclusions
 from inboxgen.repository.metadata import ENV
 from inboxgen.repository.plan import Plan
@@ -30,8 +30,11 @@ def configure_application(inbox: Inbox, plan: Plan, *, dry_run: bool) -> Plan:
         path = f"{plan.environment.script_folder}/{ENV}"
         file = plan.repository.locate(path)
         sections = plan.environment.own_sections
-        wrap = partial(add_metadata, module=inbox.module, sections=sections, database=inbox.migrations.database)
-        if file.exists() and _edit(file, lambda text: _keep_style(text, wrap(text), file), dry_run=dry_run):
+        if inbox.app_metadata:
+            include = partial(add_models_import, module=inbox.module)
+        else:
+            include = partial(add_metadata, module=inbox.module, sections=sections, database=inbox.migrations.database)
+        if file.exists() and _edit(file, lambda text: _keep_style(text, include(text), file), dry_run=dry_run):
             updated.append(plan.repository.shown(path))
             plan = replace(plan, missing_metadata=None)
     for exclusion in missing_exclusions(inbox, plan):

@@ -28,10 +28,16 @@ def create_all_steps(inbox: Inbox, plan: Plan) -> list[str]:
     location = next(_builders_without_inbox(inbox, plan), None)
     if location is None:
         return []
+    if inbox.app_metadata:
+        action = f"import {inbox.module}.models"
+    else:
+        action = f"call include_in_create_all(your_metadata) (from {inbox.module}.models)"
     step = (
-        f"{printable(location)} builds a database without the migrations: call include_in_create_all(your_metadata) "
-        f"(from {inbox.module}.models) before create_all(), or that database lacks the inbox"
+        f"{printable(location)} builds a database without the migrations: "
+        f"{action} before create_all(), or that database lacks the inbox"
     )
+    if not inbox.app_metadata:
+        step += "\n     or declare the tables on your metadata, with `app: {metadata: MODULE:NAME}` in the spec"
     if inbox.table.hash_column:
         step += "\n     create_all() does not partition or distribute the table, so in production run schema.sql first"
     return [step]
@@ -43,13 +49,15 @@ def _builders_without_inbox(inbox: Inbox, plan: Plan) -> Iterator[str]:
     project = project_folders(root / inbox.package, root)[-1]
     environments = environment_folders(root)
     package_name = re.compile(rf"\b{re.escape(inbox.package.name)}\b")
+    imports_inbox = re.compile(rf"^\s*(from|import) .*{package_name.pattern}", re.MULTILINE)
+    includes_inbox = imports_inbox if inbox.app_metadata else _INCLUDES_INBOX
     tests = pytest_folders(project)
     # A call in the application also serves its tests, but one in the tests does not serve production.
     for sources in (
         own_sources(project, [*environments, *tests]),
         {path: text for folder in tests for path, text in own_sources(folder, environments).items()},
     ):
-        if any(package_name.search(text) and _INCLUDES_INBOX.search(text) for text in sources.values()):
+        if any(package_name.search(text) and includes_inbox.search(text) for text in sources.values()):
             return
         for path, text in sources.items():
             for line in sorted(_building_lines(text)):

@@ -19,6 +19,7 @@ from inboxgen.repository.core_changes import count_files, split_core
 from inboxgen.repository.decisions import Action
 from inboxgen.repository.exclusions import missing_exclusions
 from inboxgen.repository.handlers import FOLDER, is_handler
+from inboxgen.repository.import_cycle import circular_import
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.revisions.command import command_for_file
 from inboxgen.targets.alembic import INI
@@ -77,6 +78,11 @@ def next_steps(inbox: Inbox, plan: Plan) -> str:
     steps += runtime_steps(inbox, plan)
     if missing := plan.missing_metadata:
         steps.append(f"in {missing.location}: {missing.fix}, or autogenerate drops the inbox")
+    if cycle := circular_import(inbox, plan.repository):
+        steps.append(
+            f"in {cycle}: move this import into the function that uses it. "
+            f"It is circular, because {inbox.module} imports {inbox.app_metadata}"
+        )
     if plan.revision or plan.before is None:
         steps.append(_migration_step(inbox, plan))
     steps += _purge_script_steps(plan)

@@ -113,6 +113,7 @@ def prepare(
             environment.script_folder,
             inbox.module,
             separate_schema=inbox.table.schema is not None,
+            on_app_metadata=bool(inbox.app_metadata),
             sections=environment.own_sections,
             database=inbox.migrations.database,
         )

@@ -13,7 +13,7 @@ from tomlkit.items import Array, String
 from inboxgen.repository.exclusions import Exclusion
 from inboxgen.repository.metadata import inbox_condition
 from inboxgen.repository.syntax import parse_or_empty, passed_values
-from inboxgen.repository.wrapper import wrap_in_place, wrapper_import
+from inboxgen.repository.wrapper import models_import, wrap_in_place, wrapper_import
 
 _FIRST_ARRAY_ITEM = re.compile(r"=\s*\[[ \t]*(#.*)?\n(?P<indent>[ \t]+)[^\s\]]")
 
@@ -27,15 +27,33 @@ def add_metadata(text: str, module: str, sections: Sequence[str] = (), database:
     if condition is None or len(set(map(ast.unparse, values))) != 1 or (database is None and "upgrade_token" in text):
         return text
     values.sort(key=lambda value: (value.lineno, value.col_offset))
-    imports = [node for node in tree.body if isinstance(node, ast.Import | ast.ImportFrom)]
-    import_line = max((node.end_lineno or 0 for node in imports if node.lineno < values[0].lineno), default=0)
     lines = text.encode().splitlines(keepends=True)
-    if not import_line or any(b"sys.path" in line for line in lines[import_line:]):
+    import_line = _import_line(tree, lines, before=values[0].lineno)
+    if not import_line:
         return text
     for value in reversed(values):
         wrap_in_place(lines, value, module, condition)
     lines.insert(import_line, f"{wrapper_import(module)}\n".encode())
     return b"".join(lines).decode()
+
+
+def add_models_import(text: str, module: str) -> str:
+    """Import the inbox's models in an env.py, which declares their tables on `app.metadata`."""
+    tree = parse_or_empty(text)
+    values = passed_values(tree, "context.configure", "target_metadata")
+    lines = text.encode().splitlines(keepends=True)
+    import_line = _import_line(tree, lines, before=min((value.lineno for value in values), default=0))
+    if not import_line:
+        return text
+    lines.insert(import_line, f"{models_import(module)}\n".encode())
+    return b"".join(lines).decode()
+
+
+def _import_line(tree: ast.Module, lines: list[bytes], *, before: int) -> int:
+    """Return the number of the line after which to import the inbox, or 0 if no place is safe."""
+    imports = [node for node in tree.body if isinstance(node, ast.Import | ast.ImportFrom)]
+    last = max((node.end_lineno or 0 for node in imports if node.lineno < before), default=0)
+    return 0 if any(b"sys.path" in line for line in lines[last:]) else last
 
 
 def add_exclusion(text: str, exclusion: Exclusion) -> str:

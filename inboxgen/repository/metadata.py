@@ -16,7 +16,7 @@ from inboxgen.repository.flask_alembic import extension_module
 from inboxgen.repository.project import project_folders, source_files
 from inboxgen.repository.syntax import parse_or_empty, passed_values
 from inboxgen.repository.tree import Repository, read_file
-from inboxgen.repository.wrapper import SECTION_NAME, Condition, wrapped, wrapper_import, wrapper_name
+from inboxgen.repository.wrapper import SECTION_NAME, Condition, models_import, wrapped, wrapper_import, wrapper_name
 from inboxgen.spec.paths import absolute, relative
 
 ENV = "env.py"
@@ -28,23 +28,36 @@ def missing_metadata(
     module: str,
     *,
     separate_schema: bool = False,
+    on_app_metadata: bool = False,
     sections: Sequence[str] = (),
     database: str | None = None,
 ) -> Diagnostic | None:
     """Return a diagnostic if env.py does not mention the package `module`. A mention in a comment counts.
 
     `separate_schema` means that the inbox is in a separate schema, which Alembic inspects only with `include_schemas`.
+    With `on_app_metadata`, importing the package is enough. Otherwise, an import that is not used does not count.
     The fix adds the inbox only for the INI `sections`, if there are any, and only for `database`, if there is one.
     """
     path = f"{script_folder}/{ENV}"
     if repository.locate(script_folder).is_dir() and not repository.locate(path).exists():
-        return _missing_without_script(repository, script_folder, module, database, separate_schema=separate_schema)
+        return _missing_without_script(
+            repository,
+            script_folder,
+            module,
+            database,
+            separate_schema=separate_schema,
+            on_app_metadata=on_app_metadata,
+        )
     text = read_file(repository.locate(path)).text
     package_name = module.rpartition(".")[2]  # Also matches `from app import orders_inbox`.
-    if text is None or re.search(rf"\b{re.escape(package_name)}\b", text):
+    if text is None:
+        return None
+    if re.search(rf"\b{re.escape(package_name)}\b", text if on_app_metadata else _without_unused_imports(text)):
         return None
     if separate_schema and "include_schemas" not in text:
         return None
+    if on_app_metadata:
+        return metadata_diagnostic(Location(repository.shown(path)), "", f"add `{models_import(module)}`")
     statement = wrapper_import(module)
     script = parse_or_empty(text)
     condition = inbox_condition(script, sections, database)
@@ -62,8 +75,27 @@ def missing_metadata(
     return metadata_diagnostic(Location(repository.shown(path), current.lineno, current.col_offset + 1), source, fix)
 
 
+def _without_unused_imports(text: str) -> str:
+    """Remove the imports that have only a side effect, such as the one that a removed `app.metadata` leaves."""
+    nodes = list(ast.walk(parse_or_empty(text)))
+    used = {"*"} | {ast.unparse(node) for node in nodes if isinstance(node, ast.Name | ast.Attribute)}
+    remaining = text
+    for node in nodes:
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            names = {alias.asname or alias.name for alias in node.names}
+            if used.isdisjoint(names):
+                remaining = remaining.replace(ast.get_source_segment(text, node) or "", "", 1)
+    return remaining
+
+
 def _missing_without_script(
-    repository: Repository, script_folder: str, module: str, database: str | None, *, separate_schema: bool
+    repository: Repository,
+    script_folder: str,
+    module: str,
+    database: str | None,
+    *,
+    separate_schema: bool,
+    on_app_metadata: bool,
 ) -> Diagnostic | None:
     """Search the application for the wrapper, because any of its modules may configure Alembic.
 
@@ -78,17 +110,21 @@ def _missing_without_script(
         return None
     if separate_schema and "include_schemas" not in text:
         return None
-    if extension := extension_module(root):
-        path = relative(root, extension)
+    extension = extension_module(root)
+    location = Location(repository.shown(relative(root, extension) if extension else script_folder))
+    if on_app_metadata:
+        if re.search(rf"\bimport [\w.]*\b{package_name}\.models\b", text):
+            return None
+        return metadata_diagnostic(location, "", f"add `{models_import(module)}` where your code imports its models")
+    if extension:
         step = f"pass `metadatas={wrapper_name(module)}(db.metadata)` to `Alembic()`"
         if database is not None:
             step = f"wrap the entry of `metadatas` for {_describe(database)} in `{wrapper_name(module)}(...)`"
     else:
-        path = script_folder
         step = f"pass `{wrapper_name(module)}(your_metadata)` where your code sets Alembic's `target_metadata`"
         if database is not None:
             step += f" for {_describe(database)}"
-    return metadata_diagnostic(Location(repository.shown(path)), "", f"`{wrapper_import(module)}`, then {step}")
+    return metadata_diagnostic(location, "", f"`{wrapper_import(module)}`, then {step}")
 
 
 def _describe(database: str | None) -> str:

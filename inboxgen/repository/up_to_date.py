@@ -86,5 +86,6 @@ def _may_lack_metadata(lock: Lock, repository: Repository) -> bool:
     module = next((path.parent.name for path in generated if path.name == "models.py"), "")
     for folder in map(str, PurePosixPath(revisions[0]).parents):
         if ENV in repository.names(folder):
-            return missing_metadata(repository, folder, module) is not None
+            on_app_metadata = "app_metadata" in _settings(lock)
+            return missing_metadata(repository, folder, module, on_app_metadata=on_app_metadata) is not None
     return True

@@ -23,6 +23,13 @@ def wrapper_import(module: str) -> str:
     return f"from {module}.models import with_inbox as {wrapper_name(module)}"
 
 
+def models_import(module: str) -> str:
+    """Return the statement that declares the inbox's tables on `app.metadata`. Linters must not remove it."""
+    # Without the alias, `import app.orders_inbox.models` would replace a variable named `app`.
+    alias = f" as {module.rpartition('.')[2]}_models" if "." in module else ""
+    return f"import {module}.models{alias}  # noqa: F401"
+
+
 def wrapped(expression: str, module: str, condition: Condition) -> str:
     """Return the one-line `expression` with the inbox added."""
     lines = [expression.encode()]

@@ -75,30 +75,41 @@ def _copy_other_constraints(existing: sa.Table, model: sa.Table) -> None:
         if index.name not in known:
             parts = [_index_part(part) for part in index.expressions]
             model.append_constraint(
-                sa.Index(index.name, *parts, unique=index.unique, **index.kwargs)
+                sa.Index(
+                    _exact(index.name), *parts, unique=index.unique, **index.kwargs
+                )
             )
     for item in existing.constraints:
         if item.name in known:
             continue
         if isinstance(item, sa.UniqueConstraint):
             model.append_constraint(
-                sa.UniqueConstraint(*item.columns.keys(), name=item.name, **item.kwargs)
+                sa.UniqueConstraint(
+                    *item.columns.keys(), name=_exact(item.name), **item.kwargs
+                )
             )
         elif isinstance(item, sa.CheckConstraint):
-            model.append_constraint(sa.CheckConstraint(item.sqltext, name=item.name))
+            model.append_constraint(
+                sa.CheckConstraint(item.sqltext, name=_exact(item.name))
+            )
         elif isinstance(item, sa.ForeignKeyConstraint):
             targets = [element.column for element in item.elements]
             model.append_constraint(
                 sa.ForeignKeyConstraint(
                     item.column_keys,
                     targets,
-                    name=item.name,
+                    name=_exact(item.name),
                     onupdate=item.onupdate,
                     ondelete=item.ondelete,
                     deferrable=item.deferrable,
                     initially=item.initially,
                 )
             )
+
+
+def _exact(name: object) -> str | None:
+    """Keep the naming convention of the application's metadata from changing a name."""
+    return sa.schema.conv(name) if isinstance(name, str) else None
 
 
 def _index_part(part: str | sa.ClauseElement) -> str | sa.TextClause:

@@ -7,6 +7,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import NoSuchTableError
 
 from ...definition import InboxDefinition
+from ...tables.declared import declared_tables
 from ..pooling import announced_pid
 from .builder import CheckBuilder
 from .checks import Check, Row
@@ -37,7 +38,7 @@ class Checks:
 
     def other_tables(self) -> list[sa.Table]:
         """Return the tables that `side_tables` names."""
-        tables = self.inbox.table.metadata.tables.values()
+        tables = declared_tables(self.inbox.marker)
         return [table for table in tables if table.name in self.side_tables]
 
     def _dialect_of(self, dialect: sa.Dialect) -> str:

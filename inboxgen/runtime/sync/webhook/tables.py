@@ -10,6 +10,7 @@ from sqlalchemy import Connection, exc
 from ...definition import InboxDefinition
 from ...errors import AtomicityError
 from ...faults import Fault
+from ...tables.declared import declared_tables
 from ...text import describe, printable, with_grantee
 from ..sessions import Factory, open_session
 from .flavor import run_within
@@ -68,7 +69,7 @@ def _read_tables(inbox: InboxDefinition, sessions: Factory, log: Logger) -> None
 def _log_missing_table(
     inbox: InboxDefinition, connection: Connection, log: Logger
 ) -> None:
-    for table in inbox.table.metadata.tables.values():
+    for table in declared_tables(inbox.marker):
         no_rows = sa.select(sa.text("1")).select_from(table).where(sa.false())
         try:
             connection.execute(no_rows)
