@@ -20,6 +20,7 @@ from inboxgen.repository.metadata import ENV
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.project import project_folders, read_section
 from inboxgen.spec.paths import absolute
+from inboxgen.targets.alembic import import_suffices
 from inboxgen.targets.rendering.formatting import ruff_executable
 
 
@@ -30,7 +31,7 @@ def configure_application(inbox: Inbox, plan: Plan, *, dry_run: bool) -> Plan:
         path = f"{plan.environment.script_folder}/{ENV}"
         file = plan.repository.locate(path)
         sections = plan.environment.own_sections
-        if inbox.app_metadata:
+        if import_suffices(inbox):
             include = partial(add_models_import, module=inbox.module)
         else:
             include = partial(add_metadata, module=inbox.module, sections=sections, database=inbox.migrations.database)

@@ -30,6 +30,8 @@ def create_all_steps(inbox: Inbox, plan: Plan) -> list[str]:
         return []
     if inbox.app_metadata:
         action = f"import {inbox.module}.models"
+    elif inbox.standalone:
+        action = f"call Marker.metadata.create_all(engine) (from {inbox.module}.models)"
     else:
         action = f"call include_in_create_all(your_metadata) (from {inbox.module}.models)"
     step = (

@@ -41,7 +41,7 @@ from inboxgen.spec import from_normal_form, load_tolerating
 from inboxgen.spec.normal import parse_history
 from inboxgen.spec.paths import relative
 from inboxgen.targets import deployed_inbox, render_tree
-from inboxgen.targets.alembic import SCRIPT_FOLDER, TEMPLATES
+from inboxgen.targets.alembic import SCRIPT_FOLDER, TEMPLATES, import_suffices
 from inboxgen.targets.behaviors import tolerated_errors
 from inboxgen.targets.revision.recorded import unsettled_change
 
@@ -113,7 +113,8 @@ def prepare(
             environment.script_folder,
             inbox.module,
             separate_schema=inbox.table.schema is not None,
-            on_app_metadata=bool(inbox.app_metadata),
+            import_suffices=import_suffices(inbox),
+            needs_wrapper=inbox.standalone and bool(inbox.table.was),
             sections=environment.own_sections,
             database=inbox.migrations.database,
         )

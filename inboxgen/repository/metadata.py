@@ -28,14 +28,16 @@ def missing_metadata(
     module: str,
     *,
     separate_schema: bool = False,
-    on_app_metadata: bool = False,
+    import_suffices: bool = False,
+    needs_wrapper: bool = False,
     sections: Sequence[str] = (),
     database: str | None = None,
 ) -> Diagnostic | None:
     """Return a diagnostic if env.py does not mention the package `module`. A mention in a comment counts.
 
     `separate_schema` means that the inbox is in a separate schema, which Alembic inspects only with `include_schemas`.
-    With `on_app_metadata`, importing the package is enough. Otherwise, an import that is not used does not count.
+    With `import_suffices`, importing the package is enough. Otherwise, an import that is not used does not count.
+    With `needs_wrapper`, it must also mention `with_inbox`, which keeps an adopted table's other columns.
     The fix adds the inbox only for the INI `sections`, if there are any, and only for `database`, if there is one.
     """
     path = f"{script_folder}/{ENV}"
@@ -46,17 +48,19 @@ def missing_metadata(
             module,
             database,
             separate_schema=separate_schema,
-            on_app_metadata=on_app_metadata,
+            import_suffices=import_suffices,
         )
     text = read_file(repository.locate(path)).text
     package_name = module.rpartition(".")[2]  # Also matches `from app import orders_inbox`.
     if text is None:
         return None
-    if re.search(rf"\b{re.escape(package_name)}\b", text if on_app_metadata else _without_unused_imports(text)):
+    searched = text if import_suffices else _without_unused_imports(text)
+    lacks_wrapper = needs_wrapper and "with_inbox" not in searched
+    if re.search(rf"\b{re.escape(package_name)}\b", searched) and not lacks_wrapper:
         return None
     if separate_schema and "include_schemas" not in text:
         return None
-    if on_app_metadata:
+    if import_suffices:
         return metadata_diagnostic(Location(repository.shown(path)), "", f"add `{models_import(module)}`")
     statement = wrapper_import(module)
     script = parse_or_empty(text)
@@ -95,7 +99,7 @@ def _missing_without_script(
     database: str | None,
     *,
     separate_schema: bool,
-    on_app_metadata: bool,
+    import_suffices: bool,
 ) -> Diagnostic | None:
     """Search the application for the wrapper, because any of its modules may configure Alembic.
 
@@ -112,7 +116,7 @@ def _missing_without_script(
         return None
     extension = extension_module(root)
     location = Location(repository.shown(relative(root, extension) if extension else script_folder))
-    if on_app_metadata:
+    if import_suffices:
         if re.search(rf"\bimport [\w.]*\b{package_name}\.models\b", text):
             return None
         return metadata_diagnostic(location, "", f"add `{models_import(module)}` where your code imports its models")

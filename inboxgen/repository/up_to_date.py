@@ -86,6 +86,11 @@ def _may_lack_metadata(lock: Lock, repository: Repository) -> bool:
     module = next((path.parent.name for path in generated if path.name == "models.py"), "")
     for folder in map(str, PurePosixPath(revisions[0]).parents):
         if ENV in repository.names(folder):
-            on_app_metadata = "app_metadata" in _settings(lock)
-            return missing_metadata(repository, folder, module, on_app_metadata=on_app_metadata) is not None
+            # Only the full comparison knows whether a standalone package can do without its wrapper.
+            is_standalone = "standalone=true" in lock.spec
+            import_suffices = "app_metadata" in _settings(lock)
+            missing = missing_metadata(
+                repository, folder, module, import_suffices=import_suffices, needs_wrapper=is_standalone
+            )
+            return missing is not None
     return True

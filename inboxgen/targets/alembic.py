@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from inboxgen.model import Api, FileKind, Inbox, RenderedFile
+from inboxgen.targets.package.standalone.models import StandaloneModelsContext
 from inboxgen.targets.rendering.render import render
 
 INI = "alembic.ini"
@@ -23,6 +24,14 @@ class AlembicContext:
 
     import_root: str
     is_async: bool
+    import_suffices: bool
+
+
+def import_suffices(inbox: Inbox) -> bool:
+    """Return whether env.py only has to import the models. Standalone ones add their listeners in `with_inbox`."""
+    models = StandaloneModelsContext(inbox)
+    needs_listeners = inbox.standalone and (models.hides_identity or models.keeps_existing_objects)
+    return bool(inbox.app_metadata) and not needs_listeners
 
 
 def init_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
@@ -30,6 +39,7 @@ def init_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
     context = AlembicContext(
         import_root="/".join(("%(here)s", *inbox.import_root.parts)),
         is_async=inbox.api is Api.ASYNC,
+        import_suffices=import_suffices(inbox),
     )
     return tuple(
         RenderedFile(path, render(template, context, inbox=inbox), FileKind.USER_OWNED)

@@ -108,18 +108,41 @@ def test_env_py_follows_the_key_without_a_migration(shop, sqlite_url, spec):
         assert shop.inboxgen("check").code == 0
         assert_no_drift(shop, sqlite_url)
 
-    assert "with_orders_inbox(" in shop.files()["migrations/env.py"]
+    assert "with_orders_inbox(" in (shop.root / "migrations/env.py").read_text()
     assert shop.new(spec + KEY).code == 0
     assert_no_drift(shop, sqlite_url)
     assert len(list(shop.root.glob("migrations/versions/*.py"))) == 1
 
 
+@pytest.mark.parametrize(
+    "spec",
+    [STANDALONE.replace("[sqlite]", "[sqlite, postgresql]"), STANDALONE + "table: {name: seen, was: inbox}\n"],
+    ids=["mixed-dialects", "renamed"],
+)
+def test_standalone_models_with_listeners_need_the_wrapper(shop, sqlite_url, spec):
+    shop.new(spec.partition("table:")[0] + KEY)
+    env = shop.root / "migrations/env.py"
+    env.write_text("import orders_inbox.models\n" + env.read_text())
+    made = shop.new(spec + KEY)
+    assert made.code == 0, made.output
+    assert "S308" in shop.inboxgen("check").output
+    shop.new(spec + KEY, "--configure")
+    assert "with_orders_inbox(" in env.read_text()
+    assert_no_drift(shop, sqlite_url)
+
+
+def test_listing_the_metadata_does_not_replace_a_needed_wrapper(tmp_path):
+    write(tmp_path, {"migrations/env.py": "from orders_inbox.models import Base\ntarget_metadata = [Base.metadata]\n"})
+    assert not missing_metadata(Tree(tmp_path), "migrations", "orders_inbox")
+    assert missing_metadata(Tree(tmp_path), "migrations", "orders_inbox", needs_wrapper=True)
+
+
 def test_import_is_required_without_env_py(tmp_path):
     (tmp_path / "migrations").mkdir()
-    missing = missing_metadata(Tree(tmp_path), "migrations", "app.orders_inbox", on_app_metadata=True)
+    missing = missing_metadata(Tree(tmp_path), "migrations", "app.orders_inbox", import_suffices=True)
     assert missing
     write(tmp_path, {"app/models.py": missing.fix.split("`")[1]})
-    assert not missing_metadata(Tree(tmp_path), "migrations", "app.orders_inbox", on_app_metadata=True)
+    assert not missing_metadata(Tree(tmp_path), "migrations", "app.orders_inbox", import_suffices=True)
     assert missing_metadata(Tree(tmp_path), "migrations", "app.orders_inbox")
 
 
@@ -156,11 +179,10 @@ def test_flask_fixture_creates_and_empties_two_inboxes(load):
         db.engine.dispose()
 
 
-@pytest.mark.parametrize("spec", [CALLER, STANDALONE], ids=["copy", "standalone"])
-def test_include_in_create_all_leaves_the_applications_tables_alone(load, connection, spec):
+def test_include_in_create_all_leaves_the_applications_tables_alone(load, connection):
     shared, other = sa.MetaData(), sa.MetaData()
     sa.Table("account", shared, sa.Column("id", sa.Integer))
-    models = load(spec, shared).models
+    models = load(CALLER, shared).models
     models.include_in_create_all(shared)
     models.include_in_create_all(other)
 
