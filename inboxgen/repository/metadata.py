@@ -36,7 +36,7 @@ def missing_metadata(
     """Return a diagnostic if env.py does not mention the package `module`. A mention in a comment counts.
 
     `separate_schema` means that the inbox is in a separate schema, which Alembic inspects only with `include_schemas`.
-    With `import_suffices`, importing the package is enough. Otherwise, an import that is not used does not count.
+    With `import_suffices`, importing the package is enough. Otherwise, an unused import of `models` does not count.
     With `needs_wrapper`, it must also mention `with_inbox`, which keeps an adopted table's other columns.
     The fix adds the inbox only for the INI `sections`, if there are any, and only for `database`, if there is one.
     """
@@ -80,14 +80,15 @@ def missing_metadata(
 
 
 def _without_unused_imports(text: str) -> str:
-    """Remove the imports that have only a side effect, such as the one that a removed `app.metadata` leaves."""
+    """Remove the unused imports of a `models` module, such as the one that a removed `app.metadata` leaves."""
     nodes = list(ast.walk(parse_or_empty(text)))
-    used = {"*"} | {ast.unparse(node) for node in nodes if isinstance(node, ast.Name | ast.Attribute)}
+    used = {ast.unparse(node) for node in nodes if isinstance(node, ast.Name | ast.Attribute)}
     remaining = text
     for node in nodes:
         if isinstance(node, ast.Import | ast.ImportFrom):
             names = {alias.asname or alias.name for alias in node.names}
-            if used.isdisjoint(names):
+            imports_models = any(alias.name.rpartition(".")[2] == "models" for alias in node.names)
+            if imports_models and used.isdisjoint(names):
                 remaining = remaining.replace(ast.get_source_segment(text, node) or "", "", 1)
     return remaining
 
