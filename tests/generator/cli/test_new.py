@@ -151,7 +151,7 @@ def test_a_broken_lock_file_is_rejected(project: Path, inboxgen: Run) -> None:
 def test_several_heads_need_after(project: Path, inboxgen: Run) -> None:
     (project / "alembic.ini").write_text("[alembic]\nscript_location = migrations\n")
     (project / "migrations" / "versions").mkdir(parents=True)
-    (project / "migrations" / "env.py").write_text("import orders_inbox.models\n")
+    (project / "migrations" / "env.py").write_text("from orders_inbox.models import with_inbox\n")
     for name in ("aaa", "bbb"):
         text = f'revision = "{name}"\ndown_revision = None\n'
         (project / "migrations" / "versions" / f"{name}.py").write_text(text)
