@@ -165,7 +165,7 @@ def test_flask_fixture_creates_and_empties_two_inboxes(load):
     packages = [load(CALLER, db.metadata), load(STANDALONE + "table: {name: refunds}\n", db.metadata)]
 
     def claim():
-        claimed = [package.claim_credit(db.session, package.MessageKey("a")) for package in packages]
+        claimed = [package.claim_credit(db.session, package.MessageKey(message_id="a")) for package in packages]
         db.session.commit()
         return claimed
 
