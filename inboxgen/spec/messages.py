@@ -134,6 +134,7 @@ def _check_message_names(spec: shape.Spec, report: Report) -> None:
         reserved |= OUTBOX_CLASSES
     if spec.runtime == "none":
         reserved |= STANDALONE_CLASSES
+        reserved |= {f"{verb}_{identifier(name)}" for verb in ("claim", "consume") for name in spec.consumers}
     seen: dict[str, str] = {}
     for name in spec.messages:
         loc = ("messages", name)

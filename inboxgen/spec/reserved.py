@@ -26,9 +26,10 @@ OUTBOX_CLASSES = {"messages", "outbox", "publish", "publisher", "sender"}
 """Additional reserved message names when the spec has an `outbox`."""
 
 STANDALONE_CLASSES = {
-    "NoReturn", "Purged", "SessionTransaction", "SessionTransactionOrigin", "WeakKeyDictionary", "async_scoped_session",
-    "builtins", "column_types", "event", "exc", "handlers", "hashlib", "messages", "models", "payloads", "postgresql",
-    "purge", "re", "sa", "scoped_session", "sqlite", "sys", "timedelta", "walk_tb",
+    "ExitStack", "Generator", "NoReturn", "Purged", "SessionTransaction", "SessionTransactionOrigin",
+    "WeakKeyDictionary", "async_scoped_session", "await_only", "builtins", "column_types", "event", "exc", "handlers",
+    "hashlib", "messages", "models", "payloads", "postgresql", "purge", "re", "sa", "scoped_session", "sqlite", "sys",
+    "timedelta", "walk_tb",
 }  # fmt: skip
 """Additional reserved message names with `runtime: none`, whose only module imports the messages."""
 

@@ -16,7 +16,7 @@ from dataclasses import replace
 from functools import cache
 from pathlib import Path, PurePosixPath
 from types import ModuleType
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from sqlalchemy import Executable
 
@@ -99,3 +99,15 @@ def environment(*first: Path) -> dict[str, str]:
     """Return the environment for a subprocess that imports generated packages, with `first` first on its path."""
     places = [*first, ROOT, packages_folder()]
     return {**os.environ, "PYTHONPATH": os.pathsep.join(map(str, places))}
+
+
+def is_standalone(package: ModuleType) -> bool:
+    """Return whether the package was generated with `runtime: none`."""
+    return not hasattr(package, "runtime")
+
+
+def consume(package: ModuleType, sessions: object, consumer: str, key: object, message: object, handler: Any) -> Any:
+    """Deliver to `handler` instead of the consumer's own, with or without a runtime."""
+    if is_standalone(package):
+        return package._consume(sessions, consumer, key, lambda session: handler(session, message))
+    return package.runtime.consume(sessions, consumer, key, message, handler)

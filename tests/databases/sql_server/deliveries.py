@@ -13,6 +13,7 @@ from sqlalchemy import Engine, event, exc, text
 from sqlalchemy.orm import sessionmaker
 
 from tests.databases.sql_server.server.database import Database
+from tests.support.generated import consume
 
 Handler = Callable[[Any, str], None]
 SPEC = "inbox: orders\ndialects: [mssql]\nkey: {message_id: string(100)}\nconsumers: [credit]\n"
@@ -117,7 +118,7 @@ class Bench:
         key = self.package.MessageKey(message_id=message)
         try:
             status, error_text = (
-                self.package.runtime.consume(sessions, "credit", key, message, handler).outcome.name,
+                consume(self.package, sessions, "credit", key, message, handler).outcome.name,
                 "",
             )
         except Exception as error:

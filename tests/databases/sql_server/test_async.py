@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 
 from tests.conftest import missing
 from tests.databases.sql_server.deliveries import DUPLICATE, NEW, REFUSED, SPEC, Bench, DeliveryResult
-from tests.support.generated import generated
+from tests.support.generated import consume, generated
 from tests.support.servers import NoServer
 
 ASYNC_SPEC = f"{SPEC}api: async\n"
@@ -56,9 +56,9 @@ def begin_unseen(session: AsyncSession, message: str) -> Awaitable[None]:
     return begin()
 
 
-def deliveries(bench: Bench, *handlers: Handler, setting: str = "") -> list[DeliveryResult]:
+def deliveries(bench: Bench, *handlers: Handler, setting: str = "", spec: str = ASYNC_SPEC) -> list[DeliveryResult]:
     """Deliver one message to each handler on a single pooled connection, and return the results."""
-    package, message = generated(ASYNC_SPEC), bench.message()
+    package, message = generated(spec), bench.message()
 
     async def deliver() -> list[DeliveryResult]:
         url = make_url(bench.connect().url).set(drivername="mssql+aioodbc")
@@ -73,7 +73,7 @@ def deliveries(bench: Bench, *handlers: Handler, setting: str = "") -> list[Deli
         for handle in handlers:
             try:
                 key = package.MessageKey(message_id=message)
-                status = (await package.runtime.consume(sessions, "credit", key, message, handle)).outcome.name
+                status = (await consume(package, sessions, "credit", key, message, handle)).outcome.name
             except Exception as error:
                 status = type(error).__name__
             results.append(DeliveryResult(status, bench.count(message)))

@@ -10,6 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 
 from tests.runtime.guards.delivery import Counter, DeliveryResult
 from tests.runtime.races import shop
+from tests.support.generated import consume
 
 DRIVERS = {
     "asyncpg": ("postgresql", "postgresql+asyncpg"),
@@ -48,8 +49,8 @@ class AsyncDeliverer:
         counter, error = self.counter, None
         sessions = async_sessionmaker(engine)
         try:
-            consume = counter.package.runtime.consume
-            status = (await consume(sessions, "credit", counter.key, counter.message, handler)).outcome.name
+            handled = await consume(counter.package, sessions, "credit", counter.key, counter.message, handler)
+            status = handled.outcome.name
         except asyncio.CancelledError:  # not kept, because its traceback references the cursor
             status = "CancelledError"
         except Exception as raised:

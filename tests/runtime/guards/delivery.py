@@ -12,6 +12,7 @@ from sqlalchemy import Engine
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.races import shop
+from tests.support.generated import consume
 
 Handler = Callable[[Session, str], None]
 
@@ -69,7 +70,7 @@ class Counter:
         sessions = sessions or sessionmaker(self.engine)
         error = None
         try:
-            status = self.package.runtime.consume(sessions, consumer, self.key, self.message, handler).outcome.name
+            status = consume(self.package, sessions, consumer, self.key, self.message, handler).outcome.name
         except Exception as raised:
             status, error = type(raised).__name__, raised
         return self.result(status, error)

@@ -15,6 +15,7 @@ from tests.runtime.guards.async_delivery import DRIVERS, AsyncDeliverer, Handler
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, DeliveryResult, rolled_back
 from tests.runtime.guards.handlers import TAKEN
 from tests.runtime.races import shop
+from tests.support.generated import is_standalone
 from tests.support.library import runtime_module
 
 
@@ -168,9 +169,10 @@ def test_cancellation_leaves_the_message_intact(async_deliverer: AsyncDeliverer,
             # SQLite holds its lock until the cancelled cursor, which is in a reference cycle, is collected.
             gc.collect()
             results = [first, await async_deliverer.deliver(engine), await async_deliverer.deliver(engine)]
-            async with engine.connect() as connection:
-                guard_key = runtime_module(async_deliverer.counter.package, "guards.guard").GUARD_KEY
-                assert guard_key not in connection.info
+            if not is_standalone(async_deliverer.counter.package):  # which stores nothing in the pool
+                async with engine.connect() as connection:
+                    guard_key = runtime_module(async_deliverer.counter.package, "guards.guard").GUARD_KEY
+                    assert guard_key not in connection.info
             return results
         finally:
             await engine.dispose()

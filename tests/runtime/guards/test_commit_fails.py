@@ -13,6 +13,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, apply, rolled_back
+from tests.support.generated import consume
 
 KILL = {
     "postgresql": ("SELECT pg_backend_pid()", "SELECT pg_terminate_backend({})"),
@@ -115,13 +116,12 @@ def busy_at_commit(counter: Counter) -> tuple[BaseException, DeliveryResult]:
     reader.commit()
     reading = reader.execute("SELECT * FROM credits")
     reading.fetchone()
-    consume = counter.package.runtime.consume
     with pytest.raises(DBAPIError) as busy:
-        consume(sessions, "credit", counter.key, counter.message, apply)
+        consume(counter.package, sessions, "credit", counter.key, counter.message, apply)
     reading.close()
     reader.close()
-    consume(sessions, "credit", counter.package.MessageKey(message_id="another"), "another", apply)
-    status = consume(sessions, "credit", counter.key, counter.message, apply).outcome.name
+    consume(counter.package, sessions, "credit", counter.package.MessageKey(message_id="another"), "another", apply)
+    status = consume(counter.package, sessions, "credit", counter.key, counter.message, apply).outcome.name
     engine.dispose()
     return busy.value, counter.result(status)
 

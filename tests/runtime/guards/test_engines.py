@@ -16,6 +16,7 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, apply, rolled_back
 from tests.runtime.races import shop
+from tests.support.generated import consume
 
 AUTOCOMMIT: dict[str, Callable[[Engine], Engine]] = {
     "of the engine": lambda engine: create_engine(engine.url, isolation_level="AUTOCOMMIT"),
@@ -36,11 +37,10 @@ def test_autocommit_is_rejected(counter: Counter, way: str) -> None:
 
 
 def test_engine_or_session_instead_of_a_sessionmaker_is_rejected(counter: Counter) -> None:
-    consume = counter.package.runtime.consume
     with Session(counter.engine) as session:
         for given in (counter.engine, session):
             with pytest.raises(TypeError, match=rf"must be of type sessionmaker, got .*{type(given).__name__}"):
-                consume(given, "credit", counter.key, counter.message, apply)
+                consume(counter.package, given, "credit", counter.key, counter.message, apply)
 
 
 @pytest.mark.parametrize("on", ["mariadb", "mysql"])
@@ -172,7 +172,7 @@ def test_threads_share_a_pool(counter: Counter) -> None:
         while True:
             try:
                 key = one.key
-                status = one.package.runtime.consume(sessions, "credit", key, one.message, apply).outcome.name
+                status = consume(one.package, sessions, "credit", key, one.message, apply).outcome.name
                 if status != "IN_PROGRESS":
                     return str(status)
             except DBAPIError as error:

@@ -18,6 +18,7 @@ from sqlalchemy.orm import Session, sessionmaker
 import tests.support.certificates  # noqa: F401
 from tests.runtime.races import shop
 from tests.support.features import if_newer, outcome_after
+from tests.support.generated import consume
 
 
 class Rejected(Exception):
@@ -71,7 +72,7 @@ def _generated(package: Any, engine: Engine, job: dict[str, Any]) -> str:
     key = package.MessageKey(message_id=job["message"])
     newer = if_newer(package, job["consumer"], *job["change"], handle) if job["change"] else None
     handler = newer.handle if newer else handle
-    handled = package.runtime.consume(sessionmaker(engine), job["consumer"], key, job["message"], handler)
+    handled = consume(package, sessionmaker(engine), job["consumer"], key, job["message"], handler)
     return str((outcome_after(package, newer, handled.outcome) if newer else handled.outcome).name)
 
 

@@ -40,7 +40,7 @@ naive = Table(
 
 def create_tables(connection: Connection, package: ModuleType) -> None:
     """Create the inbox of a generated package, and the shop's own tables."""
-    if schema := package.runtime.INBOX.table.schema:
+    if schema := package.Marker.__table__.schema:
         connection.execute(CreateSchema(schema))
     package.models.Base.metadata.create_all(connection)
     metadata.create_all(connection)

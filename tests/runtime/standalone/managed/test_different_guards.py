@@ -1,0 +1,94 @@
+"""Where a standalone package's guards differ from the runtime's, on purpose."""
+
+import re
+from contextlib import nullcontext, suppress
+
+import pytest
+from sqlalchemy import event
+from sqlalchemy.orm import Session
+
+from tests.runtime.guards import handlers, test_ends_transaction, test_swallowed_errors
+from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, apply, rolled_back
+from tests.runtime.guards.test_engines import bound_to_two, other_database
+from tests.runtime.standalone.managed.conftest import standalone
+
+# Only the runtime rejects these, and REDIRECTING_STATEMENTS. They are not sent, because some affect the whole server.
+ADMINISTRATION = r"^(PREPARE|ANALYZE|OPTIMIZE|UNLOCK|FLUSH|SET)\b"
+COMPOUND_STATEMENTS = r"^(EXECUTE|IF|CASE|FOR)\b"
+RARE_SYNTAX = r"^(\ufeff|#|/\*M?!|/\* a /\*)|a\$x\$"
+ENDINGS = {
+    "sqlite": [*test_ends_transaction.STANDARD, *test_ends_transaction.SQLITE],
+    "postgresql": [*test_ends_transaction.STANDARD, *test_ends_transaction.POSTGRESQL],
+    "mysql": test_ends_transaction.MYSQL,
+    "mariadb": test_ends_transaction.MARIADB,
+}
+
+
+def test_common_statements_that_end_the_transaction_are_rejected(counter):
+    for sql in ENDINGS[counter.on]:
+        if not re.search(f"(?i){ADMINISTRATION}|{COMPOUND_STATEMENTS}|{RARE_SYNTAX}", sql):
+            assert counter.deliver(handlers.sending_raw(sql)) == rolled_back(), sql
+    counter.assert_intact()
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("on", ENDINGS)
+def test_keywords_in_quotes_are_allowed_unless_a_backslash_escapes_a_quote(isolated_on, on):
+    counter = isolated_on(on)
+    for sql in (*test_ends_transaction.ALLOWED["everywhere"], *test_ends_transaction.ALLOWED[on]):
+        result = Counter(counter.package, counter.engine).deliver(handlers.sending_raw(sql))
+        assert result == (rolled_back() if r"\'" in sql else PROCESSED), sql
+
+
+@pytest.mark.reduced_matrix("sqlite-single-*")
+@pytest.mark.parametrize("handle", test_swallowed_errors.ALLOWED)
+def test_only_a_rollback_to_a_savepoint_may_follow_an_error(counter, handle):
+    """The runtime allows other statements before that rollback. PostgreSQL rejects them by itself."""
+    continues = handle is test_swallowed_errors._after_a_long_comment
+    is_rejected = continues and counter.package is not standalone("postgresql")
+    assert counter.deliver(handle) == (rolled_back() if is_rejected else PROCESSED)
+
+
+@pytest.mark.reduced_matrix("sqlite-single-*", "postgresql-single-*")
+@pytest.mark.parametrize(
+    "end", [*handlers.COMMITS.values(), *handlers.ROLLBACKS.values(), handlers.sending("COMMIT"), handlers.swallow]
+)
+def test_nothing_commits_after_a_violation(counter, end):
+    """The error can be SQLAlchemy's own, where the runtime always raises AtomicityError."""
+
+    def persist(session, message):
+        for step in (end, handlers.commit, handlers.roll_back_and_apply, handlers.COMMITS["connection"], apply):
+            with suppress(Exception):
+                step(session, message)
+
+    assert counter.deliver(persist) == rolled_back()
+    assert counter.deliver(handlers.roll_back_and_apply) == rolled_back("InvalidRequestError")
+    counter.assert_intact()
+
+
+def test_a_rollback_on_the_driver_is_not_detected(counter_on):
+    def handle(session, message):
+        session.connection().connection.rollback()
+        apply(session, message)
+
+    assert counter_on("sqlite").deliver(handle) == DeliveryResult("PROCESSED", credits=1, markers=0)
+
+
+def test_a_second_database_in_the_session_is_not_detected(counter_on, tmp_path):
+    counter = counter_on("sqlite")
+    with other_database(tmp_path, counter) as other:
+        assert bound_to_two(counter, other) == PROCESSED
+
+
+def test_a_factory_of_context_managers_is_rejected(counter_on):
+    counter = counter_on("sqlite")
+    assert counter.deliver(sessions=lambda: nullcontext(Session(counter.engine))) == rolled_back("TypeError")
+
+
+def test_the_guard_sends_no_statement_on_psycopg(counter_on):
+    counter = counter_on("postgresql")
+    sent = []
+    with counter.engine.connect() as connection:
+        event.listen(connection, "before_cursor_execute", lambda statement, **_: sent.append(statement), named=True)
+        assert counter.deliver(sessions=lambda: Session(connection)) == PROCESSED
+    assert [sql.split()[:3] for sql in sent] == [["INSERT", "INTO", '"inbox"'], ["INSERT", "INTO", "credits"]]
