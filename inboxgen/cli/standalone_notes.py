@@ -16,7 +16,7 @@ _SUGGESTION = (
     "see `inboxgen explain standalone`\n"
 )
 _CALLER_GUARDS = ("a commit or rollback before a message's writes are complete",)
-_MANAGED_GUARDS = ("a handler's writes in another session", "a handler that commits through the driver")
+_MANAGED_GUARDS = ("a handler's writes in another session or database", "a commit or rollback through the driver")
 _SHARED_GUARDS = ("acknowledging a duplicate whose marker has not reached a synchronous standby",)
 
 

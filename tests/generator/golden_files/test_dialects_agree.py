@@ -19,6 +19,11 @@ from tests.support.sql_reader import Column, Key, Shape, Table, UnreadableSql, p
 from tests.support.trees import EXAMPLES, inbox, tree
 
 POSTGRESQL, MSSQL, SQLITE, MYSQL, MARIADB = Dialect
+# These queries have no table, so they have no shape.
+STANDALONE_CHECKS = {
+    Dialect.POSTGRESQL: ["SELECT 1"],
+    Dialect.MSSQL: ["SELECT @@OPTIONS & 16384", "SELECT @@TRANCOUNT"],
+}
 CASES = [(example, dialect) for example in EXAMPLES for dialect in inbox(example).dialects]
 CHANGE = re.compile(r"\b(?:DROP|ALTER|CREATE|RENAME|TRUNCATE|INSERT|UPDATE|DELETE) [^;]*")
 
@@ -210,6 +215,12 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
     # Reading a claim also returns the time of its first attempt and the current time.
     reported = [optional[field] for field in optional if field in ("fingerprint", "result")]
     claims = [optional[field] for field in optional if field not in ("fingerprint", "result", "reason")]
+    if of.standalone:
+        modifiers = (f"OUTPUT inserted.[{names.id}]",) if dialect is MSSQL else upsert
+        claim = Shape("INSERT", table, claimed, (), parameters, modifiers)
+        # On PostgreSQL, the read tells whether a trigger can have written the marker.
+        find = Shape("SELECT", table, ("",) if dialect is POSTGRESQL else (names.id,), key, parameters, lock)
+        return [find, claim] if dialect is MSSQL else [claim, find]
     read = (names.id, *reported, *((names.received_at, *claims, "claim_idempotency_key", "") if claims else ()))
     if dialect is POSTGRESQL:
         read += ("",)  # Whether there is a synchronous standby.
@@ -385,7 +396,10 @@ def test_statements_match_the_spec(example: str, dialect: Dialect) -> None:
     if dialect is MSSQL and any(consumer.batch for consumer in inbox(example).consumers):
         sent.remove(AFTER_TWO_CLAIMS)
         sent.remove("SELECT @@TRANCOUNT")
-    if dialect is POSTGRESQL:
+    if inbox(example).standalone:
+        for query in STANDALONE_CHECKS.get(dialect, ()):
+            sent.remove(query)
+    elif dialect is POSTGRESQL:
         sent.remove("SELECT pg_logical_emit_message(true, 'inboxgen', '')")
     if inbox(example).outbox and dialect not in (MSSQL, SQLITE):
         writable_check = sent.pop()

@@ -22,6 +22,8 @@ from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import MARIADB_DRIVER, MYSQL_DRIVER, POSTGRESQL_DRIVER
 from tests.support.trees import RUNNABLE, generate, inbox
 
+# A standalone package has another generated test, with other names and skips.
+WITH_RUNTIME = [example for example in RUNNABLE if not inbox(example).standalone]
 # The three lists together cover each key type, each kind of consumer and each branch of the test's template.
 # bytes_key runs on each database in test_concurrent_runs_on_one_database.
 WITHOUT_SERVER = (
@@ -58,7 +60,7 @@ def selected_tests(example: str) -> str:
     return "" if FULL_MATRIX or example in WITH_SECOND_PROCESS else "not second_process"
 
 
-@pytest.mark.parametrize("example", RUNNABLE if FULL_MATRIX else WITHOUT_SERVER)
+@pytest.mark.parametrize("example", WITH_RUNTIME if FULL_MATRIX else WITHOUT_SERVER)
 def test_without_a_database_url(example: str, tmp_path: Path) -> None:
     """The tests run on SQLite if the spec lists it, and each skipped test names the missing variable."""
     done = run_concurrency_test(

@@ -34,7 +34,9 @@ OURS = (
 def test_no_handler_can_shadow_a_name_in_consumers_py() -> None:
     bound = set()
     for path in EXAMPLES:
-        text = next(file.text for file in package_files(load(path)) if file.path.endswith("/consumers.py"))
+        inbox = load(path)
+        module = f"{inbox.package}/{'__init__' if inbox.standalone else 'consumers'}.py"
+        text = next(file.text for file in package_files(inbox) if file.path == module)
         for node in ast.walk(ast.parse(text)):
             if isinstance(node, ast.ImportFrom) and node.module == "handlers":
                 bound |= {alias.asname for alias in node.names}
