@@ -27,14 +27,14 @@ _TYPE_PARAMETER_RULES = ("UP046", "UP047", "UP049", "PYI018")
 _DEFINITION_BOUNDARY = re.compile(r"""(?<=\n)\n{2,}(?=def |async def |class )|(?<=[^"'\n]\n)\n{2,}(?=@)""")
 
 
-def format_python(text: str, python: tuple[int, int], package: str) -> str:
+def format_python(text: str, python: tuple[int, int], *packages: str) -> str:
     """Return `text` with pruned imports, formatted for the given Python version.
 
-    Imports of `package` are sorted as first-party. Raises black.InvalidInput if `text` is not valid Python.
+    Imports of `packages` are sorted as first-party. Raises black.InvalidInput if `text` is not valid Python.
     """
     # Most modules never import the package by name, so all inboxes can share their cache entries.
-    imports_package = f"import {package}" in text or f"from {package}" in text
-    return _format_module(text, python, (package,) if imports_package else ())
+    imported = tuple(package for package in packages if f"import {package}" in text or f"from {package}" in text)
+    return _format_module(text, python, imported)
 
 
 @lru_cache(maxsize=2048)

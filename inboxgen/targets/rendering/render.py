@@ -31,8 +31,14 @@ def render(template: str, context: DataclassInstance | None = None, /, *, inbox:
     if template.endswith(".py.j2"):
         if inbox.installed_runtime:
             text = _with_library_imports(text, inbox.module)
-        return format_python(text, inbox.python, inbox.module)
+        return format_python(text, inbox.python, *_first_party(inbox))
     return text
+
+
+def _first_party(inbox: Inbox) -> tuple[str, ...]:
+    """Return the package, and the module of `app.metadata` unless that is SQLModel's."""
+    module = inbox.app_metadata.partition(":")[0]
+    return (inbox.module,) if module in ("", "sqlmodel") else (inbox.module, module)
 
 
 def _with_library_imports(text: str, package: str) -> str:

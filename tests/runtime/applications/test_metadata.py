@@ -146,6 +146,10 @@ def test_import_is_required_without_env_py(tmp_path):
     assert missing_metadata(Tree(tmp_path), "migrations", "app.orders_inbox")
 
 
+def test_application_is_imported_as_first_party():
+    assert "\n\nfrom shop_db import db as _app_db\n\n" in package_sources(STANDALONE + KEY)["models.py"]
+
+
 def test_key_changes_only_the_models():
     assert dict(package_sources(ALL_TABLES + KEY).items() ^ package_sources(ALL_TABLES).items()).keys() == {"models.py"}
 
