@@ -15,6 +15,8 @@ XACT_ABORT = "SELECT @@OPTIONS & 16384"
 # On PostgreSQL, either condition proves that the claim's own INSERT did not write the marker through a trigger.
 IS_OLDER = "age(xmin) > 0"
 HAS_NO_TRIGGER = "tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7)"  # BEFORE INSERT, for each row
+# During a rename, the old name is a view, which has no system columns. The names then refer to this outer row.
+VIEW_DEFAULTS = "(SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults"
 
 
 def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
@@ -31,6 +33,7 @@ def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     query: sa.Select[Any] = sa.select(table.c[names.id]).where(*(column == sa.bindparam(column.name) for column in key))
     if dialect is Dialect.POSTGRESQL:
         query = query.with_only_columns(sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER))).with_hint(table, "ONLY")
+        query = sa.select(query.label("is_proven")).select_from(sa.text(VIEW_DEFAULTS))
     else:
         query = database.lookup(query, table)
     find = readable_sql(query, dialect, fields)

@@ -42,6 +42,12 @@ def case_with(runtime: str, name: str) -> Case:
     return StandaloneCase(name) if runtime == "none" else CASES[name]
 
 
+def other_key_error(runtime: str, url: URL) -> str:
+    """A standalone package does not wrap the error for a key that its ON CONFLICT does not name."""
+    is_unwrapped = runtime == "none" and url.get_backend_name() in ("postgresql", "sqlite")
+    return "IntegrityError" if is_unwrapped else "RefusedWithoutMarker"
+
+
 def on_both_runtimes(*, copy: str, none: str) -> pytest.MarkDecorator:
     """Run a test with each runtime on the named engines, or on all of them in the full matrix."""
     engines = {"copy": copy.split(), "none": none.split()}
@@ -65,12 +71,13 @@ def expanded(case: Case, url: URL, folder: Path) -> tuple[Repository, Replicas, 
 @on_both_runtimes(copy="sqlite postgresql mariadb", none="postgresql mariadb")
 def test_add_key_column(tmp_path: Path, url: URL, runtime: str) -> None:
     case = case_with(runtime, "add_key_column")
+    error = other_key_error(runtime, url)
     repository, old, new = expanded(case, url, tmp_path)
     assert old.deliver("message_id=a", "message_id=b", "message_id=a") == ["PROCESSED", "PROCESSED", "DUPLICATE"]
     # The old key still applies. A different message that violates it raises, and one that matches the backfill value is
     # a duplicate.
     deliveries = ("message_id=a,tenant=main", "message_id=b,tenant=x", "message_id=c,tenant=x", "message_id=c,tenant=y")
-    assert new.deliver(*deliveries) == ["DUPLICATE", "RefusedWithoutMarker", "PROCESSED", "RefusedWithoutMarker"]
+    assert new.deliver(*deliveries) == ["DUPLICATE", error, "PROCESSED", error]
     assert old.deliver("message_id=c") == ["DUPLICATE"]
     assert repository.new(case.specs[1], "--settled").code == 0
     up(repository, url, "-x settle_inbox=inbox upgrade head", "check")
@@ -82,10 +89,11 @@ def test_add_key_column(tmp_path: Path, url: URL, runtime: str) -> None:
 @on_both_runtimes(copy="sqlite postgresql mysql", none="sqlite")
 def test_remove_key_column(tmp_path: Path, url: URL, runtime: str) -> None:
     case = case_with(runtime, "remove_key_column")
+    error = other_key_error(runtime, url)
     repository, old, new = expanded(case, url, tmp_path)
-    assert old.deliver("message_id=a,tenant=#1", "message_id=a,tenant=#2") == ["PROCESSED", "RefusedWithoutMarker"]
+    assert old.deliver("message_id=a,tenant=#1", "message_id=a,tenant=#2") == ["PROCESSED", error]
     assert new.deliver("message_id=a", "message_id=b", "message_id=b") == ["DUPLICATE", "PROCESSED", "DUPLICATE"]
-    assert old.deliver("message_id=b,tenant=#1") == ["RefusedWithoutMarker"]
+    assert old.deliver("message_id=b,tenant=#1") == [error]
     assert repository.new(case.specs[1], "--settled").code == 0
     up(repository, url, "upgrade head", "check")
     assert new.deliver("message_id=b", "message_id=c") == ["DUPLICATE", "PROCESSED"]

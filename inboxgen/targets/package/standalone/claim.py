@@ -17,7 +17,7 @@ from inboxgen.runtime.databases.mssql import SQLServer
 from inboxgen.runtime.databases.mysql import MySQL
 from inboxgen.runtime.databases.postgresql import PostgreSQL
 from inboxgen.runtime.databases.sqlite import SQLite
-from inboxgen.targets.sql.standalone import HAS_NO_TRIGGER, IS_OLDER, XACT_ABORT
+from inboxgen.targets.sql.standalone import HAS_NO_TRIGGER, IS_OLDER, VIEW_DEFAULTS, XACT_ABORT
 
 _CLOCKS = {name: database.clock for database in (PostgreSQL, SQLite, MySQL, SQLServer) for name in database.names}
 # How to read the autocommit setting from `driver`, where the pool's connection has no such attribute.
@@ -37,6 +37,7 @@ class ClaimContext:
     xact_abort: str = XACT_ABORT
     is_older: str = IS_OLDER
     has_no_trigger: str = HAS_NO_TRIGGER
+    view_defaults: str = VIEW_DEFAULTS
 
     @property
     def clocks(self) -> dict[str, str]:
