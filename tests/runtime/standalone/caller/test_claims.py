@@ -41,6 +41,7 @@ def test_several_claims_and_pending_objects_commit_together(app):
     with app.session() as session:
         app.add(session, "pending")
         assert [app.deliver(session), app.claim(session, "email"), app.deliver(session)] == [True, True, False]
+        assert len(session.connection().dispatch.before_cursor_execute) <= 1  # Listeners do not pile up.
         assert not app.committed()
         session.commit()
     assert app.committed() == {*APPLIED, "email", "pending"}
@@ -117,6 +118,21 @@ def test_caught_flush_error_is_raised_at_the_end_of_begin(app):
     assert not app.committed()
 
 
+@pytest.mark.parametrize("app", ["aiosqlite"], indirect=True)
+def test_flush_error_wins_in_the_begin_of_an_async_sessionmaker(app):
+    """It ends the transaction in another task, which cannot see whether the application raised an exception."""
+
+    async def deliver(engine):
+        async with async_sessionmaker(engine).begin() as session:
+            assert await session.run_sync(app.claim)
+            with suppress(exc.IntegrityError):
+                await session.run_sync(lambda inner: fail_flush(app, inner))
+            raise Rejected
+
+    with app.session() as owner, pytest.raises(exc.IntegrityError):
+        app.awaited(deliver(async_session(owner).bind))
+
+
 @on("sqlite")
 def test_exception_that_replaces_a_flush_error_is_kept(app):
     def deliver(session):
@@ -173,8 +189,10 @@ def test_two_phase_commit_is_guarded(app):
     with app.session() as owner, session_on(app, owner.bind, twophase=True) as session:
         assert app.claim(session)
         catch_error(app, session)
-        with pytest.raises(app.package.AtomicityError):
+        with pytest.raises((app.package.AtomicityError, exc.IllegalStateChangeError)) as raised:
             session.commit()
+        # SQLAlchemy 2.0.40 raises its own error while it handles any failure to prepare.
+        assert app.package.AtomicityError in (raised.type, type(raised.value.__context__))
         assert app.deliver(session)
         if app.database != "postgresql":  # which disables prepared transactions by default
             session.commit()
