@@ -40,8 +40,10 @@ def session_on(app, bind, **options):
 def test_several_claims_and_pending_objects_commit_together(app):
     with app.session() as session:
         app.add(session, "pending")
-        assert [app.deliver(session), app.claim(session, "email"), app.deliver(session)] == [True, True, False]
-        assert len(session.connection().dispatch.before_cursor_execute) <= 1  # Listeners do not pile up.
+        assert app.deliver(session)
+        listeners = list(session.connection().dispatch.before_cursor_execute)
+        assert [app.claim(session, "email"), app.deliver(session)] == [True, False]
+        assert list(session.connection().dispatch.before_cursor_execute) == listeners
         assert not app.committed()
         session.commit()
     assert app.committed() == {*APPLIED, "email", "pending"}
@@ -193,6 +195,7 @@ def test_two_phase_commit_is_guarded(app):
             session.commit()
         # SQLAlchemy 2.0.40 raises its own error while it handles any failure to prepare.
         assert app.package.AtomicityError in (raised.type, type(raised.value.__context__))
+        session.rollback()
         assert app.deliver(session)
         if app.database != "postgresql":  # which disables prepared transactions by default
             session.commit()
