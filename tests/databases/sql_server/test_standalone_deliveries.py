@@ -1,0 +1,72 @@
+"""The managed mode of a standalone package, on the stand-in."""
+
+import pytest
+
+from tests.databases.sql_server import test_async, test_deliveries
+from tests.databases.sql_server.deliveries import (
+    DUPLICATE,
+    NEW,
+    REFUSED,
+    SPEC,
+    DeliveryResult,
+    faulty,
+    sent,
+    swallow_an_error,
+)
+from tests.runtime.standalone.managed.conftest import reused, standalone
+
+# Only the runtime reads the marker again before it commits, and reads every result of a batch.
+UNDETECTED = {"procedure that begins anew"}
+UNDETECTED_WITH_ODBC = {*UNDETECTED, "ROLLBACK unseen", "ROLLBACK in a CATCH unseen", "half of a batch"}
+
+
+@pytest.fixture(params=["single", "mixed"])
+def bench(request, new_bench, driver):
+    return new_bench(driver, standalone("mssql") if request.param == "single" else standalone())
+
+
+test_new_then_duplicate = reused(test_deliveries.test_new_then_duplicate)
+test_handler_that_keeps_the_transaction_is_processed = reused(
+    test_deliveries.test_handler_that_keeps_the_transaction_is_processed
+)
+test_implicit_transactions_setting_loses_no_message = reused(
+    test_deliveries.test_implicit_transactions_setting_loses_no_message
+)
+test_implicit_transactions_set_through_the_driver_loses_no_message = reused(
+    test_deliveries.test_implicit_transactions_set_through_the_driver_loses_no_message
+)
+test_connection_left_without_a_transaction_stays_safe = reused(
+    test_deliveries.test_connection_left_without_a_transaction_stays_safe
+)
+test_nothing_is_committed_after_a_swallowed_error_that_ended_the_transaction = reused(
+    test_deliveries.test_nothing_is_committed_after_a_swallowed_error_that_ended_the_transaction
+)
+test_handler_continues_after_an_error_inside_a_savepoint = reused(
+    test_deliveries.test_handler_continues_after_an_error_inside_a_savepoint
+)
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("way", test_deliveries.BREAKS_TRANSACTION)
+def test_breaking_atomicity_is_rejected_if_it_is_visible(bench, driver, way):
+    if way in (UNDETECTED if driver == "pymssql" else UNDETECTED_WITH_ODBC):
+        handler = test_deliveries.BREAKS_TRANSACTION[way]
+        assert bench.deliver(bench.sessions(), bench.message(), handler).status == "PROCESSED"
+    else:
+        test_deliveries.test_breaking_atomicity_is_rejected(bench, way)
+
+
+@pytest.mark.reduced_matrix
+def test_a_commit_a_rollback_and_a_caught_error_are_rejected(bench):
+    sessions, message = bench.sessions(), bench.message()
+    calls = map(faulty, [lambda session: session.commit(), lambda session: session.rollback(), swallow_an_error])
+    for handler in (*calls, sent("SELECT 1 COMMIT"), sent("ROLLBACK TRANSACTION")):
+        assert bench.deliver(sessions, message, handler) == DeliveryResult("AtomicityError", REFUSED)
+    assert bench.deliver(sessions, message) == NEW
+
+
+def test_async_deliveries(new_bench):
+    pytest.importorskip("aioodbc")
+    handlers = (test_async.handler("COMMIT"), test_async.begin_unseen, test_async.handler(), test_async.handler())
+    results = test_async.deliveries(new_bench("pyodbc"), *handlers, spec=f"{SPEC}api: async\nruntime: none\n")
+    assert results == [*[DeliveryResult("AtomicityError", REFUSED)] * 2, NEW, DUPLICATE]
