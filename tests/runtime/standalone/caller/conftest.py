@@ -26,7 +26,7 @@ class Claimant(Application):
         return nullcontext(self.claim(session, consumer))
 
 
-@pytest.fixture(params=["none"])
+@pytest.fixture(params=["none", "copy"])
 def runtime(request):
     return request.param
 

@@ -93,6 +93,7 @@ def test_released_savepoint_commits_nothing(app):
 
 
 @on("sqlite")
+@pytest.mark.parametrize("runtime", ["none"])  # The runtime accepts it, and keeps the RELEASE from committing.
 def test_savepoint_that_began_the_transaction_is_rejected(app):
     with app.session() as session, session.begin_nested():
         session.execute(sa.select(1))
@@ -102,9 +103,12 @@ def test_savepoint_that_began_the_transaction_is_rejected(app):
 
 
 @on("sqlite", "postgresql")
-def test_caught_flush_error_is_raised_at_the_end_of_begin(app):
+def test_caught_flush_error_is_raised_at_the_end_of_begin(app, runtime):
+    # The runtime attempts the commit, as it does after a block. SQLAlchemy's error quotes that of the flush.
+    expected = exc.IntegrityError if runtime == "none" else exc.PendingRollbackError
+
     def deliver(session):
-        with pytest.raises(exc.IntegrityError), begin(app, session):
+        with pytest.raises(expected), begin(app, session):
             assert app.claim(session)
             with suppress(exc.IntegrityError):
                 fail_flush(app, session)
@@ -121,7 +125,7 @@ def test_caught_flush_error_is_raised_at_the_end_of_begin(app):
 
 
 @pytest.mark.parametrize("app", ["aiosqlite"], indirect=True)
-def test_flush_error_wins_in_the_begin_of_an_async_sessionmaker(app):
+def test_flush_error_wins_in_the_begin_of_an_async_sessionmaker(app, runtime):
     """It ends the transaction in another task, which cannot see whether the application raised an exception."""
 
     async def deliver(engine):
@@ -131,7 +135,8 @@ def test_flush_error_wins_in_the_begin_of_an_async_sessionmaker(app):
                 await session.run_sync(lambda inner: fail_flush(app, inner))
             raise Rejected
 
-    with app.session() as owner, pytest.raises(exc.IntegrityError):
+    expected = exc.IntegrityError if runtime == "none" else Rejected  # The runtime replaces no exception.
+    with app.session() as owner, pytest.raises(expected):
         app.awaited(deliver(async_session(owner).bind))
 
 
@@ -187,7 +192,7 @@ def test_fixture_that_rolls_back(app, join):
 
 
 @pytest.mark.parametrize("app", ["psycopg", "pymysql-on-mysql", "asyncmy"], indirect=True)
-def test_two_phase_commit_is_guarded(app):
+def test_two_phase_commit_is_guarded(app, runtime):
     with app.session() as owner, session_on(app, owner.bind, twophase=True) as session:
         assert app.claim(session)
         catch_error(app, session)
@@ -196,6 +201,8 @@ def test_two_phase_commit_is_guarded(app):
         # SQLAlchemy 2.0.40 raises its own error while it handles any failure to prepare.
         assert app.package.AtomicityError in (raised.type, type(raised.value.__context__))
         session.rollback()
+        if runtime == "copy":  # It raises before the PREPARE, whose failure would roll back.
+            session.rollback()
         assert app.deliver(session)
         if app.database != "postgresql":  # which disables prepared transactions by default
             session.commit()

@@ -23,7 +23,7 @@ DATABASE_ERRORS = {
 def test_rejected_claim_raises(fault, runtime, tmp_path):
     package = generated(f"{SPEC}runtime: {runtime}\n")
     server, statements, _ = TABLE_FAULTS[fault]
-    expected = exc.DBAPIError if fault in DATABASE_ERRORS else package.RefusedWithoutMarker
+    expected = exc.DBAPIError if runtime == "none" and fault in DATABASE_ERRORS else package.RefusedWithoutMarker
     old, new = package.MessageKey(message_id="old"), package.MessageKey(message_id="new")
     try:
         with database(server, generated(SPEC), tmp_path, "wal") as engine, Session(engine) as session:
@@ -31,6 +31,9 @@ def test_rejected_claim_raises(fault, runtime, tmp_path):
             for statement in statements:
                 session.connection().exec_driver_sql(statement)
             session.commit()
+            if (runtime, fault) == ("copy", "sequence behind its table"):  # Its second attempt gets a free id.
+                assert [package.claim_credit(session, new) for _ in range(2)] == [True, False]
+                return
             with pytest.raises(expected):
                 package.claim_credit(session, new)
             session.rollback()
