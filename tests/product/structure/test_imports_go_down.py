@@ -131,7 +131,7 @@ def test_every_template_is_used() -> None:
     templates = [path for path in TEMPLATES.rglob("*") if path.is_file()]
     assert templates
     lines = [line for path in templates for line in path.read_text(encoding="utf-8").splitlines()]
-    code += "\n".join(line for line in lines if "{% include " in line or "{% import " in line)
+    code += "\n".join(line for line in lines if re.search("{% (include|import|from) ", line))
     for path in templates:
         name = path.relative_to(TEMPLATES).as_posix()
         stem = name.removeprefix("package/").removesuffix(".py.j2")
