@@ -58,6 +58,13 @@ def test_readme_shows_real_output(tmp_path):
             remainder = remainder[remainder.index(part) + len(part) :]
 
 
+def test_readme_states_the_true_size(tmp_path):
+    generate(snippets(README, "yaml")[0].encode(), "orders.yaml", tmp_path)
+    modules = list((tmp_path / "orders_inbox").rglob("*.py"))
+    lines = sum(module.read_bytes().count(b"\n") for module in modules)
+    assert f"about {round(lines / 50) * 50} lines in {len(modules)} files" in read_page(README)
+
+
 def test_the_contents_link_to_every_page():
     assert set(MANUAL) - set(local_links(CONTENTS)) == {CONTENTS}
 
