@@ -16,8 +16,15 @@ _SUGGESTION = (
     "see `inboxgen explain standalone`\n"
 )
 _CALLER_GUARDS = ("a commit or rollback before a message's writes are complete",)
-_MANAGED_GUARDS = ("a handler's writes in another session or database", "a commit or rollback through the driver")
-_SHARED_GUARDS = ("acknowledging a duplicate whose marker has not reached a synchronous standby",)
+_MANAGED_GUARDS = (
+    "a handler's writes in another session or database",
+    "a commit or rollback through the driver",
+    "a marker table without transactions",
+)
+_SHARED_GUARDS = (
+    "a statement that changes the connection's schema or role",
+    "acknowledging a duplicate whose marker has not reached a synchronous standby",
+)
 
 
 def standalone_note(inbox: Inbox, plan: Plan) -> str:

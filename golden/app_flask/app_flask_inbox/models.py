@@ -59,7 +59,7 @@ class Marker(Base):
     processed_at: Mapped[datetime | None] = mapped_column("processed_at", quote=True)
 
 
-_TABLES = Tables(Base.metadata)
+_TABLES = Tables(Base)
 
 
 def include_in_create_all(metadata: sa.MetaData) -> None:

@@ -12,7 +12,7 @@ Acknowledge the message only after the commit, even if it is a duplicate.
 from . import faults as faults
 from ._core.errors import AtomicityError, RefusedWithoutMarker
 from .classifier import Verdict, classify
-from .consumers import deduplicate_credit
+from .consumers import claim_credit, deduplicate_credit
 from .key import MessageKey
 from .models import Marker
 from .operations.purge import Purged, purge
@@ -26,6 +26,7 @@ __all__ = [
     "RefusedWithoutMarker",
     "Verdict",
     "after_commit",
+    "claim_credit",
     "classify",
     "deduplicate_credit",
     "purge",

@@ -6,7 +6,7 @@ from contextlib import AbstractContextManager
 
 from sqlalchemy.orm import Session
 
-from ._core.caller.block import Deduplicator
+from ._core.caller.claim import Deduplicator
 from ._core.caller.mssql import SQLServerGuard
 from ._core.caller.postgresql import PostgreSQLGuard
 from ._core.databases import SQLALCHEMY_FOR_ALL_DRIVERS, require_sqlalchemy

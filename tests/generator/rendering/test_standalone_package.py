@@ -96,8 +96,6 @@ def test_uses_no_private_name_of_another_module(spec):
 def test_runtime_has_every_module_name_and_signature(spec):
     copy = generated(spec)
     interface = of_package(generated(spec + NONE))
-    # The runtime's result has further fields, so applications must read `rows` by name.
-    interface.pop("Purged is a tuple of 1", None)
     assert breaks(interface, of_package(copy)) == []
     for path, source in package_sources(spec + NONE).items():
         name = f"{copy.__name__}/{path}".removesuffix(".py").removesuffix("/__init__").replace("/", ".")

@@ -10,7 +10,7 @@
 -- The consumers' database user needs only these privileges on the inbox:
 -- GRANT SELECT, INSERT ON `inbox` TO consumer_user;
 --
--- A separate database user can run `python -m async_api_inbox`, with these privileges:
+-- A separate database user can call `async_api_inbox.purge()`, with these privileges:
 -- GRANT SELECT, DELETE ON `inbox` TO operator_user;
 
 CREATE TABLE `inbox` (

@@ -209,7 +209,7 @@ autogenerate.ignore_id_generation(
 )
 
 
-_TABLES = Tables(Base.metadata)
+_TABLES = Tables(Base)
 
 
 def include_in_create_all(metadata: sa.MetaData) -> None:

@@ -105,7 +105,7 @@ keep_existing_objects(
 )
 
 
-_TABLES = Tables(Base.metadata)
+_TABLES = Tables(Base)
 
 
 def include_in_create_all(metadata: sa.MetaData) -> None:

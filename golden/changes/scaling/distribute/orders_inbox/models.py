@@ -84,7 +84,7 @@ class Marker(Base):
 autogenerate.ignore_id_generation([("inbox", "id")], identity=True)
 
 
-_TABLES = Tables(Base.metadata)
+_TABLES = Tables(Base)
 
 
 def include_in_create_all(metadata: sa.MetaData) -> None:

@@ -86,7 +86,7 @@ autogenerate.ignore_id_generation([("inbox", "id")], identity=True)
 keep_partitions(prefix="orders_markers_p", count=4)
 
 
-_TABLES = Tables(Base.metadata)
+_TABLES = Tables(Base)
 
 
 def include_in_create_all(metadata: sa.MetaData) -> None:

@@ -10,7 +10,7 @@
 -- The consumers' database user needs only these privileges on the inbox:
 -- GRANT SELECT, INSERT ON `inbox` TO consumer_user;
 --
--- A separate database user can run `python -m orders_inbox`, with these privileges:
+-- A separate database user can call `orders_inbox.purge()`, with these privileges:
 -- GRANT SELECT, DELETE ON `inbox` TO operator_user;
 
 CREATE TABLE `inbox` (

@@ -13,10 +13,10 @@ from sqlalchemy.exc import ArgumentError
 from sqlalchemy.ext.asyncio import create_async_engine
 from sqlalchemy.pool import NullPool
 
-from app_async_inbox.models import Base
+from standalone_managed_inbox.models import with_inbox
 
-# Add the metadata of your own tables here: [Base.metadata, ...].
-target_metadata = [Base.metadata]
+# Add the metadata of your own tables to the list.
+target_metadata = with_inbox([])
 
 
 def database_url() -> URL:
