@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from inboxgen.model import Inbox
+from inboxgen.model import Api, Inbox
 from inboxgen.repository.plan import Plan
 from inboxgen.spec.normal import from_normal_form
 
@@ -26,7 +26,8 @@ def _call_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
     if not (inbox.caller_transaction and added):
         return []
     if inbox.standalone:
-        calls = " or ".join(f"claim_{name}(session, key)" for name in added)
+        prefix = "await " if inbox.api is Api.ASYNC else ""
+        calls = " or ".join(f"{prefix}claim_{name}(session, key)" for name in added)
         return [f"do each message's work only if {calls} (from {inbox.module}) returns True, commit, then acknowledge"]
     blocks = " or ".join(f"deduplicate_{name}" for name in added)
     return [f"wrap each message's work in {blocks} (from {inbox.module}), commit, then acknowledge"]

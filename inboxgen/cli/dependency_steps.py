@@ -10,6 +10,7 @@ from inboxgen.model import Inbox
 from inboxgen.repository.decisions import Action
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.project import dependencies, project_folders
+from inboxgen.spec.normal import from_normal_form
 
 # The SQLAlchemy that a driver's distribution needs, if that can be newer than what the spec needs.
 _SQLALCHEMY_BY_DRIVER = {
@@ -22,7 +23,7 @@ _VERSION = r"(\d+(?:\.\d+)*)"
 
 
 def dependency_steps(inbox: Inbox, plan: Plan) -> list[str]:
-    """List the packages to add or upgrade for a new inbox, transport or publisher."""
+    """List the packages to add or upgrade for a new or changed inbox."""
     project = project_folders(plan.repository.locate(str(inbox.package)), plan.repository.root)[-1]
     declared = dependencies(project)
     changes = []
@@ -31,6 +32,10 @@ def dependency_steps(inbox: Inbox, plan: Plan) -> list[str]:
         for_drivers = [version for driver, version in _SQLALCHEMY_BY_DRIVER.items() if driver in declared]
         version = max([minimum_sqlalchemy(inbox), *for_drivers], key=_numbers)
         changes += _changes(f"SQLAlchemy>={version}", declared)
+    elif plan.before and plan.before.spec:
+        version = minimum_sqlalchemy(inbox)
+        if _numbers(version) > _numbers(minimum_sqlalchemy(from_normal_form(plan.before.spec))):
+            changes.append(f"make sure that SQLAlchemy is {version} or later")
     client = client_of(inbox)
     created = {step.path for step in plan.changes if step.action is Action.CREATE}
     if declared and client and client.requires and f"{inbox.package}/transport.py" in created:

@@ -140,7 +140,7 @@ def read_shape(statement: str, dialect: Dialect) -> Shape:
     target = next(tree.find_all(exp.Table), None) if tree else None
     if tree is None or target is None:
         raise UnreadableSql(statement)
-    where = tree.args.get("where")
+    where = (target.parent_select or tree).args.get("where")
     columns = tree.this.expressions if isinstance(tree, exp.Insert) else tree.expressions
     if isinstance(tree, exp.Update):
         columns = [assignment.this for assignment in columns]

@@ -78,6 +78,9 @@ def _current(session: Session | scoped_session[Any]) -> Session:
     return current
 
 
+_claims_by_transaction: WeakKeyDictionary[Any, set[object]] = WeakKeyDictionary()
+
+
 def _claim(session: Session, consumer: str, key: MessageKey) -> bool:
     connection = session.connection({**_BIND})
     _reject_autocommit(connection)
@@ -87,7 +90,13 @@ def _claim(session: Session, consumer: str, key: MessageKey) -> bool:
     if root and root.origin is SessionTransactionOrigin.BEGIN:
         _earlier_errors.setdefault(root, sys.exc_info()[1])
         event.listen(session, "after_transaction_end", _raise_caught_flush_error)
-    return _insert_marker(connection, consumer, key)
+    is_new = _insert_marker(connection, consumer, key)
+    uncommitted = _claims_by_transaction.setdefault(root, set())
+    if is_new:
+        uncommitted.add((consumer, key))
+    elif (consumer, key) in uncommitted:  # Its writes may be incomplete.
+        raise AtomicityError("already claimed in this transaction. Roll back to retry.")
+    return is_new
 
 
 _CAUGHT_ERROR = "a database error was caught outside a savepoint. Roll back."
@@ -196,6 +205,7 @@ class Purged(NamedTuple):
     """The number of markers that were deleted."""
 
     rows: int
+    bytes: int = 0  # Only the dry run of inboxgen's runtime sets it.
 
 
 def purge(sessions: Callable[[], Session]) -> Purged:

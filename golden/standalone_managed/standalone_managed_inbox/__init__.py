@@ -349,6 +349,7 @@ class Purged(NamedTuple):
     """The number of markers that were deleted."""
 
     rows: int
+    bytes: int = 0  # Only the dry run of inboxgen's runtime sets it.
 
 
 async def purge(sessions: Callable[[], AsyncSession]) -> Purged:

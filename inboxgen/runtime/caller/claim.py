@@ -8,12 +8,13 @@ from collections.abc import Mapping
 from contextlib import closing
 from dataclasses import dataclass, field
 from typing import cast
+from weakref import WeakKeyDictionary
 
 from sqlalchemy import Connection, exc
 from sqlalchemy.orm import Session, SessionTransaction
 
 from ..definition import InboxDefinition, Key
-from ..errors import NO_MARKER, RefusedWithoutMarker
+from ..errors import NO_MARKER, AtomicityError, RefusedWithoutMarker
 from ..faults import Fault
 from .guard import Guard
 from .nesting import innermost_block
@@ -23,6 +24,7 @@ from .zope_sessions import mark_changed_for_zope
 _CLAIM_SAVEPOINT = "inbox_claim"
 # The marker that rejected a claim can be purged before it is read.
 _CLAIM_ATTEMPTS = 2
+_claims_by_transaction = WeakKeyDictionary[SessionTransaction, set[tuple[str, Key]]]()
 
 
 @dataclass(frozen=True)
@@ -53,6 +55,14 @@ class Deduplicator:
                 claim = Claim(guard, marker)
                 is_new = claim.execute(session)
                 claim.release()
+        uncommitted = _claims_by_transaction.setdefault(root, set())
+        if is_new:
+            uncommitted.add((consumer, key))
+        elif (consumer, key) in uncommitted:
+            raise AtomicityError(
+                f"{marker} was already claimed in this transaction, and its writes "
+                "may be incomplete. Roll back before a retry."
+            )
         return is_new
 
 

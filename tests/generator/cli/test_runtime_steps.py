@@ -42,7 +42,9 @@ def page_for(inboxgen, tmp_path, monkeypatch):
 
 
 def test_each_switch_has_its_step(steps_for):
-    assert "runtime" not in steps_for(COPY)
+    suggestion, _, steps = steps_for(COPY).partition("\n")
+    assert suggestion.startswith("note: with `runtime: none`")
+    assert "runtime" not in steps
     steps = steps_for(LIBRARY)
     assert "In service, run one of these:\n     with pip: " in steps
     assert "previous runtime" not in steps
@@ -82,3 +84,10 @@ def test_git_url_has_the_commit_and_no_credentials(page_for, url, printed):
 )
 def test_other_origins_build_a_wheel(page_for, origin):
     assert "&& uv add ./vendor/inboxgen_runtime-" in page_for(origin)
+
+
+def test_adding_the_runtime_names_its_newer_sqlalchemy(steps_for):
+    caller = COPY + "transaction: caller\n"
+    steps_for(caller + "runtime: none\n")
+    assert "make sure that SQLAlchemy is 2.0.40 or later" in steps_for(caller)
+    assert "SQLAlchemy" not in steps_for(caller.replace("[credit]", "[credit, email]"))

@@ -56,7 +56,6 @@ def test_claims_and_blocks_share_markers_and_transactions(app):
             session.rollback()
         with session.begin():
             assert app.claim(session)
-            assert not app.claim(session)
             assert not app.deliver(session)
             with suppress(exc.IntegrityError), app.block(session, "email"):
                 assert not app.claim(session, "email")
@@ -175,7 +174,7 @@ def test_callbacks_and_services_wait_for_the_commit(app):
             inner.rollback()
             app.add(inner, "effect")
             inner.commit()
-        assert not app.claim(session)
+        assert not app.deliver(session)
         mode.send(session, "later")
         assert (mode.sent, app.committed()) == ([], set())
     assert (mode.sent, app.committed()) == (["earlier", "later"], {"credit", "effect"})

@@ -42,11 +42,23 @@ def test_several_claims_and_pending_objects_commit_together(app):
         app.add(session, "pending")
         assert app.deliver(session)
         listeners = list(session.connection().dispatch.before_cursor_execute)
-        assert [app.claim(session, "email"), app.deliver(session)] == [True, False]
+        assert app.claim(session, "email")
         assert list(session.connection().dispatch.before_cursor_execute) == listeners
         assert not app.committed()
         session.commit()
     assert app.committed() == {*APPLIED, "email", "pending"}
+
+
+def test_retry_without_a_rollback_is_no_duplicate(app):
+    with app.session() as session:
+        assert app.claim(session)
+        with pytest.raises(app.package.AtomicityError, match="already claimed"):
+            app.claim(session)
+        session.rollback()
+        assert app.deliver(session)
+        session.commit()
+        assert [app.claim(session), app.claim(session)] == [False, False]
+    assert app.committed() == APPLIED
 
 
 def test_session_is_reusable_after_giving_up(app):

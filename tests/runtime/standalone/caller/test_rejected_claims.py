@@ -32,7 +32,9 @@ def test_rejected_claim_raises(fault, runtime, tmp_path):
                 session.connection().exec_driver_sql(statement)
             session.commit()
             if (runtime, fault) == ("copy", "sequence behind its table"):  # Its second attempt gets a free id.
-                assert [package.claim_credit(session, new) for _ in range(2)] == [True, False]
+                assert package.claim_credit(session, new)
+                session.commit()
+                assert not package.claim_credit(session, new)
                 return
             with pytest.raises(expected):
                 package.claim_credit(session, new)
