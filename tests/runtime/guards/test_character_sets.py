@@ -72,8 +72,9 @@ def test_distinct_ids_stay_distinct_without_the_runtime(setting: str, engine_wit
     package = generated(SYNC + "transaction: caller\nruntime: none\n")
     prefix = uuid4().hex
     keys = [package.MessageKey(message_id=prefix + name) for name in NAMES]
-    with Session(engine_with(setting)) as session, session.begin():
+    with Session(engine_with(setting)) as session:
         assert all(package.claim_credit(session, key) for key in keys)
+        session.commit()
         assert not any(package.claim_credit(session, key) for key in keys)
 
 
