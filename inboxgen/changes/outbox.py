@@ -8,6 +8,7 @@ from inboxgen.changes.checks import no_rows
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.steps import Check
 from inboxgen.model import Inbox, OutboxTable
+from inboxgen.model.outbox import OutboxBroker, OutboxSettings
 
 
 def no_unsent_messages(inbox: Inbox, table: OutboxTable, database: Database) -> Check:
@@ -29,6 +30,11 @@ def unsent_message_notes(old: Inbox, new: Inbox) -> Iterator[str]:
             "outbox drain before you deploy, because a relay sends every waiting message to its own broker"
         )
         return
+    if tasks := _added_celery_tasks(old.outbox, new.outbox):
+        yield (
+            f"the outbox now sends {', '.join(tasks)}: deploy the Celery workers first, then every relay, then the "
+            "code that publishes. An older relay can send a task that it does not know to the default queue"
+        )
     old_routes = {route.message: route for route in old.outbox.routes}
     for after in new.outbox.routes:
         before = old_routes.get(after.message, after)
@@ -39,3 +45,9 @@ def unsent_message_notes(old: Inbox, new: Inbox) -> Iterator[str]:
             )
         elif before.key != after.key:
             yield f"the key of {after.message} changes: newer messages can overtake those published before the change"
+
+
+def _added_celery_tasks(old: OutboxSettings, new: OutboxSettings) -> list[str]:
+    if new.broker is not OutboxBroker.CELERY:
+        return []
+    return sorted({route.to for route in new.routes} - {route.to for route in old.routes})

@@ -30,3 +30,21 @@ def test_steps_of_a_new_outbox_and_of_another_broker(tmp_path):
     changed = tree.generate(spec=f"{SPEC}{OUTBOX}  broker: kafka\n")
     assert "in your dependencies, add confluent-kafka>=" in changed
     assert "call publish" not in changed
+
+
+def test_deployment_order_of_new_celery_tasks(tmp_path):
+    tree = repository(tmp_path, {"tasks.py": "from celery import Celery\napp = Celery()\n"})
+    spec = SPEC + """\
+messages: {Noted: {note: text}, Billed: {note: text}, Paid: {note: text}}
+outbox:
+  broker: celery
+  celery_app: tasks:app
+  publishes:
+    Paid: {to: tasks.pay}
+    Noted: {to: tasks.note}
+"""
+    assert "every relay" not in tree.generate(spec=spec.replace(" Billed: {note: text},", ""))
+    changed = tree.generate(spec=spec.replace("tasks.note", "tasks.memo") + "    Billed: {to: tasks.bill}\n")
+    assert "sends tasks.bill, tasks.memo: deploy the Celery workers first, then every relay" in " ".join(
+        changed.split()
+    )

@@ -62,6 +62,36 @@ def test_drop_by_age_needs_confirmation(deploy, engine_url, monkeypatch):
     assert outbox.ids() == recent
 
 
+def test_status_names_a_stuck_row_behind_other_failures(deploy, sqlite_url):
+    outbox = deploy(sqlite_url)
+    outbox.add(300, error="refused")
+    reason = "no result within --stall-timeout"
+    (stuck,) = outbox.add(error=reason)
+    assert f"{stuck} (Credited to credits), attempt 2: {reason}" in outbox.run("outbox", "status").out
+
+
+def test_drop_by_destination_and_error(deploy, engine_url, monkeypatch):
+    outbox = deploy(engine_url)
+    monkeypatch.setattr(outbox.module("_core.commands.outbox.dropping"), "_BATCH_SIZE", 2)
+    error = r"OSError: [Errno 5] a_b/c\d 9% Łódź full"
+    waiting = outbox.add()
+    elsewhere = outbox.add(to="Credits", error=error)
+    similar = outbox.add(error=error.replace("_", "-")) + outbox.add(error=error.replace("%", "0"))
+    selected = outbox.add(3, error=error)
+    drop = ("outbox", "drop", "--destination", "credits")
+    by_error = (*drop, "--error", r"[errno 5] a_b/c\d 9% Łódź", "--error", "another")
+
+    refused = outbox.run(*by_error)
+    assert refused.code == 3 and "3 would be dropped" in refused.err
+    assert outbox.run(*by_error, "--dry-run", "--yes") == (0, "3 would be dropped\n", "")
+    assert outbox.run("outbox", "drop", selected[0], "--dry-run", "--json").data["would_drop"] == 1
+    assert outbox.run(*by_error, "--older-than", "1h") == (0, "0 dropped\n", "")
+    assert outbox.run(*by_error, "--yes") == (0, "3 dropped\n", "")
+    assert outbox.ids() == waiting + elsewhere + similar
+    assert outbox.run(*drop, "--yes").out == "2 dropped\n"
+    assert outbox.ids() == waiting + elsewhere
+
+
 @pytest.mark.parametrize(("example", "driver"), [("outbox_async", "asyncpg"), ("outbox_caller", "psycopg")])
 def test_async_and_caller_packages(deploy, call, postgresql_url, example, driver):
     pytest.importorskip(driver)
@@ -78,6 +108,9 @@ def test_async_and_caller_packages(deploy, call, postgresql_url, example, driver
     ("arguments", "error"),
     [
         ("outbox drop --yes", "needs an ID"),
+        ("outbox drop --error= --yes", "is blank"),
+        (f"outbox drop {AN_ID} --error full", "not both"),
+        ("outbox status --dry-run", "an option of `drop`"),
         ("outbox drop 7", "invalid UUID"),
         (f"outbox drop {AN_ID} --older-than 0s --yes", "not both"),
         (f"outbox drop {AN_ID} --prometheus", "an option of `status`"),

@@ -5,7 +5,7 @@ from functools import partial
 
 from ...commands.outbox.arguments import add_outbox_arguments, check_outbox_arguments
 from ...commands.outbox.backlog import outbox_gauges, report_backlog
-from ...commands.outbox.dropping import OldRows, drop_message
+from ...commands.outbox.dropping import SelectedRows, drop_message, report_count
 from ...commands.output import show_progress
 from ...commands.results import CommandError, CommandResult
 from ...outbox.definition import Outbox
@@ -25,6 +25,7 @@ Inspect or delete the messages that wait in the outbox.
 status                 show each destination's backlog, and the first errors;
                        exit with status 1 if a message is older than --max-age
 drop ID                delete a message without sending it
+drop --error TEXT      delete failing messages by error, by --destination, or both
 drop --older-than AGE  for Debezium users, who run no relay: delete old rows
 """
 
@@ -39,8 +40,8 @@ drop --older-than AGE  for Debezium users, who run no relay: delete old rows
     async def run(self, sessions: Factory, options: Namespace) -> CommandResult:
         """Validate the arguments and run the action."""
         check_outbox_arguments(options)
-        if options.older_than is not None:
-            return await self._drop_old_rows(sessions, options)
+        if options.action == "drop" and options.id is None:
+            return await self._drop_by_filter(sessions, options)
         if options.prometheus:
             read_gauges = partial(outbox_gauges, outbox=self._outbox)
             gauges = await in_transaction(self._inbox, sessions, read_gauges)
@@ -51,6 +52,7 @@ drop --older-than AGE  for Debezium users, who run no relay: delete old rows
                 outbox=self._outbox,
                 message_id=options.id,
                 with_body=options.body,
+                dry_run=options.dry_run,
             )
         else:
             work = partial(
@@ -60,21 +62,33 @@ drop --older-than AGE  for Debezium users, who run no relay: delete old rows
             )
         return await in_transaction(self._inbox, sessions, work)
 
-    async def _drop_old_rows(
+    async def _drop_by_filter(
         self, sessions: Factory, options: Namespace
     ) -> CommandResult:
-        find = partial(OldRows, outbox=self._outbox, seconds=options.older_than)
+        find = partial(SelectedRows, outbox=self._outbox, options=options)
         rows = await in_transaction(self._inbox, sessions, find)
-        if not options.yes:
-            count = await in_transaction(self._inbox, sessions, rows.count)
+        if options.yes and not options.dry_run:
+            return await self._delete(sessions, rows)
+        count = await in_transaction(self._inbox, sessions, rows.count)
+        if options.dry_run:
+            return report_count(count, dry_run=True)
+        if not rows.only_failing:
             raise CommandError(
                 f"this would delete {count:,} rows. --older-than is for Debezium "
                 "users: with a relay, the rows are unsent messages, which would be "
                 "lost. Pass --yes to delete them."
             )
+        if count:
+            raise CommandError(
+                f"{count:,} would be dropped, and never sent.\n"
+                "Nothing was changed. Pass --yes to drop them."
+            )
+        return report_count(0, dry_run=False)
+
+    async def _delete(self, sessions: Factory, rows: SelectedRows) -> CommandResult:
         total = 0
         while deleted := await in_transaction(self._inbox, sessions, rows.delete_batch):
             total += deleted
             show_progress(f"{total:,} rows")
         show_progress("")
-        return CommandResult({"dropped": total}, f"{total:,} dropped")
+        return report_count(total, dry_run=False)

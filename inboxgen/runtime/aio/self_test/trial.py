@@ -51,7 +51,7 @@ class Trial(Generic[_K]):
 
     def create_table(self) -> None:
         """Create the inbox table in a temporary database."""
-        self._in_transaction(self.inbox.table.create)
+        self.in_transaction(self.inbox.table.create)
 
     def table_error(self) -> str | None:
         """Return the database's error if the inbox table cannot be read."""
@@ -65,7 +65,7 @@ class Trial(Generic[_K]):
         """List the rows: a marker by its consumer, and an effect as "effect"."""
         consumer = self.inbox.table.c[self.inbox.consumer]
         query = sa.select(consumer).where(*self.matches_key)
-        names = self._in_transaction(lambda connection: connection.scalars(query).all())
+        names = self.in_transaction(lambda connection: connection.scalars(query).all())
         return sorted(name.split()[0] for name in names)
 
     def expect_rows(self, *rows: str) -> None:
@@ -74,7 +74,7 @@ class Trial(Generic[_K]):
 
     def close(self) -> None:
         """Delete the message's rows."""
-        self._in_transaction(self._delete_rows)
+        self.in_transaction(self._delete_rows)
 
     def _delete_rows(self, connection: sa.Connection) -> None:
         # Deleting by id avoids locking the rows of a concurrent test.
@@ -82,7 +82,9 @@ class Trial(Generic[_K]):
         ids = connection.scalars(sa.select(id_column).where(*self.matches_key)).all()
         connection.execute(sa.delete(self.inbox.table).where(id_column.in_(ids)))
 
-    def _in_transaction(self, work: Callable[[sa.Connection], _T]) -> _T:
+    def in_transaction(self, work: Callable[[sa.Connection], _T]) -> _T:
+        """Run `work` on the test database, and commit."""
+
         def on_connection(session: Session) -> _T:
             return work(session.connection())
 

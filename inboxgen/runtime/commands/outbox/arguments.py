@@ -1,6 +1,6 @@
 """The arguments of the command `outbox`."""
 
-from argparse import ArgumentParser, Namespace
+from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from uuid import UUID
 
 from ..results import UsageError
@@ -43,21 +43,59 @@ def add_outbox_arguments(parser: ArgumentParser) -> None:
         help="drop: select all rows of at least this age, even unsent ones",
     )
     parser.add_argument(
-        "--yes", action="store_true", help="drop --older-than: confirm the deletion"
+        "--destination",
+        action="append",
+        type=_filter_text,
+        metavar="NAME",
+        help="drop: select the failing rows of this destination (repeatable)",
+    )
+    parser.add_argument(
+        "--error",
+        action="append",
+        type=_filter_text,
+        metavar="TEXT",
+        help="drop: select the failing rows whose error contains TEXT (repeatable)",
+    )
+    parser.add_argument(
+        "--dry-run",
+        action="store_true",
+        help="drop: print what would happen, and change nothing",
+    )
+    parser.add_argument(
+        "--yes", action="store_true", help="drop: confirm a deletion by filter"
     )
 
 
 def check_outbox_arguments(options: Namespace) -> None:
     """Raise UsageError if the arguments do not suit the action."""
     has_id = options.id is not None
-    has_age = options.older_than is not None
-    if options.action == "status" and (has_id or has_age):
-        raise UsageError("`status` takes neither an ID nor --older-than")
-    if has_id and has_age:
-        raise UsageError("pass either an ID or --older-than, not both")
-    if options.action == "drop" and not (has_id or has_age):
-        raise UsageError("`drop` needs an ID. `outbox status` lists failing messages.")
+    filters = {
+        "--older-than": options.older_than,
+        "--destination": options.destination,
+        "--error": options.error,
+    }
+    flags = [flag for flag, value in filters.items() if value is not None]
+    if options.action == "status" and (has_id or flags):
+        raise UsageError(f"`status` takes neither an ID nor {', '.join(filters)}")
+    if has_id and flags:
+        raise UsageError(f"pass either an ID or {flags[0]}, not both")
+    if options.action == "drop" and not (has_id or flags):
+        raise UsageError(
+            "`drop` needs an ID, or a filter such as --error. "
+            "`outbox status` lists failing messages."
+        )
+    if options.dry_run and options.action != "drop":
+        raise UsageError("--dry-run is an option of `drop`")
     if options.prometheus and options.action != "status":
         raise UsageError("--prometheus is an option of `status`")
     if options.body and not has_id:
         raise UsageError("--body is an option of `drop ID`")
+
+
+def _filter_text(text: str) -> str:
+    # An unset shell variable must not select every failing row.
+    if not text.strip() or not text.isprintable():
+        raise ArgumentTypeError(
+            f"{text!r} is blank or unprintable. Copy the text from `outbox status`."
+        )
+    return text

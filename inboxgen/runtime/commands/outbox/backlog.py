@@ -15,6 +15,8 @@ from ..exposition import Gauges, format_gauge
 from ..results import CommandResult
 
 _MAX_LISTED_ERRORS = 10
+# Part of the reason that a relay stores for a message whose attempt hangs.
+_STALL_TEXT = "--stall-timeout"
 # The metric name and help text for each value in a row.
 _GAUGES = {
     "waiting": ("outbox_waiting_messages", "Messages in the outbox."),
@@ -45,7 +47,7 @@ def report_backlog(
 ) -> CommandResult:
     """Return the result of `outbox status`."""
     destinations = count_backlog(connection, table)
-    errors = _first_errors(connection, table)
+    errors = _listed_errors(connection, table)
     lines = [output.table(destinations) or "The outbox is empty."]
     lines += [
         f"{row['id']} ({printable(row['type'])} to {printable(row['destination'])}), "
@@ -92,6 +94,10 @@ def select_summaries(table: sa.Table) -> sa.Select[Any]:
     return skip_uncommitted(sa.select(*columns).order_by(table.c.seq), table)
 
 
-def _first_errors(connection: sa.Connection, table: sa.Table) -> list[dict[str, Any]]:
+def _listed_errors(connection: sa.Connection, table: sa.Table) -> list[dict[str, Any]]:
+    """Return the oldest rows that stalled a relay, then the oldest other failures."""
     failing = select_summaries(table).where(table.c.retry_at.is_not(None))
-    return read(connection, failing.limit(_MAX_LISTED_ERRORS))
+    failing = failing.limit(_MAX_LISTED_ERRORS)
+    is_stuck = table.c.error.like(f"%{_STALL_TEXT}%")
+    stuck = read(connection, failing.where(is_stuck))
+    return stuck + read(connection, failing.where(~is_stuck))

@@ -1,0 +1,41 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""Removes the outbox rows that a test publishes, so that no later relay sends them."""
+
+from collections.abc import Generator
+from contextlib import contextmanager
+from typing import Any
+
+import sqlalchemy as sa
+
+from ...outbox.definition import Outbox
+from ...queries import skip_uncommitted
+from .trial import Trial
+
+
+@contextmanager
+def discard_published(trial: Trial[Any], outbox: Outbox) -> Generator[None]:
+    """Delete, after the block, the rows that it published on the trial's engine."""
+    table = outbox.table
+    # The copies that `execution_options` makes of an engine share its pool.
+    pool = trial.in_transaction(lambda connection: connection.engine.pool)
+    own_rows: list[sa.ColumnElement[bool]] = []
+
+    def record(conn: sa.Connection, **event: Any) -> None:
+        is_publication = event["clauseelement"] in outbox.inserts.values()
+        if is_publication and conn.engine.pool is pool:
+            # Older rows can have the same id, because `publish` accepts `message_id`.
+            has_id = table.c.id == event["params"]["id"]
+            newest = sa.select(sa.func.max(table.c.seq)).where(has_id)
+            seq = conn.scalar(skip_uncommitted(newest, table))
+            own_rows.append(has_id & (table.c.seq == seq))
+
+    def delete(connection: sa.Connection) -> None:
+        for is_own_row in own_rows:
+            connection.execute(sa.delete(table).where(is_own_row))
+
+    sa.event.listen(sa.Engine, "after_execute", record, named=True)
+    try:
+        yield
+    finally:
+        sa.event.remove(sa.Engine, "after_execute", record)
+        trial.in_transaction(delete)
