@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import sqlalchemy as sa
+from sqlalchemy import event
 
 from ...outbox.definition import Outbox
 from ...queries import skip_uncommitted
@@ -20,11 +21,11 @@ def discard_published(trial: Trial[Any], outbox: Outbox) -> Generator[None]:
     pool = trial.in_transaction(lambda connection: connection.engine.pool)
     own_rows: list[sa.ColumnElement[bool]] = []
 
-    def record(conn: sa.Connection, **event: Any) -> None:
-        is_publication = event["clauseelement"] in outbox.inserts.values()
+    def record(conn: sa.Connection, **execution: Any) -> None:
+        is_publication = execution["clauseelement"] in outbox.inserts.values()
         if is_publication and conn.engine.pool is pool:
             # Older rows can have the same id, because `publish` accepts `message_id`.
-            has_id = table.c.id == event["params"]["id"]
+            has_id = table.c.id == execution["params"]["id"]
             newest = sa.select(sa.func.max(table.c.seq)).where(has_id)
             seq = conn.scalar(skip_uncommitted(newest, table))
             own_rows.append(has_id & (table.c.seq == seq))
@@ -33,9 +34,9 @@ def discard_published(trial: Trial[Any], outbox: Outbox) -> Generator[None]:
         for is_own_row in own_rows:
             connection.execute(sa.delete(table).where(is_own_row))
 
-    sa.event.listen(sa.Engine, "after_execute", record, named=True)
+    event.listen(sa.Engine, "after_execute", record, named=True)
     try:
         yield
     finally:
-        sa.event.remove(sa.Engine, "after_execute", record)
+        event.remove(sa.Engine, "after_execute", record)
         trial.in_transaction(delete)
