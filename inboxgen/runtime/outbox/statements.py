@@ -27,7 +27,8 @@ class RelayStatements:
     """The statements for one table on one database.
 
     The queries for batches take the parameter `paused`, a list of destinations. The
-    other statements take the lists `seqs` and `ids`, and some `seconds` or `reason`.
+    other statements take the lists `seqs` and `ids`. A claim is identified by its row
+    and its expiry: `until` is the expiry to store, and `held_until` the stored one.
     """
 
     def __init__(
@@ -38,16 +39,26 @@ class RelayStatements:
         row = table.c
         now = database.now()
         later = sa.text(database.clock_plus_seconds)
+        instant = row.claimed_until.type
+        expiry = sa.type_coerce(later, instant).label("expiry")
 
-        # Without statistics, PostgreSQL expects few rows to match IS NULL, and would
-        # sort the whole table instead of reading the primary key in order.
-        is_new = sa.func.coalesce(row.failed, _ZERO) != _ONE
-        is_due = self._has_failed(table) & (row.retry_at <= now)
-        # Always from the start of the table: a lower `seq` can commit at any time.
-        batch = self._select_rows(now).limit(batch_size)
-        self.read_new = batch.where(is_new, self._is_not_held()).order_by(row.seq)
-        # A failed row has been sent before, so its predecessors are confirmed.
-        self.read_retries = batch.where(is_due).order_by(row.retry_at, row.seq)
+        is_claimed = row.claimed_until > now
+        first = sa.select(
+            row.seq,
+            self._id_as_text(),
+            sa.case((is_claimed, _ONE)).label("is_claimed"),
+            sa.type_coerce(now, instant).label("found_at"),
+            expiry,
+        ).limit(1)
+        self.find_new = self._new_rows(first, is_claimed)
+        self.find_retry = self._due_rows(first, is_claimed, now)
+
+        # A parameter, because two readings of the clock in one query can differ.
+        is_live = row.claimed_until > sa.bindparam("found_at", type_=instant)
+        is_foreign = is_live & (row.seq != sa.bindparam("own_seq"))
+        batch = self._select_rows(is_foreign).limit(batch_size)
+        self.read_new = self._new_rows(batch, is_foreign)
+        self.read_retries = self._due_rows(batch, is_foreign, now)
 
         # The id too: after a failover, a new row can have the `seq` of a sent one.
         is_listed = self._is_in(row.seq, "seqs") & self._is_in(row.id, "ids")
@@ -63,8 +74,12 @@ class RelayStatements:
             self.delete = self.delete.prefix_with(name).with_hint(hint)
 
         is_free = row.claimed_until.is_(None) | (row.claimed_until <= now)
-        self.claim = update.where(is_free, is_new | is_due).values(claimed_until=later)
-        self.release = update.values(claimed_until=sa.null())
+        is_own = row.claimed_until == sa.bindparam("held_until", type_=instant)
+        until = sa.bindparam("until", type_=instant)
+        self.claim = update.where(is_free).values(claimed_until=until)
+        self.read_expiry = sa.select(expiry).where(is_listed)
+        self.renew = update.where(is_own).values(claimed_until=until)
+        self.release = update.where(is_own).values(claimed_until=sa.null())
         self.postpone = update.values(
             failed=_ONE,
             attempts=sa.func.coalesce(row.attempts, _ZERO) + _ONE,
@@ -80,17 +95,52 @@ class RelayStatements:
             return column == sa.any_(array)
         return column.in_(sa.bindparam(name, expanding=True))
 
-    def _select_rows(self, now: sa.ColumnElement[Any]) -> sa.Select[Any]:
-        """Select what a batch needs, except for paused destinations."""
+    def _new_rows(
+        self, query: sa.Select[Any], is_claimed: sa.ColumnElement[bool]
+    ) -> sa.Select[Any]:
+        """Select the rows that are ready for a first attempt, and all claimed rows."""
+        row = self._table.c
+        # Without statistics, PostgreSQL expects few rows to match IS NULL, and would
+        # sort the whole table instead of reading the primary key in order.
+        is_new = sa.func.coalesce(row.failed, _ZERO) != _ONE
+        is_ready = is_new & self._is_not_paused() & self._is_not_held()
+        # Always from the start of the table: a lower `seq` can commit at any time.
+        return query.where(is_ready | is_claimed).order_by(row.seq)
+
+    def _due_rows(
+        self,
+        query: sa.Select[Any],
+        is_claimed: sa.ColumnElement[bool],
+        now: sa.ColumnElement[Any],
+    ) -> sa.Select[Any]:
+        """Select the failed rows that are claimed, and then those that are due.
+
+        A failed row has been sent before, so its predecessors are confirmed.
+        """
+        row = self._table.c
+        is_due = (row.retry_at <= now) & self._is_not_paused()
+        query = query.where(self._has_failed(self._table), is_due | is_claimed)
+        # A failure changes a row's place in this order, so a claim covers all retries.
+        claims_first = sa.case((is_claimed, _ZERO), else_=_ONE)
+        return query.order_by(claims_first, row.attempts, row.retry_at, row.seq)
+
+    def _is_not_paused(self) -> sa.ColumnElement[bool]:
+        destination = self._table.c.aggregatetype
+        return destination.not_in(sa.bindparam("paused", expanding=True))
+
+    def _id_as_text(self) -> sa.ColumnElement[str]:
+        """Select the id as a string, which is faster than a UUID object."""
+        return sa.cast(self._table.c.id, sa.String(36)).label("id")
+
+    def _select_rows(self, is_claimed: sa.ColumnElement[bool]) -> sa.Select[Any]:
+        """Select what a batch needs."""
         row = self._table.c
         size_function = _SIZE_FUNCTIONS.get(self._dialect, "length")
         size = sa.Function(size_function, row.payload, type_=sa.Integer())
         is_small = size <= sa.literal_column(str(_SMALL_BODY_BYTES))
-        is_claimed = row.claimed_until > now
-        is_active = row.aggregatetype.not_in(sa.bindparam("paused", expanding=True))
         columns: list[sa.ColumnElement[Any]] = [
             row.seq,
-            sa.cast(row.id, sa.String(36)).label("id"),  # faster than a UUID object
+            self._id_as_text(),
             row.aggregatetype,
             row.aggregateid,
             row.type,
@@ -100,8 +150,7 @@ class RelayStatements:
             size.label("body_size"),
             sa.case((is_claimed, _ONE)).label("is_claimed"),
         ]
-        # Another relay's batch can begin at a destination that this one has paused.
-        return sa.select(*columns).where(is_active | is_claimed)
+        return sa.select(*columns)
 
     def _is_not_held(self) -> sa.ColumnElement[bool]:
         """Match the rows whose destination and key have no failed row.

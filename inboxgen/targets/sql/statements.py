@@ -186,10 +186,14 @@ class _Statements:
         relay = RelayStatements(table, self._database, DATABASES[dialect].sqlalchemy, _RELAY_BATCH_SIZE)
         statements = {
             "publish": readable_sql(insert, dialect, columns=_PUBLISHED_COLUMNS),
+            "find new": readable_sql(relay.find_new, dialect),
+            "find retry": readable_sql(relay.find_retry, dialect),
+            "claim batch": readable_sql(relay.claim, dialect),
             "read new": readable_sql(relay.read_new, dialect),
             "read retries": readable_sql(relay.read_retries, dialect),
-            "claim batch": readable_sql(relay.claim, dialect),
             "read bodies": readable_sql(relay.read_bodies, dialect),
+            "read expiry": readable_sql(relay.read_expiry, dialect),
+            "renew batch": readable_sql(relay.renew, dialect),
             "delete sent": readable_sql(relay.delete, dialect),
             "postpone": readable_sql(relay.postpone, dialect),
             "release batch": readable_sql(relay.release, dialect),

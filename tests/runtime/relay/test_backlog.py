@@ -54,13 +54,13 @@ def test_a_batch_reads_only_the_start_of_a_backlog(table):
     assert 100 <= rows_read < BACKLOG / 5
 
 
-def test_held_rows_are_passed_once(table):
+def test_held_rows_are_passed_once_before_and_once_after_the_claim(table):
     add_backlog(table)
     table.add(*KEYS, failed=1, attempts=1, retry_at=FUTURE)
     table.add("z1")
     received, rows_read = one_wave(table, batch_size=500)
     assert received == ["z1"]
-    assert rows_read < 3 * BACKLOG  # each row, and a lookup of its key
+    assert rows_read < 4.5 * BACKLOG  # in each pass, each row and a lookup of its key
 
 
 @on("postgresql")
@@ -69,7 +69,7 @@ def test_no_plan_is_kept_from_the_empty_table(table):
         module("_core.outbox.connections").prepare_connection(connection, table.outbox)
         for _ in range(20):
             table.relay(Broker()).drain(connection)
-        plans = "SELECT sum(generic_plans) FROM pg_prepared_statements WHERE statement LIKE '%small_body%'"
+        plans = "SELECT sum(generic_plans) FROM pg_prepared_statements WHERE statement LIKE '%is_claimed%'"
         assert connection.scalar(sa.text(plans)) == 0
 
 

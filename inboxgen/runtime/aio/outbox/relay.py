@@ -165,12 +165,11 @@ class Relay:
         batch = await connection.run_sync(store.claim, retries, paused)
         if not batch:
             return None
-        first = batch[0]
         waves = Waves(batch)
         try:
             await self._send(waves, pauses)
         finally:
-            await connection.run_sync(store.settle, first, waves)
+            await connection.run_sync(store.settle, waves)
             self._report(waves)
         return waves
 

@@ -165,12 +165,11 @@ class Relay:
         batch = store.claim(connection, retries, paused)
         if not batch:
             return None
-        first = batch[0]
         waves = Waves(batch)
         try:
             self._send(waves, pauses)
         finally:
-            store.settle(connection, first, waves)
+            store.settle(connection, waves)
             self._report(waves)
         return waves
 
