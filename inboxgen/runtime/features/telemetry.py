@@ -4,8 +4,8 @@ Metrics and spans use the OpenTelemetry API, version 1.30 or later, if it is ins
 """
 
 import logging
-from collections.abc import Generator, Mapping
-from contextlib import contextmanager
+from collections.abc import Generator, Iterable, Mapping
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from contextvars import ContextVar
 from dataclasses import asdict, is_dataclass
 from importlib import import_module
@@ -13,8 +13,10 @@ from time import perf_counter
 from typing import Any
 
 from ..classifier import Classifier, Verdict
+from ..decoding.delivery import Delivery
 from ..errors import RefusedWithoutMarker
 from ..text import printable
+from .spans import Spans
 
 _BUCKET_SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60)
 
@@ -51,11 +53,13 @@ class Telemetry:
         meter: str,
         classifier: Classifier,
         renamed: Mapping[str, str] | None = None,
+        broker: str | None = None,
     ) -> None:
         self.log = logging.getLogger(logger)
         self.classifier = classifier
         self.renamed = renamed or {}  # the consumers' names in the spec, by stored name
         self.trace = self._import_opentelemetry("trace")
+        self.spans = Spans(meter, broker, self.log) if self.trace else None
         metrics = self._import_opentelemetry("metrics")
         self.metrics = Metrics(metrics.get_meter(meter)) if metrics else None
         self.muted: ContextVar[str | None] = ContextVar("muted_consumer", default=None)
@@ -63,6 +67,10 @@ class Telemetry:
     def observer(self, consumer: str) -> "Observer":
         """Return the object that records the deliveries to a stored consumer name."""
         return Observer(self, consumer)
+
+    def span(self, consumer: str, delivery: Delivery) -> AbstractContextManager[None]:
+        """Run a block in a message's trace. `consumer` is a stored name."""
+        return self.spans.message(consumer, delivery) if self.spans else nullcontext()
 
     def _import_opentelemetry(self, module: str) -> Any:
         """Import an OpenTelemetry module, or return None if it is not available."""
@@ -87,6 +95,19 @@ class Observer:
         self._telemetry = telemetry
         self._consumer = consumer
 
+    def span(self, delivery: Delivery) -> AbstractContextManager[None]:
+        """Run a block in a message's trace."""
+        return self._telemetry.span(self._consumer, delivery)
+
+    def batch_span(
+        self, messages: Iterable[tuple[object, Delivery]]
+    ) -> AbstractContextManager[None]:
+        """Run a block in a span that links to the traces of the decoded messages."""
+        spans = self._telemetry.spans
+        if spans and (members := list(messages)):
+            return spans.batch(self._consumer, members)
+        return nullcontext()
+
     @contextmanager
     def muted(self) -> Generator[None]:
         """Record nothing in the block, because the caller records the final outcome."""
@@ -106,6 +127,8 @@ class Observer:
             return
         is_transient = telemetry.classifier.classify(error) is Verdict.TRANSIENT
         self.record(key, started, "transient" if is_transient else "failed")
+        if telemetry.spans:
+            telemetry.spans.record_error(self._consumer, error)
         if telemetry.metrics and isinstance(error, RefusedWithoutMarker):
             telemetry.metrics.rejected_claims.add(1, {"consumer": self._consumer})
 
@@ -127,9 +150,9 @@ class Observer:
         if telemetry.metrics:
             telemetry.metrics.deliveries.add(1, labels)
             telemetry.metrics.duration.record(seconds, labels)
-        if telemetry.trace:
+        if telemetry.spans:
             attributes = {f"inbox.{name}": value for name, value in labels.items()}
-            telemetry.trace.get_current_span().set_attributes(attributes)
+            telemetry.spans.record(attributes)
 
 
 def _fields_of(key: object) -> dict[str, object] | None:

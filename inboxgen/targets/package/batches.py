@@ -27,6 +27,7 @@ class BatchesContext(SharedContext):
         """Return the expression for the object that passes the messages to the handler."""
         if function.consumer.batch is Batch.WHOLE:
             return "WholeBatch(handler.handle_batch)"
+        handler = "traced(handler.handle, TELEMETRY)" if self.inbox.telemetry else "handler.handle"
         if function.new_version:
-            return f"EachNewerMessage(handler.handle, VERSIONS, lambda message: {function.new_version})"
-        return f"EachMessage(handler.handle, {function.codec})" if function.codec else "EachMessage(handler.handle)"
+            return f"EachNewerMessage({handler}, VERSIONS, lambda message: {function.new_version})"
+        return f"EachMessage({handler}, {function.codec})" if function.codec else f"EachMessage({handler})"

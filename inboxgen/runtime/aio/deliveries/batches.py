@@ -137,8 +137,9 @@ class BatchConsumer(Generic[_K, _M]):
         """Return the results. A message without a result must be retried."""
         messages = [(member.key, member.message) for member in members]
         groups = [member.part.group for member in members]
+        decoded = ((member.message, member.part.delivery) for member in members)
         try:
-            with failing_if_cancelled_within():
+            with call.observer.batch_span(decoded), failing_if_cancelled_within():
                 results = await self.consume(call.sessions, messages, groups)
             return list(zip(members, results, strict=True))
         except MarkersCommitted as error:

@@ -1,6 +1,6 @@
 """Runs a consumer on a delivery, and decides to acknowledge, retry or dead-letter."""
 
-from collections.abc import AsyncGenerator, Mapping, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -122,7 +122,17 @@ class Pipeline(Generic[_K]):
         announce_attempt(self, None)
         return await self.fail(call, delivery, None, split_error)
 
-    async def handle_item(self, call: Call[_K], item: Item) -> Decision:
+    def handle_item(self, call: Call[_K], item: Item) -> Awaitable[Decision]:
+        """Handle one message. With telemetry, this continues its trace."""
+        if self.observers:
+            return self._attempt_in_span(call, item)
+        return self._attempt(call, item)
+
+    async def _attempt_in_span(self, call: Call[_K], item: Item) -> Decision:
+        with call.observer.span(item.delivery):
+            return await self._attempt(call, item)
+
+    async def _attempt(self, call: Call[_K], item: Item) -> Decision:
         """Read one message's key, count the attempt, run the consumer, and decide."""
         observer = call.observer
         attempt = self.attempts.start(call, item.delivery)
@@ -250,6 +260,14 @@ class _Unobserved:
 
     def record_error(self, key: object, started: float, error: BaseException) -> None:
         pass
+
+    def span(self, delivery: Delivery) -> AbstractContextManager[None]:
+        return nullcontext()
+
+    def batch_span(
+        self, messages: Iterable[tuple[object, Delivery]]
+    ) -> AbstractContextManager[None]:
+        return nullcontext()
 
     def muted(self) -> AbstractContextManager[None]:
         return nullcontext()

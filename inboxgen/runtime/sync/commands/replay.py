@@ -2,7 +2,7 @@
 """Passes a dead letter to its consumer, for `dead-letters replay`."""
 
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass
 from enum import Enum
 from functools import partial
@@ -84,6 +84,8 @@ class Replayer(Generic[_S, _K]):
     marked_key: Callable[[_S, str, Item], _K] | None = None
     # Explains why a record's offset cannot be compared with a consumer's versions.
     offset_problem: Callable[[_S, str, Delivery], str | None] | None = None
+    # Continues a message's trace. Takes a consumer's stored name.
+    span: Callable[[str, Delivery], AbstractContextManager[None]] | None = None
     has_transport: bool = True  # Without one, only the caller can supply a key.
     holds_items: bool = False  # Whether items are stored before their first attempt.
     may_be_ordered: bool = False  # Whether the spec names a source that can keep order.
@@ -269,7 +271,9 @@ class _Replay(Generic[_S, _K]):
         )
         self._release_claim(key, item, noted)
         consume = self._replayer.consumers[self._consumer]
-        handled = consume(self._sessions, key, item, noted)
+        span = self._replayer.span
+        with span(self._status.consumer, item.delivery) if span else nullcontext():
+            handled = consume(self._sessions, key, item, noted)
         outcome: str = handled.outcome.value
         if outcome == "duplicate" and isinstance(noted, MismatchLetter):
             return "mismatch"  # The marker belongs to other content.

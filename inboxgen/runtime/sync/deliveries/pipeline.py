@@ -1,7 +1,7 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
 """Runs a consumer on a delivery, and decides to acknowledge, retry or dead-letter."""
 
-from collections.abc import Generator, Mapping, Sequence
+from collections.abc import Generator, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -124,6 +124,16 @@ class Pipeline(Generic[_K]):
         return self.fail(call, delivery, None, split_error)
 
     def handle_item(self, call: Call[_K], item: Item) -> Decision:
+        """Handle one message. With telemetry, this continues its trace."""
+        if self.observers:
+            return self._attempt_in_span(call, item)
+        return self._attempt(call, item)
+
+    def _attempt_in_span(self, call: Call[_K], item: Item) -> Decision:
+        with call.observer.span(item.delivery):
+            return self._attempt(call, item)
+
+    def _attempt(self, call: Call[_K], item: Item) -> Decision:
         """Read one message's key, count the attempt, run the consumer, and decide."""
         observer = call.observer
         attempt = self.attempts.start(call, item.delivery)
@@ -249,6 +259,14 @@ class _Unobserved:
 
     def record_error(self, key: object, started: float, error: BaseException) -> None:
         pass
+
+    def span(self, delivery: Delivery) -> AbstractContextManager[None]:
+        return nullcontext()
+
+    def batch_span(
+        self, messages: Iterable[tuple[object, Delivery]]
+    ) -> AbstractContextManager[None]:
+        return nullcontext()
 
     def muted(self) -> AbstractContextManager[None]:
         return nullcontext()

@@ -1,7 +1,7 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
 """The steps of a pipeline that depend on the spec. The generated code chooses them."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import AbstractContextManager
 from logging import ERROR, INFO, WARNING, Logger
 from typing import Any, Generic, NamedTuple, Protocol, TypeAlias, TypeVar
@@ -35,6 +35,16 @@ class Observer(Protocol):
 
     def record_error(self, key: object, started: float, error: BaseException) -> None:
         """Record a delivery that raised `error`."""
+        ...
+
+    def span(self, delivery: Delivery) -> AbstractContextManager[None]:
+        """Run a block in a message's trace."""
+        ...
+
+    def batch_span(
+        self, messages: Iterable[tuple[object, Delivery]]
+    ) -> AbstractContextManager[None]:
+        """Run a block in a span that links to the traces of the decoded messages."""
         ...
 
     def muted(self) -> AbstractContextManager[None]:

@@ -1,12 +1,15 @@
-"""Records the outcome of each delivery of a batch."""
+"""Traces each delivery of a batch, and records its outcome."""
 
+from collections.abc import Awaitable, Callable
 from time import perf_counter
 from typing import Any, TypeVar
 
-from ....features.telemetry import Observer
+from ....features.telemetry import Observer, Telemetry
 from ....outcomes import Report
 from .batch import Batch
 
+_S = TypeVar("_S")
+_M = TypeVar("_M")
 _R = TypeVar("_R")
 
 
@@ -30,3 +33,18 @@ async def run_observed(
                 observer.record_error(key, started, outcome)
             else:
                 observer.record(key, started, outcome.status.replace(" ", "_"))
+
+
+def traced(
+    handler: Callable[[_S, _M], Awaitable[_R]], telemetry: Telemetry
+) -> Callable[[_S, _M], Awaitable[_R]]:
+    """Run each call of a `batch: each` handler in its own message's trace."""
+    spans = telemetry.spans
+    if spans is None:
+        return handler
+
+    async def handle(session: _S, message: _M) -> _R:
+        with spans.member(message):
+            return await handler(session, message)
+
+    return handle

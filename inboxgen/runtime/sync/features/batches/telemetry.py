@@ -1,13 +1,16 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
-"""Records the outcome of each delivery of a batch."""
+"""Traces each delivery of a batch, and records its outcome."""
 
+from collections.abc import Callable
 from time import perf_counter
 from typing import Any, TypeVar
 
-from ....features.telemetry import Observer
+from ....features.telemetry import Observer, Telemetry
 from ....outcomes import Report
 from .batch import Batch
 
+_S = TypeVar("_S")
+_M = TypeVar("_M")
 _R = TypeVar("_R")
 
 
@@ -31,3 +34,18 @@ def run_observed(
                 observer.record_error(key, started, outcome)
             else:
                 observer.record(key, started, outcome.status.replace(" ", "_"))
+
+
+def traced(
+    handler: Callable[[_S, _M], _R], telemetry: Telemetry
+) -> Callable[[_S, _M], _R]:
+    """Run each call of a `batch: each` handler in its own message's trace."""
+    spans = telemetry.spans
+    if spans is None:
+        return handler
+
+    def handle(session: _S, message: _M) -> _R:
+        with spans.member(message):
+            return handler(session, message)
+
+    return handle
