@@ -13,10 +13,7 @@ from sqlalchemy.orm import sessionmaker
 from tests.runtime.operations.command_line import caller
 from tests.runtime.races.databases import database
 from tests.support.generated import generated
-
-sdk = pytest.importorskip("opentelemetry.sdk.trace")
-export = pytest.importorskip("opentelemetry.sdk.trace.export")
-in_memory = pytest.importorskip("opentelemetry.sdk.trace.export.in_memory_span_exporter")
+from tests.support.spans import headers_of, record_spans
 
 SPEC = """
 inbox: orders
@@ -32,17 +29,13 @@ outbox: {publishes: {Paid: {to: paid}}}
 """
 
 
-@pytest.fixture(params=[("pika", "sync"), ("aio_pika", "async")], ids=["sync", "async"])
+@pytest.fixture(params=[("pika", "sync"), ("faststream", "async")], ids=["sync", "async"])
 def inbox(request, tmp_path, monkeypatch):
     package = generated(SPEC % request.param)
     deliveries = import_module(f"{package.__name__}.deliveries")
     publish = import_module(f"{package.__name__}.outbox").publish
     is_async = "async" in request.param
-    exporter, provider = in_memory.InMemorySpanExporter(), sdk.TracerProvider()
-    provider.add_span_processor(export.SimpleSpanProcessor(exporter))
-    tracer = provider.get_tracer("test")
-    # The global provider could not be reset for other tests.
-    monkeypatch.setattr(package.telemetry.TELEMETRY.spans, "_tracer", tracer)
+    tracer, spans = record_spans(package, monkeypatch)
     failing = set()
 
     def check(message):
@@ -84,12 +77,8 @@ def inbox(request, tmp_path, monkeypatch):
             failing=failing,
             deliver=deliver,
             published=published,
-            spans=exporter.get_finished_spans,
+            spans=spans,
         )
-
-
-def headers_of(trace_id, span_id=7):
-    return {"traceparent": f"00-{trace_id:032x}-{span_id:016x}-01", "baggage": f"tenant={trace_id}"}
 
 
 def test_the_handler_publishes_in_the_trace_of_its_message(inbox):
