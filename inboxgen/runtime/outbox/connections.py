@@ -1,5 +1,8 @@
 """Sets up and checks the relay's connection to the database."""
 
+from collections.abc import Generator
+from contextlib import contextmanager
+
 import sqlalchemy as sa
 
 from ..commands.pooling import announced_pid
@@ -46,6 +49,21 @@ def prepare_connection(connection: sa.Connection, outbox: Outbox) -> None:
                 "that has published would block it. Run: ALTER DATABASE CURRENT SET "
                 "READ_COMMITTED_SNAPSHOT ON"
             )
+
+
+@contextmanager
+def separate_connection(engine: sa.Engine, outbox: Outbox) -> Generator[sa.Connection]:
+    """Provide a new, prepared connection from outside the engine's pool.
+
+    That pool can be exhausted, or belong to the event loop of another thread.
+    """
+    pool = engine.pool.recreate()
+    try:
+        with sa.Connection(engine, pool.connect()) as connection:
+            prepare_connection(connection, outbox)
+            yield connection
+    finally:
+        pool.dispose()
 
 
 def check_writable(connection: sa.Connection, outbox: Outbox) -> None:

@@ -19,7 +19,7 @@ class Health:
     def __init__(self, consumer: str, stall_seconds: float, log: Logger) -> None:
         self.is_receiving = False
         self._consumer = consumer
-        self._stall_seconds = stall_seconds
+        self.stall_seconds = stall_seconds
         self._log = log
         self._progress_at = monotonic()
         self._active_at = monotonic()  # in the future during a pause
@@ -37,7 +37,7 @@ class Health:
     def is_alive(self) -> bool:
         """Whether the loop's calls return within the stall timeout, if only to fail."""
         last_seen = max(self._active_at, self._progress_at)
-        return monotonic() - last_seen <= self._stall_seconds
+        return monotonic() - last_seen <= self.stall_seconds
 
     def record_activity(self, pause_seconds: float = 0) -> None:
         """Record that the loop does not hang, and how long it is about to pause."""
@@ -49,7 +49,7 @@ class Health:
         self._progress_at = monotonic()
 
     def record_wait(self) -> None:
-        """Record that the loop is giving way to another loop's suspect."""
+        """Record that the loop is waiting for a reason, such as another's suspect."""
         self._progress_at = monotonic()
 
     def record_decision(self, is_outage: bool, delay: float) -> None:
@@ -74,13 +74,13 @@ class Health:
         if is_waiting and self.is_alive:
             self._was_stalled = False
             return False  # an outage has its own log lines
-        is_stalled = monotonic() - self._progress_at > self._stall_seconds
+        is_stalled = monotonic() - self._progress_at > self.stall_seconds
         if is_stalled and not self._was_stalled:
             self._log.error(
                 "%s: no progress for %g seconds. Check your code, the database and "
                 "the broker, or raise --stall-timeout.",
                 self._consumer,
-                self._stall_seconds,
+                self.stall_seconds,
             )
         self._was_stalled = is_stalled
         return not (is_waiting or is_stalled or self._is_blocked)

@@ -101,6 +101,9 @@ def test_hanging_send_is_reported_and_does_not_block_shutdown(outbox, start, log
     relay = start("--stall-timeout", "0.2", "--grace", "0.1", "--liveness-file", liveness_file)
     wait_until(lambda: "is hanging" in log.read_text() and "relay: no progress" in log.read_text())
     wait_until(lambda: time.time() - liveness_file.stat().st_mtime > 1)
+    command = (outbox.package, relay.args[relay.args.index("--url") + 1], "outbox", "status")
+    wait_until(lambda: "stuck: send did not return" in outbox.call(*command).out)
+    assert ids[0] in outbox.call(*command).out and ids[0] in log.read_text()
     relay.terminate()
     assert relay.wait(TIMEOUT) == 0
     assert outbox.ids() == ids

@@ -102,11 +102,11 @@ class Table:
         return publisher
 
     @contextmanager
-    def running(self, publisher):
+    def running(self, publisher, **options):
         """Run a relay in a thread, and provide its health."""
         stop = Event()
         health = module("_core.worker.health").Health("relay", TIMEOUT, self.outbox.inbox.log)
-        thread = Thread(target=self.relay(publisher, stop=stop).run, args=(self.engine, health), daemon=True)
+        thread = Thread(target=self.relay(publisher, stop=stop, **options).run, args=(self.engine, health), daemon=True)
         thread.start()
         try:
             yield health

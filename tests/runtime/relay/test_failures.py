@@ -87,11 +87,21 @@ def test_a_claim_at_a_paused_destination_is_respected(table):
 
 @on("sqlite")
 def test_failing_retries_starve_neither_new_messages_nor_other_retries(table):
-    table.add(*TWENTY, **DUE)
+    table.add(*TWENTY, **DUE | {"attempts": 2})
     table.add("a1")
     assert table.drain(Broker(rejects=TWENTY[:10])).received == ["a1"]
-    table.execute(table.table.update().where(table.table.c.attempts == 2).values(retry_at=PAST + timedelta(days=1)))
+    table.execute(table.table.update().where(table.table.c.attempts == 3).values(retry_at=PAST + timedelta(days=1)))
     assert table.drain(Broker(rejects=TWENTY[:10])).received == TWENTY[10:]
+
+
+@on("sqlite")
+@pytest.mark.parametrize("attempts", [1, 9])
+def test_rows_that_keep_failing_do_not_delay_a_first_retry(table, attempts):
+    table.add(*TWENTY, **DUE | {"attempts": attempts})
+    table.add("a1")
+    broker = Broker(rejects=[*TWENTY, "a1"])
+    with table.running(broker):
+        wait_until(lambda: broker.waves.count(["a1"]) >= 2)  # A pause would last ten minutes.
 
 
 @on("sqlite")
@@ -133,7 +143,7 @@ def test_a_relay_without_a_broker_claims_nothing_and_recovers(table, caplog):
 
 
 @on("postgresql")
-def test_a_connection_that_is_lost_before_the_delete_causes_a_duplicate(table):
+def test_a_connection_that_is_lost_before_the_delete_causes_no_duplicate(table):
     def disconnect_once(_names):
         if not broker.received:
             backends = "pg_stat_activity WHERE datname = current_database() AND application_name = 'relay'"
@@ -145,4 +155,4 @@ def test_a_connection_that_is_lost_before_the_delete_causes_a_duplicate(table):
     table.add("a1")
     with Table(engine).running(broker):
         wait_until(lambda: not table.waiting())
-    assert broker.received == ["a1", "a1"]
+    assert broker.received == ["a1"]

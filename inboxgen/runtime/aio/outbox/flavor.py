@@ -1,6 +1,10 @@
-"""Completes a call of the application's `send`, with asyncio."""
+"""How the relay calls `send` and the database, with asyncio."""
 
+import asyncio
+from collections.abc import Callable
 from inspect import isawaitable
+
+from sqlalchemy.ext.asyncio import AsyncSession
 
 from ...deliveries.cancellation import failing_if_cancelled_within
 
@@ -10,3 +14,8 @@ async def complete(result: object) -> None:
     if isawaitable(result):
         with failing_if_cancelled_within():
             await result
+
+
+def use_database(function: Callable[[], None]) -> None:
+    """Call a function that uses an async driver, in a thread without an event loop."""
+    asyncio.run(AsyncSession().run_sync(lambda _session: function()))

@@ -29,13 +29,19 @@ class FunctionPublisher:
 
     async def send(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
         """Send one message after another, and stop early if that is slow."""
-        turn_ends = monotonic() + _TURN_SECONDS
         errors: list[str | None] = []
+        await self.send_into(errors, wave)
+        return errors
+
+    async def send_into(
+        self, errors: list[str | None], wave: Sequence[OutgoingMessage]
+    ) -> None:
+        """Like `send`, but append each result at once, since the next call can hang."""
+        turn_ends = monotonic() + _TURN_SECONDS
         for message in wave:
             errors.append(await self._try_to_send(message))
             if monotonic() >= turn_ends:
                 break
-        return errors
 
     async def close(self) -> None:
         """Do nothing."""

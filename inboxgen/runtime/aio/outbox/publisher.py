@@ -7,7 +7,11 @@ from ...outbox.message import OutgoingMessage
 
 
 class Publisher(Protocol):
-    """A connection to a broker."""
+    """A connection to a broker.
+
+    It can have the attribute `blocked`, which another thread reads: the broker's reason
+    for not accepting messages, or None. While that is set, `send` cannot stall.
+    """
 
     async def open(self) -> None:
         """Connect if necessary, and raise if the broker cannot be reached.
@@ -17,7 +21,7 @@ class Publisher(Protocol):
         ...
 
     async def send(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
-        """Send messages to one destination, in any order, within CONFIRM_SECONDS.
+        """Send messages to one destination, in any order.
 
         Returns None for each confirmed message, and otherwise its error. A slow
         publisher may stop after one or more messages, and return only their results.

@@ -16,13 +16,15 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine
 
 from ...failover import leaving_read_only_server
 from ...outages import Outage
+from ...outbox.attempt import Attempt
 from ...outbox.connections import (
     UnsupportedDatabase,
     check_writable,
     prepare_connection,
 )
 from ...outbox.definition import Outbox
-from ...outbox.message import CONFIRM_SECONDS
+from ...outbox.message import CONFIRM_SECONDS, OutgoingMessage
+from ...outbox.pauses import Pauses
 from ...outbox.store import Store
 from ...outbox.waves import Waves
 from ...text import describe
@@ -33,6 +35,7 @@ from ..sessions import Factory, open_session
 from ..worker import flavor as tasks
 from .own import FunctionPublisher, Send
 from .publisher import Publisher
+from .watchdog import Watchdog
 
 BATCH_SIZE = 500
 POLL_SECONDS = 0.1
@@ -83,12 +86,11 @@ class Relay:
         self._batch_size = batch_size
         self._claim_seconds = claim_seconds
         self._count = count
+        self._watchdog = Watchdog(outbox, publisher, claim_seconds, self._stop.is_set)
+        self._unsettled: tuple[Store, Waves] | None = None
+        self._pauses = Pauses()
         self._outage = Outage(outbox.inbox.log, "relay: outage")
         self._reconnect_seconds = _MIN_RECONNECT_SECONDS
-        # When each destination's pause ends. Retries have pauses of their own, so that
-        # rows that keep failing do not hold back other keys.
-        self._pauses: dict[str, float] = {}
-        self._retry_pauses: dict[str, float] = {}
 
     async def run(self, engine: AsyncEngine, health: Health) -> None:
         """Relay until `stop` is set, through any outage, and close the publisher.
@@ -96,16 +98,11 @@ class Relay:
         Raises Unusable if the database lacks a required setting.
         """
         try:
-            while not self._stop.is_set():
-                try:
-                    async with _connect(self._outbox, engine) as connection:
-                        await self._poll(connection, health)
-                except UnsupportedDatabase:
-                    raise
-                except Exception as error:
-                    health.is_receiving = False
-                    health.record_activity(self._reconnect_seconds)
-                    await self._back_off(error)
+            with self._watchdog.running(engine.sync_engine, health):
+                while not self._stop.is_set():
+                    await self._connect_and_poll(engine, health)
+                if self._unsettled is not None:
+                    await self._connect_and_poll(engine, health)  # only to settle
         finally:
             await self._publisher.close()
 
@@ -120,6 +117,18 @@ class Relay:
 
     def _new_store(self, dialect: Dialect) -> Store:
         return Store(self._outbox, dialect, self._batch_size, self._claim_seconds)
+
+    async def _connect_and_poll(self, engine: AsyncEngine, health: Health) -> None:
+        try:
+            async with _connect(self._outbox, engine) as connection:
+                await self._settle_after_outage(connection)
+                await self._poll(connection, health)
+        except UnsupportedDatabase:
+            raise
+        except Exception as error:
+            health.is_receiving = False
+            health.record_activity(self._reconnect_seconds)
+            await self._back_off(error)
 
     async def _back_off(self, error: Exception) -> None:
         self._outage.record_failure(f"{describe(error)}; trying again")
@@ -160,38 +169,73 @@ class Relay:
         if self._stop.is_set():
             return None
         await self._publisher.open()  # Without a broker, leave the rows to others.
-        pauses = self._retry_pauses if retries else self._pauses
-        paused = [to for to, ends in pauses.items() if ends > monotonic()]
+        paused = self._pauses.destinations(monotonic(), retries=retries)
         batch = await connection.run_sync(store.claim, retries, paused)
         if not batch:
             return None
         waves = Waves(batch)
         try:
-            await self._send(waves, pauses)
+            await self._send(store, waves)
         finally:
-            await connection.run_sync(store.settle, waves)
             self._report(waves)
+            self._unsettled = (store, waves)
+            await connection.run_sync(store.settle, waves)
+            self._unsettled = None
+        self._pauses.expect_first_retries(waves, monotonic())
         return waves
 
-    async def _send(self, waves: Waves, pauses: dict[str, float]) -> None:
-        batch_ends = monotonic() + _BATCH_SECONDS
+    async def _settle_after_outage(self, connection: AsyncConnection) -> None:
+        """Record the results that an outage has kept from the database."""
+        if self._unsettled is None:
+            return
+        await connection.run_sync(check_writable, self._outbox)
+        store, waves = self._unsettled
+        # Only once, so that a result that cannot be stored does not stop the relay.
+        self._unsettled = None
+        await connection.run_sync(store.settle, waves)
+
+    async def _send(self, store: Store, waves: Waves) -> None:
+        claimed_at = monotonic()
+        batch_ends = claimed_at + _BATCH_SECONDS
+        is_serial = isinstance(self._publisher, FunctionPublisher)
         while wave := waves.take():
             started = monotonic()
-            try:
-                errors = await self._publisher.send(wave)
-            except Exception as error:
-                # If one message is the cause, it must not block the others forever.
-                waves.record(wave, [describe(error)] * len(wave))
+            attempt = Attempt(store, waves, wave, claimed_at, is_serial)
+            if not await self._try_to_send(attempt) or not attempt.has_claim:
                 return
-            waves.record(wave, errors)
-            if errors.count(None) < len(errors):
-                to = wave[0].to
-                is_slow = monotonic() - started > _SLOW_FAILURE_SECONDS
-                if is_slow or waves.failures_of(to) >= _PAUSE_AFTER_FAILURES:
-                    pauses[to] = monotonic() + _PAUSE_SECONDS
-                    waves.skip(to)
+            claimed_at = attempt.claimed_at
+            if attempt.errors.count(None) < len(attempt.errors):
+                self._pause_if_needed(waves, wave[0], monotonic() - started)
             if self._stop.is_set() or monotonic() >= batch_ends:
                 return
+
+    def _pause_if_needed(
+        self, waves: Waves, message: OutgoingMessage, seconds: float
+    ) -> None:
+        """Pause the destination of a failed wave, if it is slow or fails often."""
+        # Each row has only one first retry, so quick ones cannot keep the relay busy.
+        is_first_retry = message.attempts == 1
+        fails_often = waves.failures_of(message.to) >= _PAUSE_AFTER_FAILURES
+        if seconds > _SLOW_FAILURE_SECONDS or (fails_often and not is_first_retry):
+            self._pauses.add(message, monotonic() + _PAUSE_SECONDS)
+            waves.skip(message.to)
+
+    async def _try_to_send(self, attempt: Attempt) -> bool:
+        """Send a wave and collect its results. Return False if the publisher raised."""
+        self._watchdog.watch(attempt)
+        try:
+            if isinstance(self._publisher, FunctionPublisher):
+                await self._publisher.send_into(attempt.errors, attempt.wave)
+            else:
+                attempt.errors = await self._publisher.send(attempt.wave)
+        except Exception as error:
+            # If one message is the cause, it must not block the others forever.
+            attempt.errors = [describe(error)] * len(attempt.wave)
+            return False
+        finally:
+            await self._watchdog.hand_back()
+            attempt.record_end()
+        return True
 
     def _report(self, waves: Waves) -> None:
         if self._count is None:

@@ -65,8 +65,8 @@ class RelayArguments:
             type=float,
             default=STALL_SECONDS,
             metavar="SECONDS",
-            help="the relay counts as hung if one batch or poll takes longer "
-            "(default: %(default)s)",
+            help="the relay counts as hung if one send or poll takes longer, and "
+            "postpones the stuck message (default: %(default)s)",
         )
         add_startup_wait(parser)
 

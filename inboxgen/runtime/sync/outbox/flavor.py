@@ -1,5 +1,6 @@
-"""Completes a call of the application's `send`, without asyncio."""
+"""How the relay calls `send` and the database, without asyncio."""
 
+from collections.abc import Callable
 from inspect import iscoroutine
 
 
@@ -10,3 +11,8 @@ def complete(result: object) -> None:
         raise TypeError(
             "`send` is async, but the spec has `api: sync`. Use a plain function."
         )
+
+
+def use_database(function: Callable[[], None]) -> None:
+    """Call the function. A sync driver needs no event loop."""
+    function()

@@ -8,7 +8,11 @@ from ...outbox.message import OutgoingMessage
 
 
 class Publisher(Protocol):
-    """A connection to a broker."""
+    """A connection to a broker.
+
+    It can have the attribute `blocked`, which another thread reads: the broker's reason
+    for not accepting messages, or None. While that is set, `send` cannot stall.
+    """
 
     def open(self) -> None:
         """Connect if necessary, and raise if the broker cannot be reached.
@@ -18,7 +22,7 @@ class Publisher(Protocol):
         ...
 
     def send(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
-        """Send messages to one destination, in any order, within CONFIRM_SECONDS.
+        """Send messages to one destination, in any order.
 
         Returns None for each confirmed message, and otherwise its error. A slow
         publisher may stop after one or more messages, and return only their results.

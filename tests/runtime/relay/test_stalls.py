@@ -1,0 +1,158 @@
+"""A `send` that outlasts a claim or the stall timeout."""
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from threading import Event, get_ident
+from time import sleep
+
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import create_async_engine
+
+from tests.runtime.relay.conftest import on
+from tests.runtime.relay.table import TIMEOUT, Broker, Table, module, wait_until
+
+ONE_CONNECTION = {"pool_size": 1, "max_overflow": 0}
+
+
+class SlowRelay:
+    """A relay whose `send` hangs on "b1" until `resume` is set."""
+
+    def __init__(self, table, driver=None, is_blocking=True):
+        self.example, self.io = ("outbox_async", "aio") if driver else ("outbox", "sync")
+        self.outbox = module("outbox", self.example).OUTBOX
+        self.table = Table(table.engine)
+        self.table.table = self.outbox.table
+        self.outbox.table.create(table.engine, checkfirst=True)
+        self.table.execute(self.outbox.table.delete())
+        self.table.outbox = self.outbox
+        self.table.add("a1", "b1", "c1", "b2")
+        if driver:
+            url = table.engine.url.set(drivername=f"{table.engine.name}+{driver}")
+            self.engine = create_async_engine(url, poolclass=sa.AsyncAdaptedQueuePool, **ONE_CONNECTION)
+        else:
+            self.engine = sa.create_engine(table.engine.url, **ONE_CONNECTION)
+        self.is_blocking = is_blocking
+        self.resume = Event()
+        self.calls = []
+        self.threads = set()
+        self.health = module("_core.worker.health", self.example).Health("relay", 600, self.outbox.inbox.log)
+        self.publisher = module(f"_core.{self.io}.outbox.own", self.example).FunctionPublisher(self.send)
+
+    def send(self, message):
+        self.threads.add(get_ident())
+        self.calls.append(message.fields()["name"])
+        if self.calls[-1] != "b1":
+            return None
+        return self.resume.wait() if self.is_blocking else asyncio.to_thread(self.resume.wait)
+
+    @contextmanager
+    def hanging(self):
+        """Enter once "a1" is recorded. Then let `send` return, and wait for an empty outbox."""
+        stop = asyncio.Event() if self.io == "aio" else Event()
+        relays = module(f"_core.{self.io}.outbox.relay", self.example)
+        relay = relays.Relay(self.outbox, self.publisher, stop=stop, claim_seconds=600)
+        relay._watchdog._renewal_seconds = 0.1  # A short claim would expire on a slow machine.
+
+        async def run_async():
+            await relay.run(self.engine, self.health)
+            await self.engine.dispose()
+
+        def run():
+            self.threads.add(get_ident())
+            if self.io == "aio":
+                asyncio.run(run_async())
+            else:
+                relay.run(self.engine, self.health)
+                self.engine.dispose()
+
+        with ThreadPoolExecutor(1) as pool:
+            running = pool.submit(run)
+            try:
+                wait_until(lambda: "b1" in self.calls and "a1" not in self.table.waiting())
+                yield
+                self.health.stall_seconds = 600
+                self.resume.set()
+                wait_until(lambda: not self.table.waiting())
+            finally:
+                self.resume.set()
+                stop.set()
+            running.result(TIMEOUT)
+        assert len(self.threads) == 1
+
+    def wait_for_renewal(self):
+        claimed_until = self.table.rows()[0].claimed_until
+        wait_until(lambda: self.table.rows()[0].claimed_until > claimed_until)
+
+
+@pytest.mark.parametrize(
+    ("table", "driver", "is_blocking"),
+    [
+        ("sqlite", None, True),
+        ("postgresql", None, True),
+        ("mysql", None, True),
+        ("sqlite", "aiosqlite", True),
+        ("postgresql", "asyncpg", True),
+        ("postgresql", "psycopg", False),
+    ],
+    indirect=["table"],
+)
+def test_a_hanging_send_is_renewed_then_postponed_and_can_still_succeed(table, driver, is_blocking, caplog):
+    relay = SlowRelay(table, driver, is_blocking)
+    table = relay.table
+    with relay.hanging():
+        relay.wait_for_renewal()
+        assert not table.drain(Broker()).received
+
+        relay.health.stall_seconds = 0.01
+        other = Broker()
+        wait_until(lambda: table.drain(other).received)
+        assert other.received == ["c1"]
+        stuck, held = table.rows()
+        assert (stuck.attempts, held.attempts) == (1, None)
+        assert stuck.error == "stuck: send did not return within --stall-timeout (0.01 s)"
+        assert f"cannot send {stuck.id} to credits: stuck" in caplog.text
+        assert not relay.health.is_alive
+    assert relay.calls == ["a1", "b1", "b2"]
+
+
+@on("postgresql")
+def test_two_relays_and_a_send_that_outlasts_a_claim(table):
+    broker = Broker(before=lambda _: sleep(5))
+    table.add("a1")
+    with table.running(broker, claim_seconds=4), table.running(broker, claim_seconds=4):
+        wait_until(lambda: not table.waiting())
+    assert broker.received == ["a1"]
+
+
+@on("sqlite")
+def test_a_blocked_publisher_is_alive_but_not_ready(table):
+    relay = SlowRelay(table)
+    with relay.hanging():
+        relay.health.record_poll()
+        relay.publisher.blocked = "low on memory"
+        wait_until(lambda: not relay.health.check())
+        relay.health.stall_seconds = 0.3
+        for _ in range(5):
+            relay.wait_for_renewal()
+        wait_until(lambda: relay.health.is_alive)
+        assert not any(stored.failed for stored in table.rows())
+        relay.health.stall_seconds = 600
+        relay.publisher.blocked = None
+        wait_until(relay.health.check)
+    assert relay.calls == ["a1", "b1", "c1", "b2"]
+
+
+@on("postgresql")
+def test_a_database_error_during_a_renewal_repeats_nothing(table, caplog):
+    relay = SlowRelay(table)
+    name = table.table.name
+    with relay.hanging():
+        table.execute(sa.text(f"ALTER TABLE {name} RENAME TO away"))
+        try:
+            wait_until(lambda: "outage of claim renewals began" in caplog.text)
+        finally:
+            table.execute(sa.text(f"ALTER TABLE away RENAME TO {name}"))
+        relay.wait_for_renewal()
+    assert relay.calls == ["a1", "b1", "c1", "b2"]
