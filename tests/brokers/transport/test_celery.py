@@ -31,6 +31,7 @@ from tests.runtime.races import shop
 from tests.runtime.races.databases import database
 from tests.support.generated import Change
 from tests.support.other_versions import installed
+from tests.support.spans import headers_of, record_spans
 
 REDIS = os.environ.get("INBOXGEN_TEST_REDIS_URL", "redis://127.0.0.1:6379/0")
 
@@ -197,3 +198,13 @@ def test_deserialized_arguments_become_json_text():
     request = SimpleNamespace(id="m", headers=None, delivery_info={})
     delivery = read_request(request, {"order": UUID(int=1), "amount": Decimal("1.10"), "scan": b"\xff"})
     assert json.loads(delivery.body) == {"order": str(UUID(int=1)), "amount": "1.10", "scan": "/w=="}
+
+
+def test_a_task_continues_its_trace(engine, redis, monkeypatch):
+    traced = package(spec=f"{SPEC}\ntelemetry: true\n")
+    _, spans = record_spans(traced, monkeypatch)
+    importlib.import_module(f"{traced.__name__}.transport").add_tasks(redis.app, sessionmaker(engine))
+    take(redis, engine, {"id": "m"}, headers=headers_of(1))
+    [span] = spans()
+    assert (span.context.trace_id, span.attributes["inbox.outcome"]) == (1, "processed")
+    assert span.attributes["messaging.destination.name"] == redis.name
