@@ -124,6 +124,10 @@ class Chain:
     def failing_rows(self):
         return self._scalar("SELECT count(*) FROM orders_outbox WHERE attempts > 0")
 
+    def lock_waits(self):
+        waiting = "datname = current_database() AND wait_event_type = 'Lock'"
+        return self._scalar(f"SELECT count(*) FROM pg_stat_activity WHERE {waiting}")
+
     def dead_letters(self):
         return sum(self._scalar(f"SELECT count(*) FROM {inbox}_dead_letters") for inbox in ("orders", "audit"))
 

@@ -2,10 +2,12 @@
 
 import signal
 from contextlib import ExitStack
+from uuid import uuid4
 
+from sqlalchemy import text
 from sqlalchemy.orm import Session
 
-from tests.brokers.chain.chain import LATE_ACCOUNT, ROLLED_BACK_ACCOUNT
+from tests.brokers.chain.chain import ACCOUNTS, LATE_ACCOUNT, ROLLED_BACK_ACCOUNT
 from tests.brokers.transport.workers import wait_until
 
 
@@ -69,6 +71,29 @@ def commit_late(chain, relay):
         chain.drain()
 
 
+def commit_during_a_claim(chain, relay):
+    """A late commit gives two relays different first rows. Nothing fails, so nothing is sent twice."""
+    note = uuid4().hex
+    second, third = chain.relays_except(relay)
+    with third.frozen(), Session(chain.engine) as late, Session(chain.engine) as blocker:
+        with second.frozen():
+            with relay.frozen():
+                chain.credit(late, LATE_ACCOUNT, note)
+                chain.credit(blocker, ACCOUNTS[0], note)
+                blocker.commit()
+                blocker.execute(text("SELECT seq FROM orders_outbox FOR UPDATE"))
+            wait_until(lambda: chain.lock_waits() >= 1, "the first relay's claim")
+            late.commit()
+        chain.expected.update([LATE_ACCOUNT, ACCOUNTS[0]])
+        wait_until(lambda: chain.lock_waits() >= 2, "the second relay's delete")
+        blocker.rollback()
+        chain.drain()
+    with chain.only(relay):  # A duplicate would precede these credits.
+        chain.send_deposits()
+        chain.drain()
+    assert len(chain.copies(note)) == 2, "a message was sent twice"
+
+
 # Each fault needs a working relay, so it also shows that the relay has recovered from the one before.
 FAULTS = (
     kill_before_the_broker_has_the_wave,
@@ -77,6 +102,7 @@ FAULTS = (
     lose_the_database,
     lose_the_broker,
     commit_late,
+    commit_during_a_claim,
 )
 
 

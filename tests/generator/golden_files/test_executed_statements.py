@@ -268,12 +268,21 @@ def test_a_message_is_published_and_relayed_by_the_golden_statements(engine_url:
         with sessions.begin() as session:
             module.publish(session, module.Credited(account="a", amount=1))
             module.publish(session, module.Noted(note="large" * 10_000))
+        with engine.connect() as connection:  # as during a slow attempt
+            store = core_module(module, "outbox.relay").Store(module.outbox.OUTBOX, engine.dialect, 500, 0)
+            waves = core_module(module, "outbox.relay").Waves(store.claim(connection, False, []))
+            store.checkpoint(connection, waves)
         module.outbox.relay_once(sessions, send)
+        with engine.connect() as connection:
+            connection.exec_driver_sql("UPDATE outbox_outbox SET retry_at = created_at")
+            sent.pop()
+            store.claim(connection, True, [])
     finally:
         engine.dispose()
     dialect = "mariadb" if getattr(engine.dialect, "is_mariadb", False) else engine.dialect.name
     shown = [sql for sql in golden("outbox", dialect, "statements.sql") if "outbox_outbox" in sql]
     limit = f"LIMIT {core_module(module, 'outbox.relay').BATCH_SIZE}"
     sent = [sql for sql in sent if "plan_cache_mode" not in sql]  # a setting of the connection
+    sent = [sql if "small_body" in sql else sql.replace("LIMIT ?", "LIMIT 1") for sql in sent]
     sent = [sql.replace("LIMIT ?", limit).replace("OFFSET ?", "OFFSET 0") for sql in sent]
     assert set(map(_without_lists, sent)) == set(map(_without_lists, shown))

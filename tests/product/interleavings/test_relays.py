@@ -37,23 +37,26 @@ WITHOUT_CLOCKS = (
 )
 CURSOR = (
     Change(
-        "_core/outbox/store",
-        "self._log = outbox.inbox.log",
-        "self._log = outbox.inbox.log; self.info = outbox.table.info",
+        "_core/outbox/statements",
+        "query.where(is_ready | is_claimed)",
+        "query.where(is_ready | is_claimed, row.seq > self._table.info.get('cursor', 0))",
     ),
     Change(
         "_core/outbox/store",
-        "batch = _unclaimed_messages(rows, paused)",
-        "batch = _unclaimed_messages([row for row in rows if row.seq > self.info.get('cursor', 0)], paused)",
-    ),
-    Change(
-        "_core/outbox/store",
-        "_listing(waves.confirmed))",
-        "_listing(waves.confirmed)); self.info['cursor'] = waves.confirmed[-1].seq",
+        "waves.stored |= seqs",
+        "waves.stored |= seqs; self.statements._table.info['cursor'] = max(seqs)",
     ),
 )
 SKIP_LOCKED = (
-    Change("_core/outbox/statements", ".limit(batch_size)", ".limit(batch_size).with_for_update(skip_locked=True)"),
+    Change("_core/outbox/statements", ".order_by(row.seq)", ".order_by(row.seq).with_for_update(skip_locked=True)"),
+)
+READ_BEFORE_CLAIM = (
+    Change("_core/outbox/store", "rows = _read(connection, read, {**active, **own})", "pass"),
+    Change(
+        "_core/outbox/store",
+        "found_at, expiry = found[0]",
+        "found_at, expiry = found[0]; rows = _read(connection, read, dict(active, own_seq=seq, found_at=found_at))",
+    ),
 )
 
 
@@ -70,6 +73,7 @@ class Service:
         self.committed = set()
         self.predecessors = {}  # the messages that were committed when each one was inserted
         self.received = []
+        self.may_repeat = not options["claim_seconds"]  # as if the relays froze
         self.table.info.pop("cursor", None)
         empty_tables(database, self.package)
 
@@ -91,8 +95,11 @@ class Service:
 
         relays = import_module(f"{self.package.__name__}._core.sync.outbox.relay")
         relay = relays.Relay(self.outbox.OUTBOX, relays.FunctionPublisher(send), **self.options)
-        with suppress(DBAPIError), engine.connect() as connection:
-            relay.drain(connection)
+        try:
+            with engine.connect() as connection:
+                relay.drain(connection)
+        except DBAPIError:
+            self.may_repeat = True  # a confirmation may not have been recorded
 
     def check(self):
         """Let the claims expire, send the rest, and assert the invariants."""
@@ -101,6 +108,7 @@ class Service:
         self.rejects.clear()
         self.relay(self.engine)
         assert self.committed <= set(self.received), f"a message was lost: {self.received}"
+        assert self.may_repeat or len(set(self.received)) == len(self.received), f"sent twice: {self.received}"
         for position, amount in enumerate(self.received):
             assert self.predecessors[amount] <= set(self.received[:position]), f"out of order: {self.received}"
         with self.engine.connect() as connection:
@@ -122,7 +130,34 @@ def two_relays_and_two_writers(changes=(), rejects=(), **options):
     return scenario
 
 
+def a_late_commit(changes=()):
+    """One relay starts right after a commit whose row precedes a waiting one."""
+
+    def scenario(database):
+        service = Service(database, changes, (), {"claim_seconds": 600})
+        for amount in (0, 1):
+            service.write(database.engine, amount)
+        service.predecessors[1].clear()
+        with database.engine.begin() as connection:
+            late = connection.execute(service.table.select().order_by("seq")).first()
+            connection.execute(service.table.delete().filter_by(seq=late.seq))
+        service.committed.remove(0)
+
+        def commit_and_relay(actor):
+            with suppress(DBAPIError):
+                with actor.engine.begin() as connection:
+                    connection.execute(service.table.insert(), late._asdict())
+                service.committed.add(0)
+            service.relay(actor.engine, actor.pause)
+
+        actors = {"relay 1": lambda actor: service.relay(actor.engine, actor.pause), "relay 2": commit_and_relay}
+        return Race(actors, service.check)
+
+    return scenario
+
+
 SCENARIOS = {
+    "a late commit": a_late_commit(),
     "claims hold": two_relays_and_two_writers(claim_seconds=600, batch_size=1),
     "claims expire": two_relays_and_two_writers(claim_seconds=0),
     "a rejection": two_relays_and_two_writers(claim_seconds=0, rejects=[0]),
@@ -149,3 +184,9 @@ def test_finds_a_planted_fault(open_database, changes, violation):
     scenario = two_relays_and_two_writers(changes, claim_seconds=600, batch_size=1)
     with pytest.raises(Violation, match=violation):
         search.explore(open_database(*LEVELS[0], actors=4), scenario, search.Bound(preemptions=1, faults=0))
+
+
+def test_finds_the_duplicate_of_a_relay_that_reads_before_it_claims(open_database):
+    database = open_database(*LEVELS[0], actors=4)
+    with pytest.raises(Violation, match="sent twice"):
+        search.explore(database, a_late_commit(READ_BEFORE_CLAIM), search.Bound(preemptions=2, faults=0))

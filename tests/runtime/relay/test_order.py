@@ -83,3 +83,12 @@ def test_a_stopping_relay_settles_its_wave_and_releases_its_claim(table):
     table.drain(Broker(rejects=["a1"], before=lambda _: stop.set()), stop=stop)
     assert table.waiting() == ["a1", "b2"]
     assert [stored.claimed_until for stored in table.rows()] == [None, None]
+
+
+@on("sqlite")
+def test_a_key_is_in_order_across_the_routing_keys_of_an_exchange(table):
+    table.add("a2", to="orders/paid")
+    table.add("b1", "c1", to="orders/placed")
+    table.add("b2", "c2", to="orders/paid")
+    broker = table.drain(Broker(rejects=["c1"]))  # which holds back only its own destination
+    assert broker.waves == [["a2"], ["b1", "c1"], ["b2", "c2"]]
