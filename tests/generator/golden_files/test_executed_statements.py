@@ -283,6 +283,7 @@ def test_a_message_is_published_and_relayed_by_the_golden_statements(engine_url:
     shown = [sql for sql in golden("outbox", dialect, "statements.sql") if "outbox_outbox" in sql]
     limit = f"LIMIT {core_module(module, 'outbox.relay').BATCH_SIZE}"
     sent = [sql for sql in sent if "plan_cache_mode" not in sql]  # a setting of the connection
+    sent = [sql.replace("? WITH TIME ZONE", "?") for sql in sent]  # the rest of a cast that psycopg needs
     sent = [sql if "small_body" in sql else sql.replace("LIMIT ?", "LIMIT 1") for sql in sent]
     sent = [sql.replace("LIMIT ?", limit).replace("OFFSET ?", "OFFSET 0") for sql in sent]
     assert set(map(_without_lists, sent)) == set(map(_without_lists, shown))
