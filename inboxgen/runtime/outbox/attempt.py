@@ -18,6 +18,7 @@ class Attempt:
     is_serial: bool
     errors: list[str | None] = field(default_factory=list[str | None])
     has_claim: bool = True
+    is_renewing: bool = False  # stays set after an error
     is_given_up: bool = False
     _recorded: int = 0
 

@@ -11,7 +11,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import create_async_engine
 
 from tests.runtime.relay.conftest import on
-from tests.runtime.relay.table import TIMEOUT, Broker, Table, module, wait_until
+from tests.runtime.relay.table import PAST, TIMEOUT, Broker, Table, module, wait_until
 
 ONE_CONNECTION = {"pool_size": 1, "max_overflow": 0}
 
@@ -156,3 +156,21 @@ def test_a_database_error_during_a_renewal_repeats_nothing(table, caplog):
             table.execute(sa.text(f"ALTER TABLE away RENAME TO {name}"))
         relay.wait_for_renewal()
     assert relay.calls == ["a1", "b1", "c1", "b2"]
+
+
+@on("postgresql")
+def test_a_renewal_whose_answer_is_lost_repeats_nothing(table):
+    relay = SlowRelay(table)
+    errors = []
+
+    @sa.event.listens_for(relay.engine, "after_cursor_execute", named=True)
+    def lose_answer(statement, **_):
+        if errors and statement.startswith("UPDATE"):
+            raise errors.pop()
+
+    with relay.hanging():
+        errors.append(ConnectionError())
+        wait_until(lambda: table.rows()[0].failed)
+        table.execute(table.table.update().values(claimed_until=PAST))
+        assert table.drain(Broker()).received == ["c1"]
+    assert relay.calls == ["a1", "b1", "b2"]

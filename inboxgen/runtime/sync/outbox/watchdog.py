@@ -32,6 +32,7 @@ _RECONNECT_SECONDS = 0.5
 # to send the other rows.
 _POSTPONE_STALL_TIMEOUTS = 5
 _MIN_POSTPONE_SECONDS = 60
+_UNCLAIMED_SECONDS = 300
 
 
 class Watchdog:
@@ -120,11 +121,22 @@ class Watchdog:
     def _renew(self, connection: Connection, attempt: Attempt) -> None:
         is_stopping = self._is_stopping()
         started = monotonic()
-        attempt.record_progress()
-        attempt.has_claim = attempt.store.checkpoint(connection, attempt.waves)
+        store, waves = attempt.store, attempt.waves
+        in_flight = attempt.record_progress()
+        follows_error = attempt.is_renewing
+        attempt.is_renewing = True
+        attempt.has_claim = store.checkpoint(connection, waves)
+        attempt.is_renewing = False
         attempt.claimed_at = started
         self._has_saved_for_stop = is_stopping
-        if not attempt.has_claim:
+        if attempt.has_claim:
+            return
+        if follows_error:
+            # If the failed renewal took effect, nobody owns the claim and it expires.
+            # Postponing the rows keeps other relays from sending them too.
+            reason = "the claim could not be renewed while send was running"
+            store.give_up(connection, waves, in_flight, reason, _UNCLAIMED_SECONDS)
+        else:
             self._outbox.inbox.log.warning(
                 "relay: lost its claim during a slow send; another relay may repeat it"
             )
