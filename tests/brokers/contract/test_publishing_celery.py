@@ -113,6 +113,7 @@ def test_each_rejection_fails_its_own_task(app, queue):
 def test_silent_connection_is_replaced(app, queue, task, monkeypatch):
     """The routed task meets the silence while it declares its queue, and the other one while it is published."""
     monkeypatch.setattr(celery_publisher, "CONFIRM_SECONDS", 1)
+    monkeypatch.setattr(celery_publisher, "_CHECK_SECONDS", 600)  # so that the task meets the silence
     for option in ("read_timeout", "socket_timeout"):
         monkeypatch.setitem(celery_publisher._TRANSPORT_OPTIONS, option, 1)
 
@@ -127,6 +128,16 @@ def test_silent_connection_is_replaced(app, queue, task, monkeypatch):
         with proxy.outage(), pytest.raises(Unreachable, match="cannot connect to Celery's broker"):
             publisher.open()
         wait_until(can_send, "a new connection")
+
+
+@on_both_brokers
+def test_idle_publisher_notices_an_outage(app, queue, monkeypatch):
+    monkeypatch.setattr(celery_publisher, "_CHECK_SECONDS", 0)
+    with fault_proxy(queue.url) as proxy, publisher_of(app, proxy.over(queue.url)) as publisher:
+        publisher.open()
+        with proxy.outage(), pytest.raises(Unreachable, match="cannot connect to Celery's broker"):
+            wait_until(publisher.open, "the outage to be noticed", 10)
+        assert publisher.send(outgoing("shop.other")) == [None]
 
 
 def test_failover_url_is_used(app, queue):

@@ -1,5 +1,6 @@
 """The outbox's Kafka publisher reports only stored records as sent, and recovers from each failure."""
 
+import re
 from contextlib import closing
 
 import pytest
@@ -12,6 +13,7 @@ from tests.brokers.transport.workers import TIMEOUT_SECONDS, wait_until
 
 kafka = pytest.importorskip("confluent_kafka")
 url_of = pytest.importorskip("tests.brokers.contract.adapters.kafka").url_of
+CLIENT_LOG = pytest.importorskip("inboxgen.runtime.brokers.kafka.configuration").CLIENT_LOG
 pytestmark = pytest.mark.adapters("kafka")
 MODULE = "inboxgen.runtime.outbox.brokers.kafka"
 
@@ -48,6 +50,15 @@ def test_oversized_record_fails_even_if_the_url_turns_acknowledgements_off(adapt
     with open_publisher(adapter, url) as publisher:
         assert publisher.send(outgoing(source.name, note="x" * 2**21)) == ["Broker: Message size too large"]
         assert publisher.send(outgoing(source.name)) == [None]
+
+
+@pytest.mark.parametrize("query", ["", "&acks=1&request.required.acks=1"])
+def test_every_replica_must_acknowledge(adapter, source, query, caplog):
+    """One node cannot tell `all` from 1, so this reads the setting that librdkafka reports."""
+    caplog.set_level("DEBUG", CLIENT_LOG.name)
+    with open_publisher(adapter, f"{source.url}{query}&debug=conf") as publisher:
+        assert publisher.send(outgoing(source.name)) == [None]
+    assert set(re.findall(r"request\.required\.acks = (\S+)", caplog.text)) == {"-1"}
 
 
 def test_write_permission_on_the_topic_is_enough(adapter, source):

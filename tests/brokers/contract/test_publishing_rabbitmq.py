@@ -1,5 +1,6 @@
 """The outbox's RabbitMQ publishers report only stored messages as sent, and recover from each failure."""
 
+import asyncio
 from contextlib import contextmanager
 
 import pytest
@@ -79,14 +80,10 @@ def test_silent_connection_is_replaced(adapter, source):
         assert publisher.send(outgoing(source.name)) == [None]
 
 
-def test_sending_and_closing_end_although_an_alarm_blocks_the_socket(adapter, publisher, source):
-    wave = [outgoing("missing", note="x" * 500_000) for _ in range(40)]
-    alarm = "{resource_limit, memory, node()}"
-    source.node.evaluate(f"rabbit_alarm:set_alarm({{{alarm}, []}}), rabbit_alarm:get_alarms()")
-    try:
-        with short_timeouts(adapter), open_publisher(adapter, source.url) as stopping:
-            assert publisher.send(*wave)[-1] == UNCONFIRMED
-            assert stopping.send(*wave)[-1] == UNCONFIRMED
-    finally:
-        source.node.evaluate(f"rabbit_alarm:clear_alarm({alarm})")
-    assert publisher.send(outgoing(source.name)) == [None]
+@pytest.mark.adapters("rabbitmq*-faststream")
+def test_canceled_publication_is_not_confirmed(publisher, source, monkeypatch):
+    async def cancel(*_arguments, **_options):
+        raise asyncio.CancelledError  # as aiormq does to the requests of a connection that closes
+
+    monkeypatch.setattr("aiormq.Channel.basic_publish", cancel)
+    assert publisher.send(outgoing(source.name)) == ["the connection to RabbitMQ was lost"]

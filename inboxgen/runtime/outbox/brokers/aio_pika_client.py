@@ -2,6 +2,8 @@
 
 import asyncio
 from collections.abc import Sequence
+from logging import Logger
+from time import monotonic
 
 from aiormq.exceptions import DeliveryError, PublishError
 
@@ -9,26 +11,47 @@ from ...brokers.rabbitmq.aio_pika_client import Client
 from ...brokers.rabbitmq.codec import properties_of
 from ...text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
+from .alarm import Alarm
 from .amqp import address_of, content_of
 from .reasons import REJECTED, UNCONFIRMED, UNROUTABLE
+
+# aiormq has no callback for an alarm, and gives the exact reason only to its own log.
+_ALARM_POLL_SECONDS = 0.1
+_ALARM_REASON = "low on memory or disk"
 
 
 class WaveClient(Client):
     """The worker's client, with many unconfirmed messages at a time."""
 
+    def __init__(self, log: Logger) -> None:
+        super().__init__()
+        self.alarm = Alarm(log)
+
     async def publish_all(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
         """Publish messages with distinct ids. Return None or an error for each."""
         tasks = [asyncio.create_task(self._publish_one(message)) for message in wave]
         try:
-            await asyncio.wait(tasks, timeout=CONFIRM_SECONDS)
+            await self._wait_for(tasks)
             errors = [_result_of(task) for task in tasks]
         finally:
+            self.alarm.reason = None  # Nothing would notice its end between waves.
             for task in tasks:
                 task.cancel()
-        # Keep a blocked connection: each abandoned one would hold on to its buffer.
-        if UNCONFIRMED in errors and not await self._is_blocked():
+        if UNCONFIRMED in errors:
             await self.close()  # It may have gone silent.
         return errors
+
+    async def _wait_for(self, tasks: Sequence[asyncio.Task[str | None]]) -> None:
+        started = monotonic()
+        pending = set(tasks)
+        while pending and self.alarm.seconds_left(started, CONFIRM_SECONDS):
+            _, pending = await asyncio.wait(pending, timeout=_ALARM_POLL_SECONDS)
+            if not self.is_open or self._aiormq.is_closed:
+                self.alarm.reason = None  # The timeout applies again.
+            elif await self._is_blocked():
+                self.alarm.begin(_ALARM_REASON)
+            else:
+                self.alarm.end()
 
     async def _is_blocked(self) -> bool:
         try:

@@ -4,24 +4,30 @@ from collections.abc import Sequence
 from contextlib import suppress
 from importlib import import_module
 from logging import Logger
+from time import monotonic
 from typing import Any
 
 from ...deliveries.decisions import Unreachable, Unusable
 from ...text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
+from .alarm import Alarm
+from .celery_amqp import AlarmWatcher
 from .reasons import REJECTED
 
 _TRANSPORT_OPTIONS = {
     "max_retries": 0,  # the relay connects again
     # For RabbitMQ:
     "confirm_publish": True,
+    "heartbeat": 60,
     "read_timeout": CONFIRM_SECONDS,
     "write_timeout": CONFIRM_SECONDS,
     # For Redis:
     "socket_connect_timeout": CONFIRM_SECONDS,
     "socket_timeout": CONFIRM_SECONDS,
 }
+_CHECK_SECONDS = 1
 # Celery and its libraries have no type annotations.
+py_amqp: Any = import_module("amqp")
 amqp_errors: Any = import_module("amqp.exceptions")
 celery_tasks: Any = import_module("celery.app.task")
 
@@ -30,7 +36,7 @@ class CeleryPublisher:
     """Sends the task that a message's destination names, with the message's id.
 
     `url` replaces the broker URL of `app`. `log` gets a warning about each task that
-    `app` lacks.
+    `app` lacks, and about each alarm of RabbitMQ.
     """
 
     def __init__(self, url: str | None, app: Any, log: Logger | None = None) -> None:
@@ -41,10 +47,20 @@ class CeleryPublisher:
         self._log = log
         self._unknown_tasks: set[str] = set()
         self._connection: Any = None
+        self._alarm = Alarm(log)
+        self._watcher: AlarmWatcher | None = None
+        self._next_check = 0.0
         self._reserved_headers = _reserved_headers(app)
+
+    @property
+    def blocked(self) -> str | None:
+        """The reason, while an alarm of RabbitMQ blocks the connection."""
+        return self._alarm.reason
 
     def open(self) -> None:
         """Connect if necessary, or raise Unusable."""
+        if self._connection is not None and monotonic() >= self._next_check:
+            self._discard_connection_if_lost()
         if self._connection is not None:
             return
         try:
@@ -60,6 +76,10 @@ class CeleryPublisher:
             self._discard_connection()
             reason = describe(error)
             raise Unreachable(f"cannot connect to Celery's broker: {reason}") from None
+        self._next_check = monotonic() + _CHECK_SECONDS
+        client = self._connection.connection
+        if isinstance(client, py_amqp.Connection):
+            self._watcher = AlarmWatcher(client, self._alarm)
 
     def send(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
         """Send only the first message, since Celery waits for each confirmation."""
@@ -76,16 +96,30 @@ class CeleryPublisher:
 
     def close(self) -> None:
         """Disconnect."""
-        if self._connection is not None:
+        if self._connection is not None and self.blocked is None:
             with suppress(Exception):  # every task has been confirmed already
                 self._connection.release()
-            self._connection = None
+        self._discard_connection()
+
+    def _discard_connection_if_lost(self) -> None:
+        """Notice an outage even if there is nothing to send."""
+        self._next_check = monotonic() + _CHECK_SECONDS
+        try:
+            if self._watcher is not None:
+                self._watcher.check()
+            elif self._connection.transport.driver_type == "redis":
+                self._connection.default_channel.client.ping()
+        except Exception:  # connecting again reports the cause, if it lasts
+            self._discard_connection()
 
     def _discard_connection(self) -> None:
         """Disconnect without waiting for the broker."""
-        with suppress(Exception):
-            self._connection.collect()
+        if self._connection is not None:
+            with suppress(Exception):
+                self._connection.collect()
         self._connection = None
+        self._watcher = None
+        self._alarm = Alarm(self._log)
 
     def _send_task(self, message: OutgoingMessage) -> None:
         headers = {

@@ -1,9 +1,9 @@
 """Publishes with pika, without waiting for each confirmation in turn."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from logging import Logger
-from threading import Condition, Timer
+from threading import Condition, Event, Thread
 from time import monotonic
 from typing import Any
 
@@ -12,6 +12,7 @@ import pika
 from ...brokers.rabbitmq.pika_client import Client
 from ...text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
+from .alarm import Alarm
 from .amqp import address_of, content_of
 from .reasons import REJECTED, UNCONFIRMED, UNROUTABLE
 
@@ -21,23 +22,32 @@ class WaveClient(Client):
 
     def __init__(self, log: Logger) -> None:
         super().__init__(log)
+        self.alarm = Alarm(log)
         self._next_tag = 1
         self._progress = Condition()  # guards what follows from pika's threads
         self._pending: dict[int, str] = {}  # message ids, by delivery tag
         self._results: dict[str, str | None] = {}  # by message id
         self._close_reason: str | None = None
 
+    def connect(
+        self, url: str, settings: dict[str, Any], *, confirms: bool = False
+    ) -> None:
+        """Open a connection that outlasts any alarm."""
+        settings = settings | {"blocked_connection_timeout": None}
+        super().connect(url, settings, confirms=confirms)
+        self._connection.add_on_connection_unblocked_callback(self._on_unblocked)
+
     def publish_all(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
         """Publish messages with distinct ids. Return None or an error for each."""
-        deadline = monotonic() + CONFIRM_SECONDS
+        started = monotonic()
         ids = [message.id for message in wave]
         with self._progress:
             self._pending = dict(enumerate(ids, self._next_tag))
             self._results = {}
         self._next_tag += len(wave)
-        self._write(wave)
+        self._write(wave, started)
         with self._progress:
-            self._progress.wait_for(self._is_finished, deadline - monotonic())
+            self._wait(partial(self._progress.wait_for, self._is_finished), started)
             unanswered = self._close_reason or UNCONFIRMED
             errors = [self._results.get(message_id, unanswered) for message_id in ids]
             is_incomplete = bool(self._pending)
@@ -45,12 +55,18 @@ class WaveClient(Client):
             self.close()  # Our delivery tags may no longer match the broker's.
         return errors
 
-    def _write(self, wave: Sequence[OutgoingMessage]) -> None:
+    def _wait(self, wait_for_event: Callable[[float], bool], started: float) -> bool:
+        """Return whether the event happens before the wave's time is up."""
+        while seconds := self.alarm.seconds_left(started, CONFIRM_SECONDS):
+            if wait_for_event(seconds):
+                return True
+        return False
+
+    def _write(self, wave: Sequence[OutgoingMessage], started: float) -> None:
         channel = self._channel
         # If the broker stops reading, basic_publish blocks until the connection closes.
-        watchdog = Timer(CONFIRM_SECONDS, self._abort)
-        watchdog.daemon = True
-        watchdog.start()
+        written = Event()
+        Thread(target=self._abort_unless, args=(written, started), daemon=True).start()
         try:
             for message in wave:
                 if not channel.is_open:
@@ -64,14 +80,15 @@ class WaveClient(Client):
         except Exception as error:
             self._record_close(describe(error))
         finally:
-            watchdog.cancel()
+            written.set()
 
     def _is_finished(self) -> bool:
         return not self._pending or self._close_reason is not None
 
-    def _abort(self) -> None:
-        self._record_close(UNCONFIRMED)
-        self.close()
+    def _abort_unless(self, written: Event, started: float) -> None:
+        if not self._wait(written.wait, started):
+            self._record_close(UNCONFIRMED)
+            self.close()
 
     def _record_close(self, reason: str) -> None:
         with self._progress:
@@ -83,6 +100,12 @@ class WaveClient(Client):
         # The thread-safe wrapper does not report why the broker closed a channel.
         watch = partial(self._channel._channel.add_on_close_callback, self._on_close)
         self._connection.add_callback_threadsafe(watch)
+
+    def _on_blocked(self, _connection: object, frame: Any) -> None:
+        self.alarm.begin(frame.method.reason)
+
+    def _on_unblocked(self, _connection: object, _frame: object) -> None:
+        self.alarm.end()
 
     def _on_close(self, _channel: object, reason: Exception) -> None:
         self._record_close(describe(reason))

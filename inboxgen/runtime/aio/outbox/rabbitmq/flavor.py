@@ -5,6 +5,6 @@ from logging import Logger
 from ....outbox.brokers.aio_pika_client import WaveClient
 
 
-def new_client(_log: Logger) -> WaveClient:
-    """Return an unconnected client. aiormq itself logs a blocked connection."""
-    return WaveClient()
+def new_client(log: Logger) -> WaveClient:
+    """Return an unconnected client, which logs it if RabbitMQ blocks its connection."""
+    return WaveClient(log)

@@ -27,6 +27,11 @@ class RabbitPublisher:
         self._user_settings = user_settings
         self._client = new_client(log)
 
+    @property
+    def blocked(self) -> str | None:
+        """The reason, while an alarm of RabbitMQ blocks the connection."""
+        return self._client.alarm.reason
+
     def open(self) -> None:
         """Connect if necessary, or raise Unusable."""
         if self._client.is_open:
