@@ -29,7 +29,7 @@ LARGE = 12_000_000  # more than the sockets' buffers hold
 
 
 class Connection(BlockingPublisher):
-    """A connected publisher of any client, for a sync relay."""
+    """A publisher of any client, for a sync relay. It gets settings that it has to override."""
 
     def __init__(self, client, url, queue):
         log = logging.getLogger(queue)
@@ -38,9 +38,9 @@ class Connection(BlockingPublisher):
             app.conf.task_default_queue = queue
             super().__init__(celery.CeleryPublisher(url, app, log))
         elif client == "pika":
-            super().__init__(RabbitPublisher(f"{url}?heartbeat={HEARTBEAT_SECONDS}&blocked_connection_timeout=1", log))
+            super().__init__(RabbitPublisher(f"{url}?blocked_connection_timeout=1", log, lambda url: {"heartbeat": 0}))
         else:
-            super().__init__(AsyncPublisher(f"{url}?heartbeat={HEARTBEAT_SECONDS}", log))
+            super().__init__(AsyncPublisher(f"{url}?heartbeat=0", log))
 
     @property
     def blocked(self):
@@ -58,6 +58,7 @@ class Connection(BlockingPublisher):
 def short_timeouts(monkeypatch):
     for module in ("pika_client", "aio_pika_client", "celery"):
         monkeypatch.setattr(f"inboxgen.runtime.outbox.brokers.{module}.CONFIRM_SECONDS", CONFIRM_SECONDS)
+    monkeypatch.setattr("inboxgen.runtime.outbox.brokers.alarm.HEARTBEAT_SECONDS", HEARTBEAT_SECONDS)
     for option in ("read_timeout", "write_timeout"):
         monkeypatch.setitem(celery._TRANSPORT_OPTIONS, option, CONFIRM_SECONDS)
     monkeypatch.setitem(celery._TRANSPORT_OPTIONS, "heartbeat", HEARTBEAT_SECONDS)

@@ -4,8 +4,13 @@ RabbitMQ reads a blocked connection's messages after the alarm, even if the clie
 left by then. A publisher must therefore wait, since each new attempt would add a copy.
 """
 
+import re
 from logging import Logger
 from time import monotonic
+from typing import Any
+
+HEARTBEAT_SECONDS = 60
+_DISABLED_HEARTBEAT = re.compile(r"(?<=[?&]heartbeat=)0(?=&|$)")
 
 
 class Alarm:
@@ -40,3 +45,10 @@ class Alarm:
         if self.reason is not None:
             return timeout
         return max(0, max(started, self._ended_at) + timeout - monotonic())
+
+
+def with_heartbeats(url: str, settings: dict[str, Any]) -> tuple[str, dict[str, Any]]:
+    """Replace `heartbeat=0`: only heartbeats show that a blocked connection is dead."""
+    if settings.get("heartbeat") == 0:
+        settings = settings | {"heartbeat": HEARTBEAT_SECONDS}
+    return _DISABLED_HEARTBEAT.sub(str(HEARTBEAT_SECONDS), url), settings

@@ -10,7 +10,7 @@ from typing import Any
 from ...deliveries.decisions import Unreachable, Unusable
 from ...text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
-from .alarm import Alarm
+from .alarm import HEARTBEAT_SECONDS, Alarm
 from .celery_amqp import AlarmWatcher
 from .reasons import REJECTED
 
@@ -18,7 +18,7 @@ _TRANSPORT_OPTIONS = {
     "max_retries": 0,  # the relay connects again
     # For RabbitMQ:
     "confirm_publish": True,
-    "heartbeat": 60,
+    "heartbeat": HEARTBEAT_SECONDS,
     "read_timeout": CONFIRM_SECONDS,
     "write_timeout": CONFIRM_SECONDS,
     # For Redis:

@@ -6,6 +6,7 @@ from typing import Any
 
 from ....brokers.rabbitmq.amqp import INVALID_URL
 from ....deliveries.decisions import Unusable
+from ....outbox.brokers.alarm import with_heartbeats
 from ....outbox.message import OutgoingMessage
 from .flavor import new_client
 
@@ -36,9 +37,9 @@ class RabbitPublisher:
         if self._client.is_open:
             return
         await self.close()
-        settings = self._user_settings(self._url)
+        url, settings = with_heartbeats(self._url, self._user_settings(self._url))
         try:
-            await self._client.connect(self._url, settings, confirms=True)
+            await self._client.connect(url, settings, confirms=True)
         except Exception:
             await self.close()  # The channel may be open, but without confirmations.
             raise
