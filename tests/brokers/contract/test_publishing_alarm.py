@@ -1,10 +1,11 @@
-"""Every RabbitMQ publisher waits through a real alarm. All cases share one alarm, because it has to last a while."""
+"""Every RabbitMQ publisher waits through a real alarm. The cases that need a long alarm share one."""
 
 import asyncio
 import logging
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing, contextmanager
 from time import sleep
+from uuid import uuid4
 
 import pytest
 from sqlalchemy import create_engine
@@ -13,7 +14,7 @@ from inboxgen.runtime.aio.outbox.rabbitmq.publisher import RabbitPublisher as As
 from inboxgen.runtime.outbox.brokers import celery
 from inboxgen.runtime.outbox.brokers.celery_app import default_app
 from inboxgen.runtime.sync.outbox.rabbitmq.publisher import RabbitPublisher
-from tests.brokers.contract.publishing import BlockingPublisher, outgoing
+from tests.brokers.contract.publishing import CELERY, BlockingPublisher, Sender, outgoing
 from tests.brokers.transport.fault_proxy import fault_proxy
 from tests.brokers.transport.rabbitmq_node import MAX_BODY_SIZE
 from tests.brokers.transport.workers import TIMEOUT_SECONDS, wait_until
@@ -163,3 +164,16 @@ def test_alarm_adds_no_copy_and_a_dead_connection_still_times_out(source, tmp_pa
         for cases in clients:
             log = [text for name, _level, text in caplog.record_tuples if name == cases.queues["large"]]
             assert sum("RabbitMQ has blocked publishing: low on memory" in text for text in log) == 1
+
+
+@pytest.mark.adapters("rabbitmq*", CELERY)
+def test_stop_signal_ends_a_blocked_relay(adapter, service, tmp_path):
+    sender = Sender(service, tmp_path)
+    message_id = uuid4()
+    for name in ("first", "second"):  # RabbitMQ can still confirm the first wave
+        sender.publish(name, message_id)
+    with adapter.server() as node, memory_alarm(node):
+        relay = sender.start_relay("--broker", service.source.url, "--grace=1")
+        service.wait_until(lambda: "RabbitMQ has blocked publishing" in relay.log(), "the warning")
+        assert relay.stop() == 0
+    assert "Traceback" not in relay.log()
