@@ -43,13 +43,14 @@ class RelayStatements:
         expiry = sa.type_coerce(later, instant).label("expiry")
 
         is_claimed = row.claimed_until > now
-        first = sa.select(
+        columns: list[sa.ColumnElement[Any]] = [
             row.seq,
             self._id_as_text(),
             sa.case((is_claimed, _ONE)).label("is_claimed"),
             sa.type_coerce(now, instant).label("found_at"),
             expiry,
-        ).limit(1)
+        ]
+        first: sa.Select[Any] = sa.select(*columns).limit(1)
         self.find_new = self._new_rows(first, is_claimed)
         self.find_retry = self._due_rows(first, is_claimed, now)
 

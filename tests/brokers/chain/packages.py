@@ -29,7 +29,7 @@ def handle(session, message):
 """
 CONSTANTS = {
     "_core/outbox/message.CONFIRM_SECONDS": 3,
-    "_core/{io}/outbox/relay.CLAIM_SECONDS": 1,  # ends while its relay is still sending, so relays overlap
+    "_core/{io}/outbox/relay.CLAIM_SECONDS": 1,  # so that others soon take over from a killed or frozen relay
     "_core/{io}/outbox/relay._MAX_IDLE_SECONDS": 0.2,
     "_core/{io}/outbox/relay._MAX_RECONNECT_SECONDS": 0.5,
     "_core/{io}/outbox/relay._PAUSE_SECONDS": 0.5,
