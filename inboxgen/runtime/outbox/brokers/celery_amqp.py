@@ -58,11 +58,14 @@ class AlarmWatcher:
             else:
                 rest = rest[written:]
 
+    def _is_blocked(self) -> bool:
+        return self._alarm.reason is not None
+
     def _wait_for_end_of_alarm(self) -> None:
         """Raise TimeoutError unless RabbitMQ has announced an alarm."""
-        while self._alarm.reason is None:
+        while not self._is_blocked():
             self._read_during_write(0)
-        while self._alarm.reason is not None:
+        while self._is_blocked():
             self._read_during_write(self._silence_seconds)
 
     def _read_during_write(self, timeout: float) -> None:
@@ -73,7 +76,7 @@ class AlarmWatcher:
 
     def _read_and_dispatch(self, timeout: float | None = None) -> object:
         is_poll = timeout == 0
-        if self._alarm.reason is not None and not is_poll:
+        if self._is_blocked() and not is_poll:
             timeout = self._silence_seconds
         return self._connection.on_inbound_frame(self._read(timeout))
 
