@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from . import messages
 from ._core.aio.features.batches.batch import Batch
 from ._core.aio.features.batches.handling import EachMessage
-from ._core.aio.features.batches.telemetry import run_observed
+from ._core.aio.features.batches.telemetry import run_observed, traced
 from ._core.features import batches
 from ._core.features.batches import MarkersCommitted as MarkersCommitted
 from ._core.features.batches import Postponed as Postponed
@@ -55,7 +55,7 @@ async def consume_ledger_batch(
     # A late import lets the handler's models import Marker from this package.
     from .handlers import ledger as handler
 
-    handling = EachMessage(handler.handle)
+    handling = EachMessage(traced(handler.handle, TELEMETRY))
     batch = Batch(
         STATEMENTS,
         sessions,

@@ -8,5 +8,8 @@ from ._core.features.telemetry import Telemetry
 from .classifier import CLASSIFIER
 
 TELEMETRY = Telemetry(
-    logger=__name__, meter=__name__.rpartition(".")[0], classifier=CLASSIFIER
+    logger=__name__,
+    meter=__name__.rpartition(".")[0],
+    classifier=CLASSIFIER,
+    broker="redis",
 )

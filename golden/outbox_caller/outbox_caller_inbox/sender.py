@@ -12,7 +12,6 @@ def send(message: OutgoingMessage) -> None:
     Raise an exception to have the message retried. It can also be sent again after a
     success, so pass on `message.id` if the receiver can detect duplicates.
 
-    Use a timeout below 10 seconds. Other messages wait for this call, and another
-    relay may repeat a slow one.
+    Use a timeout, because other messages wait for this call.
     """
     raise NotImplementedError("sender.py does not send its messages yet")

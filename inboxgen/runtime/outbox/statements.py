@@ -51,7 +51,8 @@ class RelayStatements:
             expiry,
         ]
         first: sa.Select[Any] = sa.select(*columns).limit(1)
-        self.find_new = self._new_rows(first, is_claimed)
+        is_in_range = row.seq >= sa.bindparam("from_seq")
+        self.find_new = self._new_rows(first, is_claimed).where(is_in_range)
         self.find_retry = self._due_rows(first, is_claimed, now)
 
         # A parameter, because two readings of the clock in one query can differ.

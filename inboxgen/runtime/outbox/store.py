@@ -49,16 +49,16 @@ class Store:
         self._claim_seconds = claim_seconds
         self._log = outbox.inbox.log
         self._claim: _Claim | None = None
+        self._last_batch_start = 0
 
     def claim(
         self, connection: sa.Connection, retries: bool, paused: Collection[str]
     ) -> list[OutgoingMessage]:
         """Claim and return a batch of new messages or of due retries."""
-        find = self.statements.find_retry if retries else self.statements.find_new
         read = self.statements.read_retries if retries else self.statements.read_new
         active = {"paused": list(paused)}
         for _ in range(_CLAIM_TRIES):
-            found = _read(connection, find, {**active, "seconds": self._claim_seconds})
+            found = self._find_first(connection, retries, active)
             if not found:
                 break
             seq, id, is_claimed, found_at, expiry = found[0]
@@ -68,6 +68,8 @@ class Store:
             rows = _read(connection, read, {**active, **own})
             batch = self._with_large_bodies(connection, _unclaimed_messages(rows))
             if batch and batch[0].seq == seq:
+                if not retries:
+                    self._last_batch_start = seq
                 return batch
             # The first row has changed, for example after a late commit.
             self._release(connection)
@@ -113,6 +115,21 @@ class Store:
         """
         self._postpone(connection, [(message, reason) for message in stuck], seconds)
         self.settle(connection, waves)
+
+    def _find_first(
+        self, connection: sa.Connection, retries: bool, active: Mapping[str, object]
+    ) -> Sequence[Any]:
+        """Propose a row to claim. The batch's query then shows whether it is first."""
+        parameters = {**active, "seconds": self._claim_seconds}
+        if retries:
+            return _read(connection, self.statements.find_retry, parameters)
+        # Starting at the previous batch saves a second pass over the held rows.
+        start, self._last_batch_start = self._last_batch_start, 0
+        find = self.statements.find_new
+        found = _read(connection, find, {**parameters, "from_seq": start})
+        if start and not found:
+            found = _read(connection, find, {**parameters, "from_seq": 0})
+        return found
 
     def _take(self, connection: sa.Connection, claim: _Claim) -> bool:
         """Claim a row, unless it is gone or another relay has claimed it."""

@@ -23,10 +23,10 @@ def add_backlog(table):
         table.execute(table.table.insert().from_select(names, sa.select(*(table.table.c[name] for name in names))))
 
 
-def one_wave(table, batch_size):
-    """Relay one wave. Return its messages, and about how many rows the database read for it."""
+def relay_until(table, last, batch_size):
+    """Relay up to the wave with `last`. Return the messages, and about how many rows the database read for them."""
     stop = Event()
-    broker = Broker(before=lambda _: stop.set())
+    broker = Broker(before=lambda names: last in names and stop.set())
     ticks = []
 
     def rows_read():
@@ -49,18 +49,24 @@ def test_a_batch_reads_only_the_start_of_a_backlog(table):
     table.add("-1", "-2")
     add_backlog(table)
     table.add("z1", "-3", failed=1, attempts=1, retry_at=FUTURE)
-    received, rows_read = one_wave(table, batch_size=100)
+    received, rows_read = relay_until(table, "-1", batch_size=100)
     assert set(received) == {"-1", "-2", *KEYS}
     assert 100 <= rows_read < BACKLOG / 5
 
 
-def test_held_rows_are_passed_once_before_and_once_after_the_claim(table):
+def test_held_rows_are_passed_once_to_find_a_backlog_and_once_for_each_batch(table):
     add_backlog(table)
     table.add(*KEYS, failed=1, attempts=1, retry_at=FUTURE)
     table.add("z1")
-    received, rows_read = one_wave(table, batch_size=500)
+    received, rows_read = relay_until(table, "z1", batch_size=500)
     assert received == ["z1"]
     assert rows_read < 4.5 * BACKLOG  # in each pass, each row and a lookup of its key
+
+    names = [f"-{number}" for number in range(5)]
+    table.add(*names)
+    received, rows_read = relay_until(table, names[-1], batch_size=1)
+    assert received == names
+    assert rows_read / len(names) < 3 * BACKLOG
 
 
 @on("postgresql")

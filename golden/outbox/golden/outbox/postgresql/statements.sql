@@ -58,27 +58,49 @@ DELETE FROM "outbox_dead_letters" WHERE "outbox_dead_letters"."identity" = :iden
 -- Add a message to the outbox, in the transaction of the handler or the application.
 INSERT INTO "outbox_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at") VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, statement_timestamp());
 
--- Relay: read the oldest rows that no failed row holds back. Each of its statements commits by itself.
-SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, "outbox_outbox"."aggregatetype", "outbox_outbox"."aggregateid", "outbox_outbox"."type", CASE WHEN (octet_length("outbox_outbox"."payload") <= 8192) THEN "outbox_outbox"."payload" END AS small_body, "outbox_outbox"."headers", "outbox_outbox"."attempts", octet_length("outbox_outbox"."payload") AS body_size, CASE WHEN ("outbox_outbox"."claimed_until" > statement_timestamp()) THEN 1 END AS is_claimed
+-- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
+SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_outbox"."claimed_until" > statement_timestamp()) THEN 1 END AS is_claimed, statement_timestamp() AS found_at, statement_timestamp() + :seconds * INTERVAL '1 second' AS expiry
 FROM "outbox_outbox"
-WHERE (("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_outbox"."claimed_until" > statement_timestamp()) AND coalesce("outbox_outbox"."failed", 0) != 1 AND ("outbox_outbox"."aggregateid" IS NULL OR NOT (EXISTS (SELECT *
+WHERE (coalesce("outbox_outbox"."failed", 0) != 1 AND ("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) AND ("outbox_outbox"."aggregateid" IS NULL OR NOT (EXISTS (SELECT *
 FROM "outbox_outbox" AS failure
-WHERE failure."retry_at" BETWEEN '-infinity' AND 'infinity' AND failure."aggregateid" = "outbox_outbox"."aggregateid" AND failure."aggregatetype" = "outbox_outbox"."aggregatetype"))) ORDER BY "outbox_outbox"."seq"
- LIMIT 500;
+WHERE failure."retry_at" BETWEEN '-infinity' AND 'infinity' AND failure."aggregateid" = "outbox_outbox"."aggregateid" AND failure."aggregatetype" = "outbox_outbox"."aggregatetype"))) OR "outbox_outbox"."claimed_until" > statement_timestamp()) AND "outbox_outbox"."seq" >= :from_seq ORDER BY "outbox_outbox"."seq"
+ LIMIT 1;
 
--- Relay: read the failed rows whose retry is due.
-SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, "outbox_outbox"."aggregatetype", "outbox_outbox"."aggregateid", "outbox_outbox"."type", CASE WHEN (octet_length("outbox_outbox"."payload") <= 8192) THEN "outbox_outbox"."payload" END AS small_body, "outbox_outbox"."headers", "outbox_outbox"."attempts", octet_length("outbox_outbox"."payload") AS body_size, CASE WHEN ("outbox_outbox"."claimed_until" > statement_timestamp()) THEN 1 END AS is_claimed
+-- Relay: find a failed row that is claimed, or else the first one to retry.
+SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_outbox"."claimed_until" > statement_timestamp()) THEN 1 END AS is_claimed, statement_timestamp() AS found_at, statement_timestamp() + :seconds * INTERVAL '1 second' AS expiry
 FROM "outbox_outbox"
-WHERE (("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_outbox"."claimed_until" > statement_timestamp()) AND "outbox_outbox"."retry_at" BETWEEN '-infinity' AND 'infinity' AND "outbox_outbox"."retry_at" <= statement_timestamp() ORDER BY "outbox_outbox"."retry_at", "outbox_outbox"."seq"
- LIMIT 500;
+WHERE "outbox_outbox"."retry_at" BETWEEN '-infinity' AND 'infinity' AND ("outbox_outbox"."retry_at" <= statement_timestamp() AND ("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_outbox"."claimed_until" > statement_timestamp()) ORDER BY CASE WHEN ("outbox_outbox"."claimed_until" > statement_timestamp()) THEN 0 ELSE 1 END, "outbox_outbox"."attempts", "outbox_outbox"."retry_at", "outbox_outbox"."seq"
+ LIMIT 1;
 
 -- Relay: claim the first row of the batch, so that other relays wait. Its lists have only that row.
-UPDATE "outbox_outbox" SET "claimed_until"=statement_timestamp() + :seconds * INTERVAL '1 second' WHERE "outbox_outbox"."seq" = ANY (CAST(:seqs AS BIGINT[])) AND "outbox_outbox"."id" = ANY (CAST(:ids AS UUID[])) AND ("outbox_outbox"."claimed_until" IS NULL OR "outbox_outbox"."claimed_until" <= statement_timestamp()) AND (coalesce("outbox_outbox"."failed", 0) != 1 OR "outbox_outbox"."retry_at" BETWEEN '-infinity' AND 'infinity' AND "outbox_outbox"."retry_at" <= statement_timestamp());
+UPDATE "outbox_outbox" SET "claimed_until"=:until WHERE "outbox_outbox"."seq" = ANY (CAST(:seqs AS BIGINT[])) AND "outbox_outbox"."id" = ANY (CAST(:ids AS UUID[])) AND ("outbox_outbox"."claimed_until" IS NULL OR "outbox_outbox"."claimed_until" <= statement_timestamp());
+
+-- Relay: read the oldest rows that no failed row holds back. The batch ends at another relay's claim.
+SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, "outbox_outbox"."aggregatetype", "outbox_outbox"."aggregateid", "outbox_outbox"."type", CASE WHEN (octet_length("outbox_outbox"."payload") <= 8192) THEN "outbox_outbox"."payload" END AS small_body, "outbox_outbox"."headers", "outbox_outbox"."attempts", octet_length("outbox_outbox"."payload") AS body_size, CASE WHEN ("outbox_outbox"."claimed_until" > :found_at AND "outbox_outbox"."seq" != :own_seq) THEN 1 END AS is_claimed
+FROM "outbox_outbox"
+WHERE coalesce("outbox_outbox"."failed", 0) != 1 AND ("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) AND ("outbox_outbox"."aggregateid" IS NULL OR NOT (EXISTS (SELECT *
+FROM "outbox_outbox" AS failure
+WHERE failure."retry_at" BETWEEN '-infinity' AND 'infinity' AND failure."aggregateid" = "outbox_outbox"."aggregateid" AND failure."aggregatetype" = "outbox_outbox"."aggregatetype"))) OR "outbox_outbox"."claimed_until" > :found_at AND "outbox_outbox"."seq" != :own_seq ORDER BY "outbox_outbox"."seq"
+ LIMIT 500;
+
+-- Relay: read the failed rows whose retry is due, those with the fewest attempts first.
+SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, "outbox_outbox"."aggregatetype", "outbox_outbox"."aggregateid", "outbox_outbox"."type", CASE WHEN (octet_length("outbox_outbox"."payload") <= 8192) THEN "outbox_outbox"."payload" END AS small_body, "outbox_outbox"."headers", "outbox_outbox"."attempts", octet_length("outbox_outbox"."payload") AS body_size, CASE WHEN ("outbox_outbox"."claimed_until" > :found_at AND "outbox_outbox"."seq" != :own_seq) THEN 1 END AS is_claimed
+FROM "outbox_outbox"
+WHERE "outbox_outbox"."retry_at" BETWEEN '-infinity' AND 'infinity' AND ("outbox_outbox"."retry_at" <= statement_timestamp() AND ("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_outbox"."claimed_until" > :found_at AND "outbox_outbox"."seq" != :own_seq) ORDER BY CASE WHEN ("outbox_outbox"."claimed_until" > :found_at AND "outbox_outbox"."seq" != :own_seq) THEN 0 ELSE 1 END, "outbox_outbox"."attempts", "outbox_outbox"."retry_at", "outbox_outbox"."seq"
+ LIMIT 500;
 
 -- Relay: read the large bodies that the batch's query left out.
 SELECT "outbox_outbox"."seq", "outbox_outbox"."payload"
 FROM "outbox_outbox"
 WHERE "outbox_outbox"."seq" = ANY (CAST(:seqs AS BIGINT[])) AND "outbox_outbox"."id" = ANY (CAST(:ids AS UUID[]));
+
+-- Relay: calculate the claim's next expiry, during a slow attempt.
+SELECT statement_timestamp() + :seconds * INTERVAL '1 second' AS expiry
+FROM "outbox_outbox"
+WHERE "outbox_outbox"."seq" = ANY (CAST(:seqs AS BIGINT[])) AND "outbox_outbox"."id" = ANY (CAST(:ids AS UUID[]));
+
+-- Relay: extend the claim, unless another relay has taken it over.
+UPDATE "outbox_outbox" SET "claimed_until"=:until WHERE "outbox_outbox"."seq" = ANY (CAST(:seqs AS BIGINT[])) AND "outbox_outbox"."id" = ANY (CAST(:ids AS UUID[])) AND "outbox_outbox"."claimed_until" = :held_until;
 
 -- Relay: delete the rows that the broker has confirmed (two shown).
 DELETE FROM "outbox_outbox" WHERE "outbox_outbox"."seq" = ANY (CAST(:seqs AS BIGINT[])) AND "outbox_outbox"."id" = ANY (CAST(:ids AS UUID[]));
@@ -87,7 +109,7 @@ DELETE FROM "outbox_outbox" WHERE "outbox_outbox"."seq" = ANY (CAST(:seqs AS BIG
 UPDATE "outbox_outbox" SET "retry_at"=statement_timestamp() + :seconds * INTERVAL '1 second', "failed"=1, "attempts"=(coalesce("outbox_outbox"."attempts", 0) + 1), "error"=:reason WHERE "outbox_outbox"."seq" = ANY (CAST(:seqs AS BIGINT[])) AND "outbox_outbox"."id" = ANY (CAST(:ids AS UUID[]));
 
 -- Relay: end the claim, if its row was not deleted.
-UPDATE "outbox_outbox" SET "claimed_until"=NULL WHERE "outbox_outbox"."seq" = ANY (CAST(:seqs AS BIGINT[])) AND "outbox_outbox"."id" = ANY (CAST(:ids AS UUID[]));
+UPDATE "outbox_outbox" SET "claimed_until"=NULL WHERE "outbox_outbox"."seq" = ANY (CAST(:seqs AS BIGINT[])) AND "outbox_outbox"."id" = ANY (CAST(:ids AS UUID[])) AND "outbox_outbox"."claimed_until" = :held_until;
 
 -- Relay: detect a server that a failover has made read-only.
 UPDATE "outbox_outbox" SET "error"=NULL WHERE false;

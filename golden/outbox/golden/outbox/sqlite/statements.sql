@@ -51,27 +51,49 @@ DELETE FROM "outbox_dead_letters" WHERE "outbox_dead_letters"."identity" = :iden
 -- Add a message to the outbox, in the transaction of the handler or the application.
 INSERT INTO "outbox_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at") VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, strftime('%Y-%m-%d %H:%M:%f000', 'now'));
 
--- Relay: read the oldest rows that no failed row holds back. Each of its statements commits by itself.
-SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, "outbox_outbox"."aggregatetype", "outbox_outbox"."aggregateid", "outbox_outbox"."type", CASE WHEN (length("outbox_outbox"."payload") <= 8192) THEN "outbox_outbox"."payload" END AS small_body, "outbox_outbox"."headers", "outbox_outbox"."attempts", length("outbox_outbox"."payload") AS body_size, CASE WHEN ("outbox_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed
+-- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
+SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed, strftime('%Y-%m-%d %H:%M:%f000', 'now') AS found_at, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') AS expiry
 FROM "outbox_outbox"
-WHERE (("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) AND coalesce("outbox_outbox"."failed", 0) != 1 AND CASE WHEN (("outbox_outbox"."aggregateid", "outbox_outbox"."aggregatetype") IN (SELECT failure."aggregateid", failure."aggregatetype"
+WHERE (coalesce("outbox_outbox"."failed", 0) != 1 AND ("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) AND CASE WHEN (("outbox_outbox"."aggregateid", "outbox_outbox"."aggregatetype") IN (SELECT failure."aggregateid", failure."aggregatetype"
 FROM "outbox_outbox" AS failure
-WHERE failure."retry_at" IS NOT NULL)) THEN 1 ELSE 0 END = 0 ORDER BY "outbox_outbox"."seq"
- LIMIT 500 OFFSET 0;
+WHERE failure."retry_at" IS NOT NULL)) THEN 1 ELSE 0 END = 0 OR "outbox_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) AND "outbox_outbox"."seq" >= :from_seq ORDER BY "outbox_outbox"."seq"
+ LIMIT 1 OFFSET 0;
 
--- Relay: read the failed rows whose retry is due.
-SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, "outbox_outbox"."aggregatetype", "outbox_outbox"."aggregateid", "outbox_outbox"."type", CASE WHEN (length("outbox_outbox"."payload") <= 8192) THEN "outbox_outbox"."payload" END AS small_body, "outbox_outbox"."headers", "outbox_outbox"."attempts", length("outbox_outbox"."payload") AS body_size, CASE WHEN ("outbox_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed
+-- Relay: find a failed row that is claimed, or else the first one to retry.
+SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed, strftime('%Y-%m-%d %H:%M:%f000', 'now') AS found_at, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') AS expiry
 FROM "outbox_outbox"
-WHERE (("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) AND "outbox_outbox"."retry_at" IS NOT NULL AND "outbox_outbox"."retry_at" <= strftime('%Y-%m-%d %H:%M:%f000', 'now') ORDER BY "outbox_outbox"."retry_at", "outbox_outbox"."seq"
- LIMIT 500 OFFSET 0;
+WHERE "outbox_outbox"."retry_at" IS NOT NULL AND ("outbox_outbox"."retry_at" <= strftime('%Y-%m-%d %H:%M:%f000', 'now') AND ("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) ORDER BY CASE WHEN ("outbox_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 0 ELSE 1 END, "outbox_outbox"."attempts", "outbox_outbox"."retry_at", "outbox_outbox"."seq"
+ LIMIT 1 OFFSET 0;
 
 -- Relay: claim the first row of the batch, so that other relays wait. Its lists have only that row.
-UPDATE "outbox_outbox" SET "claimed_until"=strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') WHERE "outbox_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_outbox"."id" IN (:ids_0, :ids_1) AND ("outbox_outbox"."claimed_until" IS NULL OR "outbox_outbox"."claimed_until" <= strftime('%Y-%m-%d %H:%M:%f000', 'now')) AND (coalesce("outbox_outbox"."failed", 0) != 1 OR "outbox_outbox"."retry_at" IS NOT NULL AND "outbox_outbox"."retry_at" <= strftime('%Y-%m-%d %H:%M:%f000', 'now'));
+UPDATE "outbox_outbox" SET "claimed_until"=:until WHERE "outbox_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_outbox"."id" IN (:ids_0, :ids_1) AND ("outbox_outbox"."claimed_until" IS NULL OR "outbox_outbox"."claimed_until" <= strftime('%Y-%m-%d %H:%M:%f000', 'now'));
+
+-- Relay: read the oldest rows that no failed row holds back. The batch ends at another relay's claim.
+SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, "outbox_outbox"."aggregatetype", "outbox_outbox"."aggregateid", "outbox_outbox"."type", CASE WHEN (length("outbox_outbox"."payload") <= 8192) THEN "outbox_outbox"."payload" END AS small_body, "outbox_outbox"."headers", "outbox_outbox"."attempts", length("outbox_outbox"."payload") AS body_size, CASE WHEN ("outbox_outbox"."claimed_until" > :found_at AND "outbox_outbox"."seq" != :own_seq) THEN 1 END AS is_claimed
+FROM "outbox_outbox"
+WHERE coalesce("outbox_outbox"."failed", 0) != 1 AND ("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) AND CASE WHEN (("outbox_outbox"."aggregateid", "outbox_outbox"."aggregatetype") IN (SELECT failure."aggregateid", failure."aggregatetype"
+FROM "outbox_outbox" AS failure
+WHERE failure."retry_at" IS NOT NULL)) THEN 1 ELSE 0 END = 0 OR "outbox_outbox"."claimed_until" > :found_at AND "outbox_outbox"."seq" != :own_seq ORDER BY "outbox_outbox"."seq"
+ LIMIT 500 OFFSET 0;
+
+-- Relay: read the failed rows whose retry is due, those with the fewest attempts first.
+SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, "outbox_outbox"."aggregatetype", "outbox_outbox"."aggregateid", "outbox_outbox"."type", CASE WHEN (length("outbox_outbox"."payload") <= 8192) THEN "outbox_outbox"."payload" END AS small_body, "outbox_outbox"."headers", "outbox_outbox"."attempts", length("outbox_outbox"."payload") AS body_size, CASE WHEN ("outbox_outbox"."claimed_until" > :found_at AND "outbox_outbox"."seq" != :own_seq) THEN 1 END AS is_claimed
+FROM "outbox_outbox"
+WHERE "outbox_outbox"."retry_at" IS NOT NULL AND ("outbox_outbox"."retry_at" <= strftime('%Y-%m-%d %H:%M:%f000', 'now') AND ("outbox_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_outbox"."claimed_until" > :found_at AND "outbox_outbox"."seq" != :own_seq) ORDER BY CASE WHEN ("outbox_outbox"."claimed_until" > :found_at AND "outbox_outbox"."seq" != :own_seq) THEN 0 ELSE 1 END, "outbox_outbox"."attempts", "outbox_outbox"."retry_at", "outbox_outbox"."seq"
+ LIMIT 500 OFFSET 0;
 
 -- Relay: read the large bodies that the batch's query left out.
 SELECT "outbox_outbox"."seq", "outbox_outbox"."payload"
 FROM "outbox_outbox"
 WHERE "outbox_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_outbox"."id" IN (:ids_0, :ids_1);
+
+-- Relay: calculate the claim's next expiry, during a slow attempt.
+SELECT strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') AS expiry
+FROM "outbox_outbox"
+WHERE "outbox_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_outbox"."id" IN (:ids_0, :ids_1);
+
+-- Relay: extend the claim, unless another relay has taken it over.
+UPDATE "outbox_outbox" SET "claimed_until"=:until WHERE "outbox_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_outbox"."id" IN (:ids_0, :ids_1) AND "outbox_outbox"."claimed_until" = :held_until;
 
 -- Relay: delete the rows that the broker has confirmed (two shown).
 DELETE FROM "outbox_outbox" WHERE "outbox_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_outbox"."id" IN (:ids_0, :ids_1);
@@ -80,4 +102,4 @@ DELETE FROM "outbox_outbox" WHERE "outbox_outbox"."seq" IN (:seqs_0, :seqs_1) AN
 UPDATE "outbox_outbox" SET "retry_at"=strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds'), "failed"=1, "attempts"=(coalesce("outbox_outbox"."attempts", 0) + 1), "error"=:reason WHERE "outbox_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_outbox"."id" IN (:ids_0, :ids_1);
 
 -- Relay: end the claim, if its row was not deleted.
-UPDATE "outbox_outbox" SET "claimed_until"=NULL WHERE "outbox_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_outbox"."id" IN (:ids_0, :ids_1);
+UPDATE "outbox_outbox" SET "claimed_until"=NULL WHERE "outbox_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_outbox"."id" IN (:ids_0, :ids_1) AND "outbox_outbox"."claimed_until" = :held_until;

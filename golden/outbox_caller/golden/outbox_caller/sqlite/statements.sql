@@ -12,27 +12,49 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 -- Add a message to the outbox, in the transaction of the handler or the application.
 INSERT INTO "outbox_caller_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at") VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, strftime('%Y-%m-%d %H:%M:%f000', 'now'));
 
--- Relay: read the oldest rows that no failed row holds back. Each of its statements commits by itself.
-SELECT "outbox_caller_outbox"."seq", CAST("outbox_caller_outbox"."id" AS VARCHAR(36)) AS id, "outbox_caller_outbox"."aggregatetype", "outbox_caller_outbox"."aggregateid", "outbox_caller_outbox"."type", CASE WHEN (length("outbox_caller_outbox"."payload") <= 8192) THEN "outbox_caller_outbox"."payload" END AS small_body, "outbox_caller_outbox"."headers", "outbox_caller_outbox"."attempts", length("outbox_caller_outbox"."payload") AS body_size, CASE WHEN ("outbox_caller_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed
+-- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
+SELECT "outbox_caller_outbox"."seq", CAST("outbox_caller_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_caller_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed, strftime('%Y-%m-%d %H:%M:%f000', 'now') AS found_at, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') AS expiry
 FROM "outbox_caller_outbox"
-WHERE (("outbox_caller_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_caller_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) AND coalesce("outbox_caller_outbox"."failed", 0) != 1 AND CASE WHEN (("outbox_caller_outbox"."aggregateid", "outbox_caller_outbox"."aggregatetype") IN (SELECT failure."aggregateid", failure."aggregatetype"
+WHERE (coalesce("outbox_caller_outbox"."failed", 0) != 1 AND ("outbox_caller_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) AND CASE WHEN (("outbox_caller_outbox"."aggregateid", "outbox_caller_outbox"."aggregatetype") IN (SELECT failure."aggregateid", failure."aggregatetype"
 FROM "outbox_caller_outbox" AS failure
-WHERE failure."retry_at" IS NOT NULL)) THEN 1 ELSE 0 END = 0 ORDER BY "outbox_caller_outbox"."seq"
- LIMIT 500 OFFSET 0;
+WHERE failure."retry_at" IS NOT NULL)) THEN 1 ELSE 0 END = 0 OR "outbox_caller_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) AND "outbox_caller_outbox"."seq" >= :from_seq ORDER BY "outbox_caller_outbox"."seq"
+ LIMIT 1 OFFSET 0;
 
--- Relay: read the failed rows whose retry is due.
-SELECT "outbox_caller_outbox"."seq", CAST("outbox_caller_outbox"."id" AS VARCHAR(36)) AS id, "outbox_caller_outbox"."aggregatetype", "outbox_caller_outbox"."aggregateid", "outbox_caller_outbox"."type", CASE WHEN (length("outbox_caller_outbox"."payload") <= 8192) THEN "outbox_caller_outbox"."payload" END AS small_body, "outbox_caller_outbox"."headers", "outbox_caller_outbox"."attempts", length("outbox_caller_outbox"."payload") AS body_size, CASE WHEN ("outbox_caller_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed
+-- Relay: find a failed row that is claimed, or else the first one to retry.
+SELECT "outbox_caller_outbox"."seq", CAST("outbox_caller_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_caller_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed, strftime('%Y-%m-%d %H:%M:%f000', 'now') AS found_at, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') AS expiry
 FROM "outbox_caller_outbox"
-WHERE (("outbox_caller_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_caller_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) AND "outbox_caller_outbox"."retry_at" IS NOT NULL AND "outbox_caller_outbox"."retry_at" <= strftime('%Y-%m-%d %H:%M:%f000', 'now') ORDER BY "outbox_caller_outbox"."retry_at", "outbox_caller_outbox"."seq"
- LIMIT 500 OFFSET 0;
+WHERE "outbox_caller_outbox"."retry_at" IS NOT NULL AND ("outbox_caller_outbox"."retry_at" <= strftime('%Y-%m-%d %H:%M:%f000', 'now') AND ("outbox_caller_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_caller_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) ORDER BY CASE WHEN ("outbox_caller_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 0 ELSE 1 END, "outbox_caller_outbox"."attempts", "outbox_caller_outbox"."retry_at", "outbox_caller_outbox"."seq"
+ LIMIT 1 OFFSET 0;
 
 -- Relay: claim the first row of the batch, so that other relays wait. Its lists have only that row.
-UPDATE "outbox_caller_outbox" SET "claimed_until"=strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') WHERE "outbox_caller_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_caller_outbox"."id" IN (:ids_0, :ids_1) AND ("outbox_caller_outbox"."claimed_until" IS NULL OR "outbox_caller_outbox"."claimed_until" <= strftime('%Y-%m-%d %H:%M:%f000', 'now')) AND (coalesce("outbox_caller_outbox"."failed", 0) != 1 OR "outbox_caller_outbox"."retry_at" IS NOT NULL AND "outbox_caller_outbox"."retry_at" <= strftime('%Y-%m-%d %H:%M:%f000', 'now'));
+UPDATE "outbox_caller_outbox" SET "claimed_until"=:until WHERE "outbox_caller_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_caller_outbox"."id" IN (:ids_0, :ids_1) AND ("outbox_caller_outbox"."claimed_until" IS NULL OR "outbox_caller_outbox"."claimed_until" <= strftime('%Y-%m-%d %H:%M:%f000', 'now'));
+
+-- Relay: read the oldest rows that no failed row holds back. The batch ends at another relay's claim.
+SELECT "outbox_caller_outbox"."seq", CAST("outbox_caller_outbox"."id" AS VARCHAR(36)) AS id, "outbox_caller_outbox"."aggregatetype", "outbox_caller_outbox"."aggregateid", "outbox_caller_outbox"."type", CASE WHEN (length("outbox_caller_outbox"."payload") <= 8192) THEN "outbox_caller_outbox"."payload" END AS small_body, "outbox_caller_outbox"."headers", "outbox_caller_outbox"."attempts", length("outbox_caller_outbox"."payload") AS body_size, CASE WHEN ("outbox_caller_outbox"."claimed_until" > :found_at AND "outbox_caller_outbox"."seq" != :own_seq) THEN 1 END AS is_claimed
+FROM "outbox_caller_outbox"
+WHERE coalesce("outbox_caller_outbox"."failed", 0) != 1 AND ("outbox_caller_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) AND CASE WHEN (("outbox_caller_outbox"."aggregateid", "outbox_caller_outbox"."aggregatetype") IN (SELECT failure."aggregateid", failure."aggregatetype"
+FROM "outbox_caller_outbox" AS failure
+WHERE failure."retry_at" IS NOT NULL)) THEN 1 ELSE 0 END = 0 OR "outbox_caller_outbox"."claimed_until" > :found_at AND "outbox_caller_outbox"."seq" != :own_seq ORDER BY "outbox_caller_outbox"."seq"
+ LIMIT 500 OFFSET 0;
+
+-- Relay: read the failed rows whose retry is due, those with the fewest attempts first.
+SELECT "outbox_caller_outbox"."seq", CAST("outbox_caller_outbox"."id" AS VARCHAR(36)) AS id, "outbox_caller_outbox"."aggregatetype", "outbox_caller_outbox"."aggregateid", "outbox_caller_outbox"."type", CASE WHEN (length("outbox_caller_outbox"."payload") <= 8192) THEN "outbox_caller_outbox"."payload" END AS small_body, "outbox_caller_outbox"."headers", "outbox_caller_outbox"."attempts", length("outbox_caller_outbox"."payload") AS body_size, CASE WHEN ("outbox_caller_outbox"."claimed_until" > :found_at AND "outbox_caller_outbox"."seq" != :own_seq) THEN 1 END AS is_claimed
+FROM "outbox_caller_outbox"
+WHERE "outbox_caller_outbox"."retry_at" IS NOT NULL AND ("outbox_caller_outbox"."retry_at" <= strftime('%Y-%m-%d %H:%M:%f000', 'now') AND ("outbox_caller_outbox"."aggregatetype" NOT IN (:paused_0, :paused_1)) OR "outbox_caller_outbox"."claimed_until" > :found_at AND "outbox_caller_outbox"."seq" != :own_seq) ORDER BY CASE WHEN ("outbox_caller_outbox"."claimed_until" > :found_at AND "outbox_caller_outbox"."seq" != :own_seq) THEN 0 ELSE 1 END, "outbox_caller_outbox"."attempts", "outbox_caller_outbox"."retry_at", "outbox_caller_outbox"."seq"
+ LIMIT 500 OFFSET 0;
 
 -- Relay: read the large bodies that the batch's query left out.
 SELECT "outbox_caller_outbox"."seq", "outbox_caller_outbox"."payload"
 FROM "outbox_caller_outbox"
 WHERE "outbox_caller_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_caller_outbox"."id" IN (:ids_0, :ids_1);
+
+-- Relay: calculate the claim's next expiry, during a slow attempt.
+SELECT strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') AS expiry
+FROM "outbox_caller_outbox"
+WHERE "outbox_caller_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_caller_outbox"."id" IN (:ids_0, :ids_1);
+
+-- Relay: extend the claim, unless another relay has taken it over.
+UPDATE "outbox_caller_outbox" SET "claimed_until"=:until WHERE "outbox_caller_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_caller_outbox"."id" IN (:ids_0, :ids_1) AND "outbox_caller_outbox"."claimed_until" = :held_until;
 
 -- Relay: delete the rows that the broker has confirmed (two shown).
 DELETE FROM "outbox_caller_outbox" WHERE "outbox_caller_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_caller_outbox"."id" IN (:ids_0, :ids_1);
@@ -41,4 +63,4 @@ DELETE FROM "outbox_caller_outbox" WHERE "outbox_caller_outbox"."seq" IN (:seqs_
 UPDATE "outbox_caller_outbox" SET "retry_at"=strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds'), "failed"=1, "attempts"=(coalesce("outbox_caller_outbox"."attempts", 0) + 1), "error"=:reason WHERE "outbox_caller_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_caller_outbox"."id" IN (:ids_0, :ids_1);
 
 -- Relay: end the claim, if its row was not deleted.
-UPDATE "outbox_caller_outbox" SET "claimed_until"=NULL WHERE "outbox_caller_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_caller_outbox"."id" IN (:ids_0, :ids_1);
+UPDATE "outbox_caller_outbox" SET "claimed_until"=NULL WHERE "outbox_caller_outbox"."seq" IN (:seqs_0, :seqs_1) AND "outbox_caller_outbox"."id" IN (:ids_0, :ids_1) AND "outbox_caller_outbox"."claimed_until" = :held_until;
