@@ -8,7 +8,7 @@ import pytest
 from alembic import command
 from alembic.config import Config
 
-from tests.product.docs.pages import blocks, read_page
+from tests.product.docs.pages import blocks, read_page, snippets
 from tests.product.docs.terminal import Terminal
 
 BEFORE_THE_RELAY, _ = read_page("applications.md").split("### 6. Start the relay")
@@ -90,3 +90,64 @@ def test_a_standalone_inbox_stores_one_payment(tmp_path):
 
         assert database.execute("SELECT account, amount FROM payment").fetchall() == [("a-7", 10)]
     assert terminal.output == "0 markers deleted\n"
+
+
+ROUTE_CONTEXT = """
+from uuid import UUID, uuid4
+
+from fastapi import Depends, FastAPI, HTTPException, Response
+from fastapi.testclient import TestClient
+from pydantic import BaseModel
+from sqlalchemy.orm import Mapped, Session, mapped_column
+
+from orders_inbox import MessageKey, claim_credit, deduplicate_credit
+from shop.db import SessionLocal
+from shop.models import Base
+
+class Order(Base):
+    __tablename__ = "orders"
+    id: Mapped[int] = mapped_column(primary_key=True)
+    paid: Mapped[int]
+
+class Event(BaseModel):
+    id: UUID
+    order_id: int
+    amount: int
+
+def get_session():
+    with SessionLocal() as session:
+        try:
+            yield session
+        finally:
+            session.commit()  # stores any marker that the route left behind
+
+app = FastAPI()
+"""
+POST_BEFORE_AND_AFTER_THE_ORDER = """
+event = {"id": str(uuid4()), "order_id": 7, "amount": 10}
+with SessionLocal() as session:
+    Base.metadata.create_all(session.get_bind())
+    print(TestClient(app).post("/payments", json=event).status_code)
+    session.add(Order(id=7, paid=0))
+    session.commit()
+    for _ in range(2):
+        print(TestClient(app).post("/payments", json=event).status_code)
+    print(session.get_one(Order, 7).paid)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("call", ["deduplicate_credit", "claim_credit"])
+def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, call):
+    pytest.importorskip("fastapi")
+    page = "caller-transaction.md"
+    (route,) = [text for text in snippets(page, "python") if call in text and "503" in text]
+    write_application(tmp_path)
+    terminal = Terminal(tmp_path)
+    terminal.write(f"# orders.yaml\n{snippets(page, 'yaml')[0]}")
+    terminal.write(f"# main.py\n{ROUTE_CONTEXT}{route}{POST_BEFORE_AND_AFTER_THE_ORDER}")
+    terminal.run("inboxgen new orders.yaml --configure; alembic upgrade head")
+
+    terminal.run("python main.py")
+
+    assert terminal.output.split() == ["503", "200", "200", "10"]
