@@ -11,6 +11,7 @@ from typing import TypeVar
 
 from sqlalchemy import exc
 
+from .databases.savepoints import is_savepoint_rollback
 from .faults import DatabaseErrors, Fault, raised_through
 
 _E = TypeVar("_E", bound=BaseException)
@@ -18,7 +19,6 @@ _E = TypeVar("_E", bound=BaseException)
 # Quotes must be closed, so that a FROM inside a string literal does not match.
 _SELECT_FROM = r"SELECT (?:[^\n']|'[^\n']*')*\nFROM(?: ONLY)?"
 _TENANT_SCHEMA = r"(?:[^\s.]+\.)?"
-_SAVEPOINT_ROLLBACKS = ("ROLLBACK TO", "ROLLBACK TRAN")
 
 
 class Verdict(Enum):
@@ -78,7 +78,7 @@ class Classifier:
                 continue
             if fault is not Fault.OTHER:
                 return fault
-            if statement.startswith(_SAVEPOINT_ROLLBACKS) and cause.__context__:
+            if is_savepoint_rollback(statement) and cause.__context__:
                 # The savepoint is gone because an earlier error ended the transaction.
                 return self.diagnose(cause.__context__)
             break

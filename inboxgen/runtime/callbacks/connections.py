@@ -1,17 +1,10 @@
 """Finds the rollbacks on a connection that its session does not know about."""
 
-import re
-
 from sqlalchemy import Connection, event
 
-from ..databases import COMMENTS
+from ..databases.savepoints import parse_savepoint
 from .callback import Callback
 
-# The forms with TRAN or TRANSACTION and no TO are SQL Server's.
-_SAVEPOINT_COMMAND = re.compile(rf"""(?ix) {COMMENTS}
-    (?P<command> SAVEPOINT | SAVE | RELEASE | ROLLBACK ) \b
-    (?: \s+ (?: WORK | TRAN | TRANSACTION | TO | SAVEPOINT ) \b )*
-    \s* (?P<name> [^\s;]* )""")
 _COMMIT_EVENTS = ("commit", "prepare_twophase")
 
 
@@ -38,15 +31,14 @@ class ConnectionWatch:
             event.remove(self._connection, name, self._before_commit)
 
     def _executed(self, statement: str, **_: object) -> None:
-        match = _SAVEPOINT_COMMAND.match(statement)
-        if match is None:
+        savepoint = parse_savepoint(statement)
+        if savepoint is None:
             return
-        command = match["command"].upper()
-        name = match["name"].strip("\"'`[]").lower()
-        if command == "RELEASE":
+        action, name = savepoint
+        if action == "release":
             self._end_savepoint(name)
             return
-        if command == "ROLLBACK":
+        if action == "rollback":
             del self._callbacks[self._end_savepoint(name) :]
         if name:  # a savepoint also remains after a rollback to it
             self._savepoints.append((name, len(self._callbacks)))

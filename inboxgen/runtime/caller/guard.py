@@ -9,6 +9,7 @@ from sqlalchemy import Connection, Dialect, ExceptionContext, event, exc
 from sqlalchemy.orm import Session, SessionTransaction
 
 from ..classifier import Verdict
+from ..databases.savepoints import parse_savepoint
 from ..definition import InboxDefinition
 from ..errors import AtomicityError
 
@@ -157,13 +158,15 @@ class Guard:
 
     def _after_statement(self, statement: str, **_: Any) -> None:
         self._has_begun = True
-        sql = statement.upper()
-        if sql.startswith("SAVE"):
-            self._errors_before_savepoint[sql.split()[-1]] = len(self.errors)
-        elif sql.startswith(("ROLLBACK TO", "ROLLBACK TRAN")):
+        savepoint = parse_savepoint(statement)
+        if savepoint is None:
+            return
+        if savepoint.action == "set":
+            self._errors_before_savepoint[savepoint.name] = len(self.errors)
+        elif savepoint.action == "rollback":
             self.has_rolled_back = True
             self.undone_error = self.original_error()
-            del self.errors[self._errors_before_savepoint.get(sql.split()[-1], 0) :]
+            del self.errors[self._errors_before_savepoint.get(savepoint.name, 0) :]
 
 
 def has_open_block(connection: Connection) -> bool:

@@ -6,6 +6,7 @@ from typing import Any
 from sqlalchemy import Connection
 
 from ..databases.mssql import TRANCOUNT, skip_row_counts
+from ..databases.savepoints import is_savepoint_rollback
 from ..errors import AtomicityError
 from .guard import TRANSACTION_ENDED, Guard
 
@@ -66,7 +67,7 @@ class SQLServerGuard(Guard):
     def _before_statement(self, conn: Connection, statement: str, **_: object) -> None:
         super()._before_statement(conn, statement)
         # pymssql would autocommit if an error has ended the transaction.
-        is_rollback = statement.upper().startswith("ROLLBACK TRAN")
+        is_rollback = is_savepoint_rollback(statement)
         if conn.dialect.driver == "pymssql" and self.errors and not is_rollback:
             self._reject(TRANSACTION_ENDED)
 

@@ -7,7 +7,6 @@ The listeners stay on their session and connection, because a listener cannot be
 while its event runs. They ignore transactions without a claim.
 """
 
-import re
 from dataclasses import dataclass, field
 from typing import Any
 from weakref import WeakKeyDictionary, WeakSet
@@ -15,12 +14,10 @@ from weakref import WeakKeyDictionary, WeakSet
 from sqlalchemy import Connection, RootTransaction, event
 from sqlalchemy.orm import Session, SessionTransaction
 
-from ..databases import COMMENTS
+from ..databases.savepoints import is_savepoint_rollback, parse_savepoint
 from ..errors import AtomicityError
 from .guard import CAUGHT_ERROR, Guard, has_open_block
 from .lost_work import fail_session_commit, reopen
-
-_ROLLBACK_TO_SAVEPOINT = re.compile(rf"(?i){COMMENTS}ROLLBACK\s+(WORK\s+)?(TO|TRAN)")
 
 
 @dataclass
@@ -70,7 +67,7 @@ def _watch_of(connection: Connection) -> _Watch | None:
 
 def _before_statement(conn: Connection, statement: str, **_: object) -> None:
     if watch := _watch_of(conn):
-        if watch.has_failed and not _ROLLBACK_TO_SAVEPOINT.match(statement):
+        if watch.has_failed and not is_savepoint_rollback(statement):
             raise AtomicityError(CAUGHT_ERROR)
         watch.has_failed = True
 
@@ -81,8 +78,9 @@ def _after_statement(
     if watch := _watch_of(conn):
         watch.guard_class.raise_pending_error(cursor, context)
         watch.has_failed = False
-        if statement.startswith("SAVEPOINT "):
-            watch.savepoints_since_claim.add(statement.split()[1])
+        savepoint = parse_savepoint(statement)
+        if savepoint and savepoint.action == "set":
+            watch.savepoints_since_claim.add(savepoint.name)
 
 
 def _confirm_commit(connection: Connection, *_xid: object) -> None:

@@ -19,8 +19,8 @@ SQLALCHEMY_VERSION = tuple(map(int, re.findall(r"\d+", sa.__version__)[:3]))
 # count in drivers such as psycopg.
 SQLALCHEMY_FOR_ALL_DRIVERS = (2, 0, 40)
 OLDEST_SQLALCHEMY = (2, 0, 23)
-# Matches the whitespace and comments before a statement.
-COMMENTS = r"(?:\s|--[^\n]*(?:\n|$)|/\*(?:[^*]|\*(?!/))*\*/)*"
+# Matches the whitespace and comments before a statement. Only MySQL has "#" comments.
+COMMENTS = r"(?:\s|--[^\n]*(?:\n|\Z)|\#[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
 # Longer statements usually contain data, and would make the cache large.
 _MAX_CACHED_LENGTH = 4096
 

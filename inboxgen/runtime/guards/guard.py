@@ -1,8 +1,6 @@
 """The state of one delivery's transaction, and the checks that vary by database."""
 
-import re
 from collections.abc import Callable
-from functools import cached_property
 from typing import TYPE_CHECKING, Any, ClassVar
 from weakref import ref
 
@@ -10,7 +8,7 @@ from sqlalchemy import Connection, Engine, Insert, Table, Update
 
 from ..callbacks import DELIVERY_KEY
 from ..classifier import Verdict
-from ..databases import COMMENTS, Database, cached_by_sql
+from ..databases import Database
 from ..definition import InboxDefinition
 from ..translated_errors import is_database_error
 from . import AtomicityError
@@ -151,10 +149,6 @@ class GuardedDatabase(Database):
     The methods are in the order in which a delivery calls them.
     """
 
-    # Matches a statement that sets a savepoint or rolls back to one.
-    savepoint_statement: ClassVar[re.Pattern[str]] = re.compile(rf"""(?ix) {COMMENTS}
-        (?: SAVEPOINT | (?P<rollback>ROLLBACK) \s+ (?:\w+\s+)?TO(?:\s+SAVEPOINT)? )
-        \s+ (?P<name>[^\s;]+)""")
     # The execution option with which SQLAlchemy marks a statement that may fail.
     may_fail_option: ClassVar[str | None] = None
     # Whether check_table() does anything. Calling it can start a greenlet.
@@ -163,11 +157,6 @@ class GuardedDatabase(Database):
     rolls_back_by_closing: ClassVar[bool] = False
     # The errors after which the connection must not be reused.
     invalidating_errors: ClassVar[tuple[type[Exception], ...]] = ()
-
-    @cached_property
-    def match_savepoint(self) -> Callable[[str], re.Match[str] | None]:
-        """A function that applies `savepoint_statement` to a statement."""
-        return cached_by_sql(self.savepoint_statement.match)
 
     def check_table(self, engine: Engine, table: Table) -> str | None:
         """Reject a table that cannot roll back. Return a warning if that is unknown."""

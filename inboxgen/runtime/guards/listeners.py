@@ -17,6 +17,7 @@ from typing import Any
 from sqlalchemy import Connection, Engine, ExceptionContext, event
 from sqlalchemy.orm import Session
 
+from ..databases.savepoints import is_savepoint_rollback, parse_savepoint
 from ..text import describe
 from . import AtomicityError
 from .guard import (
@@ -67,8 +68,7 @@ def _may_execute(guard: Guard, connection: Connection, sql: str) -> bool:
     """Return False if `sql` could run outside the marker's transaction."""
     if guard.unfinished:
         # Let a rollback after an error fail by itself: classify() then finds the error.
-        savepoint = guard.database.match_savepoint(sql)
-        if savepoint and savepoint["rollback"]:
+        if is_savepoint_rollback(sql):
             return True
         if connection.dialect.driver == "pymssql":
             return False  # it would autocommit if the error has ended the transaction
@@ -95,11 +95,11 @@ def _after_statement(
     if not guard.has_begun and not guard.driver.has_left_transaction(connection):
         guard.has_begun = True
         database.after_begin(guard, cursor)
-    if savepoint := database.match_savepoint(sql):
-        name = savepoint["name"].strip("\"'`[]").lower()
-        if savepoint["rollback"] and name in guard.unfinished_at_savepoint:
+    if savepoint := parse_savepoint(sql):
+        action, name = savepoint
+        if action == "rollback" and name in guard.unfinished_at_savepoint:
             guard.unfinished = guard.unfinished_at_savepoint[name]
-        else:
+        elif action != "release":
             guard.unfinished_at_savepoint[name] = guard.unfinished
 
 

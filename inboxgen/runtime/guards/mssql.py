@@ -1,11 +1,9 @@
 """Guards a transaction on SQL Server."""
 
-import re
 from typing import Any
 
 from sqlalchemy import Connection, Insert, Update, exc
 
-from ..databases import COMMENTS
 from ..databases.mssql import TRANCOUNT, SQLServer, skip_row_counts
 from . import AtomicityError
 from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
@@ -14,8 +12,6 @@ from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
 class GuardedSQLServer(SQLServer, GuardedDatabase):
     """SQL Server, with the checks of a managed transaction."""
 
-    savepoint_statement = re.compile(rf"""(?ix) {COMMENTS}
-        (?: SAVE | (?P<rollback>ROLLBACK) ) \s+ TRAN\w* \s+ (?P<name>[^\s;]+)""")
     # The connection's @@TRANCOUNT or its SET options may be wrong after these.
     invalidating_errors = (AtomicityError, exc.DBAPIError)
 
