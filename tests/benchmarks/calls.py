@@ -100,6 +100,20 @@ class Paths:
     def new(self):
         return self._singles(self._inbox.consume_credit, _new_ids(SINGLES), SINGLES)
 
+    def with_callback(self):
+        def handle_and_register(session, message):
+            handle(session, message)
+            self._inbox.after_commit(session, lambda: None)
+
+        import_module(f"{PACKAGE}.handlers.notify").handle = handle_and_register
+        return self._singles(self._inbox.consume_notify, _new_ids(SINGLES), SINGLES)
+
+    def batches_of_one(self):
+        def consume(sessions, key, message):
+            return self._inbox.consume_each_batch(sessions, [(key, message)])
+
+        return self._singles(consume, _new_ids(SINGLES), SINGLES)
+
     def some_duplicates(self):
         """Every tenth message repeats the one before it."""
         ids = _new_ids(SINGLES)

@@ -59,6 +59,8 @@ def main():
     _instrument("on")
     count("Unrelated, after importing the package", other_engine.plain)
     count("`consume_*`", same_engine.new)
+    count("`consume_*` with one `after_commit` callback", same_engine.with_callback)
+    count("`consume_*_batch` with one message", same_engine.batches_of_one)
     count("`consume_*` with the worker's decoding", same_engine.decoded)
     count("`consume_*`, a duplicate", same_engine.duplicates)
     count("Unrelated, after deliveries on another engine", other_engine.plain)

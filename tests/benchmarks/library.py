@@ -27,7 +27,7 @@ dialects: [{dialects}]
 api: {api}
 migrations: none
 broker: {{kind: rabbitmq, client: {client}}}
-consumers: {{credit: {{}}, lookup: {{fast_path: true}}, each: {{batch: each}}, whole: {{batch: whole}}}}
+consumers: {{credit: {{}}, notify: {{}}, lookup: {{fast_path: true}}, each: {{batch: each}}, whole: {{batch: whole}}}}
 """
 CREATE_TABLES = f"""
 import sys, sqlalchemy, {PACKAGE}
