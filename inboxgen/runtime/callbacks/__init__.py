@@ -5,3 +5,5 @@
 PENDING_KEY = "inbox_pending_callbacks"
 # During a delivery, the list that receives the callbacks of its committed transaction.
 DELIVERY_KEY = "inbox_delivery_callbacks"
+# While one of the session's callbacks runs, its FollowUps.
+FOLLOW_UPS_KEY = "inbox_callback_follow_ups"

@@ -14,10 +14,16 @@ from sqlalchemy.orm import Session
 from ..cancellation import is_being_cancelled
 from ..repeats import filter_tracebacks
 from ..text import describe
+from .follow_ups import FollowUps
 
 _CANNOT_AWAIT = (
     "after_commit cannot await an async callback with `api: sync`. Pass a plain "
     "function, or change `api` in the spec."
+)
+_NOT_COMMITTED = (
+    "the after_commit callback %s called %s but did not commit, so that work is "
+    "discarded. Commit the session in the callback, or make the call before the "
+    "original commit."
 )
 
 
@@ -43,8 +49,10 @@ class Callback:
 
     def run(self, session: Session) -> None:
         """Call the function, and log its failure. `session` has just committed."""
-        with self._logging_failure():
+        with self._logging_failure(), FollowUps(session) as follow_ups:
             self._call()
+            if lost := follow_ups.uncommitted():
+                self._log.error(_NOT_COMMITTED, self._name, " and ".join(lost))
         # The next callback, or the caller, must not inherit a transaction from it.
         with self._logging_failure():
             session.rollback()

@@ -4,6 +4,7 @@ from sqlalchemy import Connection, event
 
 from ..databases.savepoints import parse_savepoint
 from .callback import Callback
+from .savepoints import Savepoints
 
 _COMMIT_EVENTS = ("commit", "prepare_twophase")
 
@@ -17,8 +18,7 @@ class ConnectionWatch:
         self._connection = connection
         self._callbacks = callbacks
         self._is_guarded = is_guarded
-        # The name of each savepoint, and the number of callbacks that precede it.
-        self._savepoints: list[tuple[str, int]] = []
+        self._savepoints = Savepoints()
         self.has_sent_commit = False
         event.listen(connection, "after_cursor_execute", self._executed, named=True)
         for name in _COMMIT_EVENTS:
@@ -31,25 +31,8 @@ class ConnectionWatch:
             event.remove(self._connection, name, self._before_commit)
 
     def _executed(self, statement: str, **_: object) -> None:
-        savepoint = parse_savepoint(statement)
-        if savepoint is None:
-            return
-        action, name = savepoint
-        if action == "release":
-            self._end_savepoint(name)
-            return
-        if action == "rollback":
-            del self._callbacks[self._end_savepoint(name) :]
-        if name:  # a savepoint also remains after a rollback to it
-            self._savepoints.append((name, len(self._callbacks)))
-
-    def _end_savepoint(self, name: str) -> int:
-        """Forget a savepoint and those inside it. Count the callbacks before it."""
-        while self._savepoints:
-            innermost, earlier_callbacks = self._savepoints.pop()
-            if innermost == name:
-                return earlier_callbacks
-        return 0  # it was set before the first registration
+        if savepoint := parse_savepoint(statement):
+            self._savepoints.apply(savepoint, self._callbacks)
 
     def _before_commit(self, connection: Connection, *_xid: object) -> None:
         # PostgreSQL answers the COMMIT of a failed transaction with a silent rollback.

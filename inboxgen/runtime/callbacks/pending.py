@@ -11,9 +11,11 @@ from sqlalchemy.orm import Session, SessionTransaction
 
 from ..definition import InboxDefinition
 from ..errors import AtomicityError
-from . import DELIVERY_KEY, PENDING_KEY
+from . import DELIVERY_KEY, FOLLOW_UPS_KEY, PENDING_KEY
 from .callback import Callback
 from .connections import ConnectionWatch
+from .follow_ups import note_follow_up
+from .savepoints import DeliveryCallbacks
 
 _JOINED = (
     "after_commit cannot see the COMMIT, because the session has joined its "
@@ -46,6 +48,8 @@ class PendingCallbacks:
     def follow(self, session: Session) -> None:
         """Track the transactions of the owner, or of a session in its savepoints."""
         session.info[PENDING_KEY] = self
+        if follow_ups := self._owner.info.get(FOLLOW_UPS_KEY):
+            session.info[FOLLOW_UPS_KEY] = follow_ups
         # These stay on the session: a listener cannot be removed while its event runs.
         event.listen(session, "after_transaction_create", self._after_create)
         event.listen(session, "after_commit", self._after_commit)
@@ -60,6 +64,7 @@ class PendingCallbacks:
         if not session.in_transaction():
             session.begin()
         self._callbacks.append(callback)
+        note_follow_up(session, "after_commit")
         for connection, *_ in _open_connections(self._owner).values():
             self._watch(connection)
 
@@ -101,6 +106,23 @@ class PendingCallbacks:
                 callback.run(self._owner)
         elif callbacks:  # the session joined a transaction after the registration
             self._log.error("dropped %s callback(s): %s", len(callbacks), _JOINED)
+
+
+def add_callback(inbox: InboxDefinition, session: Session, callback: Callback) -> None:
+    """Register a callback, without costly listeners if a guard can do their work."""
+    if (
+        # The guard of another runtime may not follow savepoints.
+        isinstance(session.info.get(DELIVERY_KEY), DeliveryCallbacks)
+        and session.in_transaction()
+        and session.is_active
+        # The guard sees only SQL, and begin_nested() sends none before its first use.
+        and not session.in_nested_transaction()
+        # Pending callbacks join the list last, and this one must not overtake them.
+        and PENDING_KEY not in session.info
+    ):
+        session.info[DELIVERY_KEY].append(callback)
+    else:
+        pending_callbacks(inbox, session).add(inbox, session, callback)
 
 
 def pending_callbacks(inbox: InboxDefinition, session: Session) -> PendingCallbacks:

@@ -7,6 +7,7 @@ from weakref import ref
 from sqlalchemy import Connection, Engine, Insert, Table, Update
 
 from ..callbacks import DELIVERY_KEY
+from ..callbacks.savepoints import DeliveryCallbacks
 from ..classifier import Verdict
 from ..databases import Database
 from ..definition import InboxDefinition
@@ -15,8 +16,6 @@ from . import AtomicityError
 
 if TYPE_CHECKING:
     from sqlalchemy.orm import Session
-
-    from ..callbacks.callback import Callback
 
 # The key of the Guard in Session.info and Connection.info. Each runtime has its own.
 # other_sessions.py finds every inbox's guards by it, and can set their `violation`.
@@ -81,8 +80,8 @@ class Guard:
         self.has_claimed = False
         # The server's id of the transaction, if the claim returned it.
         self.transaction_id: int | None = None
-        # What `after_commit` has registered. It is filled in by the commit.
-        self.callbacks: list[Callback] = []
+        # What `after_commit` has registered. It is complete after the commit.
+        self.callbacks = DeliveryCallbacks()
 
         dialect = connection.dialect
         self.driver = inbox.check_engine(dialect, self.dbapi_connection)

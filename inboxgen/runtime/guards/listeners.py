@@ -101,6 +101,8 @@ def _after_statement(
             guard.unfinished = guard.unfinished_at_savepoint[name]
         elif action != "release":
             guard.unfinished_at_savepoint[name] = guard.unfinished
+        if guard.callbacks:
+            guard.callbacks.savepoints.apply(savepoint, guard.callbacks)
 
 
 def _on_error(context: ExceptionContext) -> None:

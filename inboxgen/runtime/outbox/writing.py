@@ -7,6 +7,7 @@ from uuid import UUID
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.orm import Session
 
+from ..callbacks.follow_ups import note_follow_up
 from ..caller.zope_sessions import mark_changed_for_zope
 from ..decoding.json_text import write_json
 from .definition import MAX_KEY_LENGTH, Outbox, Route
@@ -49,6 +50,7 @@ def insert_row(session: Session, outbox: Outbox, row: Mapping[str, object]) -> N
     session.flush()
     mark_changed_for_zope(session)
     connection.execute(outbox.inserts[database], row)
+    note_follow_up(session, "publish")
 
 
 def _route_of(outbox: Outbox, message: object) -> Route:

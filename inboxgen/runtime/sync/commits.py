@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session
 
 from ..callbacks import PENDING_KEY
 from ..callbacks.callback import Callback
-from ..callbacks.pending import pending_callbacks
+from ..callbacks.pending import add_callback, pending_callbacks
 from ..definition import InboxDefinition
 from .flavor import IS_ASYNC
 from .sessions import (
@@ -29,7 +29,7 @@ def register_callback(
     """Implement `after_commit`."""
     current = current_session(session)
     callback = Callback(function, inbox.log, can_await=IS_ASYNC)
-    pending_callbacks(inbox, current).add(inbox, current, callback)
+    add_callback(inbox, current, callback)
 
 
 @contextmanager

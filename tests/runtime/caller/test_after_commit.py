@@ -163,6 +163,41 @@ def test_a_callback_can_commit_and_register_another_because_the_guard_is_closed(
     assert app.committed() == {"credit", "follow-up"}
 
 
+@on("sqlite")
+@pytest.mark.parametrize("end", [Session.flush, Session.close, lambda session: session.begin_nested().commit()])
+def test_a_registration_that_a_callback_does_not_commit_is_logged(app, mode, caplog, end):
+    def follow_up(session):
+        mode.send(session, "committed")
+        session.commit()
+        mode.send(session, "lost")
+        end(session)
+
+    def handle(session):
+        mode.after_commit(session, partial(follow_up, session))
+        mode.after_commit(session, lambda: mode.sent.append(session.scalar(sa.select(1))))
+
+    assert mode.deliver(handle)
+    assert mode.sent == ["committed", 1]
+    (message,) = caplog.messages
+    assert "follow_up called after_commit but did not commit" in message
+
+
+@on("sqlite")
+@pytest.mark.parametrize("savepoint", [core_savepoint, sql_savepoint])
+def test_a_rollback_drops_callbacks_from_before_and_inside_begin_nested(app, mode, savepoint):
+    def handle(session):
+        mode.send(session, "before")
+        with suppress(Rejected), savepoint(session):
+            mode.send(session, "undone")
+            with session.begin_nested():
+                mode.send(session, "released, then undone")
+            raise Rejected
+        mode.send(session, "after")
+
+    assert mode.deliver(handle)
+    assert mode.sent == ["before", "after"]
+
+
 @async_only
 def test_async_callbacks_are_awaited_in_turn(app, mode, caplog):
     async def send(name):
@@ -347,18 +382,22 @@ def test_a_failed_transaction_is_rejected(app, caller):
 
 
 @sync_only
-def test_only_a_session_with_callbacks_gets_listeners(app, mode):
+def test_a_session_gets_listeners_only_for_callbacks_that_no_guard_can_follow(app, mode):
     def listeners(session):
         return [item for item in session.dispatch.after_transaction_end if ".callbacks." in item.__module__]
 
     def handle(session):
         assert not listeners(session)
         mode.send(session, "first")
-        mode.send(session, "second")
+        assert len(listeners(session)) == (0 if isinstance(mode, Managed) else 1)
+        with session.begin_nested():
+            mode.send(session, "second")
+        mode.send(session, "third")
         assert len(listeners(session)) == 1
         assert not listeners(type(session)())
 
     assert mode.deliver(handle)
+    assert mode.sent == ["first", "second", "third"]
 
 
 def test_a_message_keeps_a_name_that_the_package_would_export():

@@ -1,7 +1,7 @@
 """A message is in the outbox if and only if the work that published it is committed."""
 
 import json
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 import pytest
 from sqlalchemy import create_engine
@@ -45,6 +45,31 @@ def test_a_batch_publishes_once_for_each_processed_message(open_shop, engine_url
     for _ in range(2):
         shop.package.consume_report_batch(shop.sessions, batch)
         assert shop.amounts() == [1, 2, 4]
+
+
+@pytest.mark.parametrize("in_service", [False, True])
+def test_a_message_that_a_callback_does_not_commit_is_logged(open_shop, caplog, in_service):
+    shop = open_shop("outbox")
+    enter = shop.package.service_session if in_service else nullcontext
+
+    def handle(session, _message):
+        def forgetful():
+            with enter(session) as current:
+                shop.publish(current, 1)
+
+        def careful():
+            with enter(session) as current:
+                shop.publish(current, 2)
+            session.commit()
+
+        shop.package.after_commit(session, forgetful)
+        shop.package.after_commit(session, careful)
+
+    shop.set_handler("credit", handle)
+    shop.package.consume_credit(shop.sessions, shop.new_key(), shop.paid(5))
+    assert shop.amounts() == [2]
+    (message,) = caplog.messages
+    assert "forgetful called publish but did not commit" in message
 
 
 def test_a_replayed_dead_letter_publishes_once(open_shop, monkeypatch, capsys):
