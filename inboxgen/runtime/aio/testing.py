@@ -2,17 +2,29 @@
 
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager, closing
-from typing import Any
+from functools import partial
+from typing import Any, cast
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 
 from ..databases import check_driver
 from ..definition import InboxDefinition
+from ..errors import AtomicityError
+from ..guards.read_only_savepoints import ReadOnlySavepoints
 from ..guards.savepoints import SavepointGuard, ensure_transaction
 from ..translated_errors import raise_hidden_violation
 from .application.rebound import Rebound
-from .sessions import Factory, as_current, sessions_for
-from .transactions import Transaction
+from .flavor import core_connection
+from .sessions import (
+    Factory,
+    as_current,
+    never_suppressing,
+    rebind,
+    sessions_for,
+    unscoped,
+)
+from .simulated_commits import simulating_commits
+from .transactions import TEST_SOURCES, Transaction
 
 
 async def savepoints_in(
@@ -38,6 +50,25 @@ async def savepoints_in(
     return _Savepoints(inbox, sessions, connection, test_session)
 
 
+@asynccontextmanager
+async def delivering_in(
+    inbox: InboxDefinition, connection: AsyncConnection
+) -> AsyncGenerator[None]:
+    """Simulate commits on `connection`, and send all deliveries to it."""
+    async with simulating_commits(inbox, connection):
+        read_only = ReadOnlySavepoints(core_connection(connection))
+        previous = TEST_SOURCES.get(inbox)
+        TEST_SOURCES[inbox] = partial(_Redirected, inbox, connection, read_only)
+        try:
+            yield
+        finally:
+            read_only.close()
+            if previous:
+                TEST_SOURCES[inbox] = previous
+            else:
+                del TEST_SOURCES[inbox]
+
+
 class _Savepoints(Rebound[AsyncSession]):
     """Replaces each of the inbox's transactions with a savepoint."""
 
@@ -61,7 +92,7 @@ class _Savepoints(Rebound[AsyncSession]):
         if self._test_session:
             await self._test_session.flush()
         await self._connection.run_sync(ensure_transaction)
-        async with self() as session, as_current(self.sessions, session):
+        async with self._new_session() as session, as_current(self.sessions, session):
             session.sync_session.join_transaction_mode = "create_savepoint"
             await session.begin()
             guard = await session.run_sync(SavepointGuard, inbox)
@@ -75,3 +106,45 @@ class _Savepoints(Rebound[AsyncSession]):
                     await session.rollback()
                     if self._test_session:
                         self._test_session.expire_all()
+
+    @asynccontextmanager
+    async def _new_session(self) -> AsyncGenerator[AsyncSession]:
+        provided = unscoped(self.sessions)()  # a session, or a context manager of one
+        # Check before entering: closing the test's session would discard its work.
+        is_session = isinstance(cast("object", provided), AsyncSession)
+        if is_session and provided.in_transaction():
+            raise AtomicityError(
+                "the session is already in a transaction. Pass a factory that returns "
+                "a new session, also in a test.",
+                misconfigured=True,
+            )
+        async with never_suppressing(provided) as session:
+            rebind(session, self._connection)
+            yield session
+
+
+class _Redirected(_Savepoints):
+    """The savepoints of a factory that the application has chosen."""
+
+    def __init__(
+        self,
+        inbox: InboxDefinition,
+        connection: AsyncConnection,
+        read_only: ReadOnlySavepoints,
+        sessions: Factory,
+    ) -> None:
+        super().__init__(inbox, sessions, connection, None)
+        self._read_only = read_only
+
+    @asynccontextmanager
+    async def transaction(
+        self, inbox: InboxDefinition
+    ) -> AsyncGenerator[Transaction[AsyncSession]]:
+        """Deliver in a savepoint that outlasts the sessions that have only read."""
+        enclosing = [*self._read_only.names]
+        try:
+            async with super().transaction(inbox) as begun:
+                yield begun
+            await self._connection.run_sync(self._read_only.set_again, enclosing)
+        finally:
+            self._read_only.names = enclosing

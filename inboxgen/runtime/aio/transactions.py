@@ -5,7 +5,7 @@ from collections.abc import AsyncGenerator, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from functools import lru_cache
 from logging import Logger
-from typing import Generic, TypeVar, cast
+from typing import Any, Generic, TypeVar, cast
 
 from sqlalchemy import Connection, Engine, RowMapping, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
@@ -42,12 +42,19 @@ class TransactionSource(ABC, Generic[_S]):
         """Begin a guarded transaction, and roll it back unless the caller commits."""
 
 
+# While `testing.simulate_commits` is active, what wraps each of an inbox's factories.
+# A context variable would not reach the thread of a test client.
+TEST_SOURCES: dict[InboxDefinition, Callable[[Any], TransactionSource[Any]]] = {}
+
+
 def transaction(
     inbox: InboxDefinition, sessions: Callable[[], _S]
 ) -> AbstractAsyncContextManager[Transaction[_S]]:
     """Begin a new, guarded transaction, and roll it back unless the caller commits."""
     if isinstance(sessions, TransactionSource):
         begin = cast("TransactionSource[_S]", sessions).transaction(inbox)
+    elif inbox in TEST_SOURCES:
+        begin = TEST_SOURCES[inbox](sessions).transaction(inbox)
     else:
         begin = new_transaction(inbox, sessions)
     return _in_context(inbox, begin) if inbox.context else begin
@@ -161,7 +168,8 @@ def _check_session(
             raise AtomicityError(
                 "the session or its connection is already in a transaction. Pass a "
                 "factory that returns a new session bound to an engine. In a test, "
-                "pass the result of this inbox's own `testing.sessions_in`.",
+                "pass the result of this inbox's own `testing.sessions_in`, or use its "
+                "`testing.simulate_commits` in the fixture.",
                 misconfigured=True,
             )
     if inbox.session_class and not isinstance(session, inbox.session_class()):

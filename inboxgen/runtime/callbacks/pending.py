@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session, SessionTransaction
 
 from ..definition import InboxDefinition
 from ..errors import AtomicityError
-from . import DELIVERY_KEY, FOLLOW_UPS_KEY, PENDING_KEY
+from . import DELIVERY_KEY, FOLLOW_UPS_KEY, PENDING_KEY, SIMULATED_OPTION
 from .callback import Callback
 from .connections import ConnectionWatch
 from .follow_ups import note_follow_up
@@ -19,8 +19,9 @@ from .savepoints import DeliveryCallbacks
 
 _JOINED = (
     "after_commit cannot see the COMMIT, because the session has joined its "
-    "connection's transaction. Use a session that begins the transaction itself, or "
-    "one from service_session()."
+    "connection's transaction. Use a session that begins the transaction itself, and "
+    "run services in its service_session(). In a test whose fixture rolls back, add "
+    "the inbox's `testing.simulate_commits(connection)` to that fixture."
 )
 _AUTOCOMMIT = (
     "after_commit has no COMMIT to wait for, because the engine is in AUTOCOMMIT mode. "
@@ -95,13 +96,16 @@ class PendingCallbacks:
         """Run what is left at the end of the owner's transaction."""
         # Reset first, because a callback can use the session for another transaction.
         callbacks, self._callbacks = self._callbacks, []
-        watches, self._watches = self._watches.values(), {}
-        for watch in watches:
+        watches, self._watches = self._watches, {}
+        for watch in watches.values():
             watch.close()
         if DELIVERY_KEY in self._owner.info:
             # The delivery runs them when it has verified the commit.
             self._owner.info[DELIVERY_KEY].extend(callbacks)
-        elif all(watch.has_sent_commit for watch in watches):
+        elif all(
+            watch.has_sent_commit or _simulates_commits(connection)
+            for connection, watch in watches.items()
+        ):
             for callback in callbacks:
                 callback.run(self._owner)
         elif callbacks:  # the session joined a transaction after the registration
@@ -134,6 +138,10 @@ def pending_callbacks(inbox: InboxDefinition, session: Session) -> PendingCallba
 def _require_visible_commit(inbox: InboxDefinition, session: Session) -> None:
     """Raise AtomicityError unless `session.commit()` is what stores its writes."""
     bind = inbox.bind_of(session)
+    if _simulates_commits(bind):
+        # The rollback after a callback would otherwise end the test's transaction.
+        session.join_transaction_mode = "create_savepoint"
+        return
     connections = _open_connections(session)
     if bind not in connections:
         if isinstance(bind, Connection) and bind.in_transaction():
@@ -147,6 +155,10 @@ def _require_visible_commit(inbox: InboxDefinition, session: Session) -> None:
     if not transaction.is_valid:
         raise AtomicityError(_NOT_ACTIVE)
     inbox.check_engine(connection.dialect, connection.connection.dbapi_connection)
+
+
+def _simulates_commits(bind: Engine | Connection) -> bool:
+    return bool(bind.get_execution_options().get(SIMULATED_OPTION))
 
 
 # The next two functions read private attributes. The public alternatives may connect,

@@ -3,18 +3,30 @@
 
 from collections.abc import Generator
 from contextlib import closing, contextmanager
-from typing import Any
+from functools import partial
+from typing import Any, cast
 
 from sqlalchemy import Connection
 from sqlalchemy.orm import Session, scoped_session
 
 from ..databases import check_driver
 from ..definition import InboxDefinition
+from ..errors import AtomicityError
+from ..guards.read_only_savepoints import ReadOnlySavepoints
 from ..guards.savepoints import SavepointGuard, ensure_transaction
 from ..translated_errors import raise_hidden_violation
 from .application.rebound import Rebound
-from .sessions import Factory, as_current, sessions_for
-from .transactions import Transaction
+from .flavor import core_connection
+from .sessions import (
+    Factory,
+    as_current,
+    never_suppressing,
+    rebind,
+    sessions_for,
+    unscoped,
+)
+from .simulated_commits import simulating_commits
+from .transactions import TEST_SOURCES, Transaction
 
 
 def savepoints_in(
@@ -40,6 +52,23 @@ def savepoints_in(
     return _Savepoints(inbox, sessions, connection, test_session)
 
 
+@contextmanager
+def delivering_in(inbox: InboxDefinition, connection: Connection) -> Generator[None]:
+    """Simulate commits on `connection`, and send all deliveries to it."""
+    with simulating_commits(inbox, connection):
+        read_only = ReadOnlySavepoints(core_connection(connection))
+        previous = TEST_SOURCES.get(inbox)
+        TEST_SOURCES[inbox] = partial(_Redirected, inbox, connection, read_only)
+        try:
+            yield
+        finally:
+            read_only.close()
+            if previous:
+                TEST_SOURCES[inbox] = previous
+            else:
+                del TEST_SOURCES[inbox]
+
+
 class _Savepoints(Rebound[Session]):
     """Replaces each of the inbox's transactions with a savepoint."""
 
@@ -61,7 +90,7 @@ class _Savepoints(Rebound[Session]):
         if self._test_session:
             self._test_session.flush()
         ensure_transaction(self._connection)
-        with self() as session, as_current(self.sessions, session):
+        with self._new_session() as session, as_current(self.sessions, session):
             session.join_transaction_mode = "create_savepoint"
             session.begin()
             guard = SavepointGuard(session, inbox)
@@ -75,3 +104,43 @@ class _Savepoints(Rebound[Session]):
                     session.rollback()
                     if self._test_session:
                         self._test_session.expire_all()
+
+    @contextmanager
+    def _new_session(self) -> Generator[Session]:
+        provided = unscoped(self.sessions)()  # a session, or a context manager of one
+        # Check before entering: closing the test's session would discard its work.
+        is_session = isinstance(cast("object", provided), Session)
+        if is_session and provided.in_transaction():
+            raise AtomicityError(
+                "the session is already in a transaction. Pass a factory that returns "
+                "a new session, also in a test.",
+                misconfigured=True,
+            )
+        with never_suppressing(provided) as session:
+            rebind(session, self._connection)
+            yield session
+
+
+class _Redirected(_Savepoints):
+    """The savepoints of a factory that the application has chosen."""
+
+    def __init__(
+        self,
+        inbox: InboxDefinition,
+        connection: Connection,
+        read_only: ReadOnlySavepoints,
+        sessions: Factory,
+    ) -> None:
+        super().__init__(inbox, sessions, connection, None)
+        self._read_only = read_only
+
+    @contextmanager
+    def transaction(self, inbox: InboxDefinition) -> Generator[Transaction[Session]]:
+        """Deliver in a savepoint that outlasts the sessions that have only read."""
+        enclosing = [*self._read_only.names]
+        try:
+            with super().transaction(inbox) as begun:
+                yield begun
+            self._read_only.set_again(self._connection, enclosing)
+        finally:
+            self._read_only.names = enclosing

@@ -63,6 +63,6 @@ def caller_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
         modules["messages"] = MessagesContext(inbox)
         modules["outbox"] = OutboxContext(inbox, inbox.outbox)
         modules["publisher"] = shared
-    for name in ("__init__", "consumers", "runtime"):
+    for name in ("__init__", "consumers", "runtime", "testing"):
         modules[name] = CallerContext(inbox, f"caller/{name}")
     return modules | maintenance_modules(inbox)
