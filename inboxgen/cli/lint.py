@@ -11,7 +11,7 @@ import click
 
 from inboxgen.cli.output import format_option, has_color, print_message, print_result
 from inboxgen.diagnostics import Diagnostic, DiagnosticError
-from inboxgen.diagnostics.report import Exit, Format, exit_code, printable, render
+from inboxgen.diagnostics.report import Exit, Format, exit_code, printable, render, severity
 
 if TYPE_CHECKING:
     from inboxgen.lint.targets import Linter, Spec
@@ -36,8 +36,8 @@ def lint(paths: tuple[Path, ...], patterns: tuple[str, ...], output_format: str)
     PATH is a spec, a Python file or a directory. Without PATH, check the handlers of every previously generated spec
     under the current directory. The comment `# inboxgen: ignore[CODE]` silences a diagnostic.
 
-    Exits with 0 if nothing is found, 1 if there are diagnostics, 2 if a spec or Python file is invalid, and 3 if a
-    lock file is.
+    Exits with 0 if there are no errors, 1 if there are, 2 if a spec or Python file is invalid, and 3 if a lock file
+    is. Warnings do not change the exit code.
     """
     from inboxgen.cli.recorded import recorded_specs
     from inboxgen.lint.targets import Linter
@@ -72,7 +72,8 @@ def lint(paths: tuple[Path, ...], patterns: tuple[str, ...], output_format: str)
         print_message("note: no handlers were found; use --handler to check other functions\n")
     elif not problems and output_format == Format.TEXT:
         print_result(f"no problems in {count} {'handler' if count == 1 else 'handlers'}\n")
-    return max(worst, Exit.USAGE if linter.errors else Exit.DONE, Exit.STALE if problems else Exit.DONE)
+    has_errors = any(severity(problem.code) != "warning" for problem in problems)
+    return max(worst, Exit.USAGE if linter.errors else Exit.DONE, Exit.STALE if has_errors else Exit.DONE)
 
 
 def _is_spec(path: Path) -> bool:

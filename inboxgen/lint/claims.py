@@ -1,4 +1,4 @@
-"""Check a `claim_*` call, and the code between it and its commit."""
+"""Check the code between a claim and its commit, and the response that follows."""
 
 from __future__ import annotations
 
@@ -6,51 +6,13 @@ import ast
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
-from inboxgen.lint import database, recovery, rules
+from inboxgen.lint import database, recovery, responses, rules
 from inboxgen.lint.database import Transaction
 from inboxgen.lint.flow import Flow, Step, reachable
+from inboxgen.lint.results import TEST_RESULT
 from inboxgen.lint.rules import Violation, at_call
 from inboxgen.lint.tracer import Tracer
 from inboxgen.lint.values import EXIT, Call, Caller, Class, Function, Manager, Scope, Site, ancestry
-
-_TEST_RESULT = "write `if claim_...(session, key):`, and put the work under it"
-
-
-def check_result(claim: Call, *, is_async: bool) -> Iterator[Violation]:
-    """Check that a claim is awaited if it must be, and that its result is used."""
-    enclosing = claim.scope.function or claim.scope.source.tree
-    parents = {child: parent for parent in ast.walk(enclosing) for child in ast.iter_child_nodes(parent)}
-    is_awaited = isinstance(parents[claim.node], ast.Await)
-    users = _users(parents[claim.node] if is_awaited else claim.node, parents)
-    is_only_tested = all(isinstance(user, ast.If | ast.UnaryOp | ast.Assert | ast.Compare) for user in users)
-    if is_async and not is_awaited and is_only_tested:
-        yield at_call("L111", claim, "is not awaited")
-    elif not users:
-        yield replace(at_call("L109", claim, "has a result that is never used"), fix=_TEST_RESULT)
-
-
-def _users(result: ast.AST, parents: dict[ast.AST, ast.AST]) -> list[ast.AST]:
-    """Return the nodes that use an expression's result, directly or through a local variable."""
-    match parent := parents[result]:
-        case ast.Expr():
-            return []
-        case ast.BoolOp():
-            return _users(parent, parents) or [parent]
-        case ast.Assign(targets=[ast.Name(id=name)]) | ast.AnnAssign(target=ast.Name(id=name)):
-            return _variable_users(name, parents)
-        case ast.NamedExpr():
-            return [*_users(parent, parents), *_variable_users(parent.target.id, parents)]
-    return [parent]
-
-
-def _variable_users(name: str, parents: dict[ast.AST, ast.AST]) -> list[ast.AST]:
-    users = []
-    for node, parent in parents.items():
-        if isinstance(node, ast.Name) and node.id == name and isinstance(node.ctx, ast.Load):
-            users.append(parents[parent] if isinstance(parent, ast.BoolOp) else parent)
-        elif isinstance(node, ast.Global | ast.Nonlocal) and name in node.names:
-            users.append(node)
-    return users
 
 
 def check_until_commit(
@@ -68,7 +30,30 @@ def check_until_commit(
         for catcher in paths.committing_catchers(call):
             yield Violation("L112", "a caught error reaches the commit without a rollback", catcher, call.context)
     if _Paths(claim, tracer, transaction, is_new=False).commits_untested_write():
-        yield replace(at_call("L109", claim, "is followed by a write before its result is tested"), fix=_TEST_RESULT)
+        yield replace(at_call("L109", claim, "is followed by a write before its result is tested"), fix=TEST_RESULT)
+
+
+def calls_before_commit(claim: Call, tracer: Tracer, transaction: Transaction) -> list[Call]:
+    """Return the calls that a new message makes between a claim and its commit."""
+    return _Paths(claim, tracer, transaction, is_new=True).calls_before_commit()
+
+
+def check_responses(
+    claim: Call, tracer: Tracer, transaction: Transaction, tables: Collection[str]
+) -> Iterator[Violation]:
+    """Check that a new message gets no error response if its marker is committed. `claim` may also open a block."""
+    errors = list(responses.returned_errors(tracer, _root(claim)))
+    may_delete_marker = any(rules.check_marker_writes(tracer.calls, transaction, tables))
+    if not errors or may_delete_marker:
+        return
+    # An error that a duplicate can reach may be meant for duplicates only, behind a test that is not understood.
+    for_duplicates = _Paths(claim, tracer, transaction, is_new=False).statements()
+    paths = _Paths(claim, tracer, transaction, is_new=True)
+    yield from (error for error in errors if error.site not in for_duplicates and paths.keeps_marker(error.site))
+
+
+def _root(call: Call) -> Scope:
+    return next((site.scope for site in call.context if isinstance(site, Caller)), call.scope)
 
 
 def _inner_context(call: Call, claim: Call) -> tuple[Site, ...]:
@@ -79,7 +64,7 @@ class _Paths:
     """The paths that follow a claim whose result is `is_new`."""
 
     def __init__(self, claim: Call, tracer: Tracer, transaction: Transaction, *, is_new: bool) -> None:
-        root = next((site.scope for site in claim.context if isinstance(site, Caller)), claim.scope)
+        root = _root(claim)
         self._claim = claim
         self._calls = tracer.calls
         self._transaction = transaction
@@ -123,6 +108,24 @@ class _Paths:
         pending = (step for step in steps - later if step.call and self._until_end(step) & self._commits)
         identities = {id(step.call) for step in pending}
         return [call for call in self._calls if id(call) in identities and call is not self._claim]
+
+    def statements(self) -> set[Site]:
+        """Return the statements that can run after the claim."""
+        steps = self._flow.reachable_with_errors(self._starts, lambda _: False)
+        return {step.statement for step in steps if step.statement}
+
+    def keeps_marker(self, statement: Site) -> bool:
+        """Return whether a statement follows the claim, and every path through it commits the marker."""
+        follow = self._flow.reachable_with_errors
+        pending = follow(self._starts, self._ends.__contains__)
+        # Rolling back a savepoint around the claim undoes the marker too.
+        rollbacks = {step for step in pending if step.call and step.call.method == "rollback"}
+        rollbacks |= (pending & self._ends) - self._commits
+        if any(step.statement == statement for step in follow(rollbacks, self._starts.__contains__)):
+            return False
+        if steps := [step for step in pending if step.statement == statement]:
+            return all(map(self._always_commits, steps)) and rollbacks.isdisjoint(self._until_end(*steps))
+        return any(step.statement == statement for step in follow(pending & self._commits, self._starts.__contains__))
 
     def commits_untested_write(self) -> bool:
         """Return whether a write is committed that comes before the first use of the claim's variable."""

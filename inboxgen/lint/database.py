@@ -163,7 +163,7 @@ def reaches_server(operation: str) -> bool:
 def is_write(call: Call, operation: str) -> bool:
     """Return whether an operation is known to change rows."""
     if _EXECUTE.fullmatch(operation) and call.inputs:
-        return bool(_CORE_WRITE.match(call.inputs[0].name) or _SQL_WRITE.search(_sql(call)))
+        return bool(_CORE_WRITE.match(call.inputs[0].name) or _SQL_WRITE.search(sql_of(call)))
     return bool(_ORM_WRITE.fullmatch(operation))
 
 
@@ -180,7 +180,7 @@ def changes_loaded_row(operation: str) -> bool:
 def ends_transaction(call: Call, operation: str) -> bool:
     """Return whether an operation commits, rolls back or closes the whole transaction."""
     if _EXECUTE.fullmatch(operation):
-        return bool(_SQL_END.search(_sql(call)))
+        return bool(_SQL_END.search(sql_of(call)))
     is_cursor = ".cursor()" in call.target.name and operation in ("close", EXIT)
     return not is_cursor and operation in _ENDS
 
@@ -191,7 +191,7 @@ def writes_marker(call: Call, operation: str, tables: Collection[str]) -> bool:
         return False
     if operation.startswith("query"):
         return _is_marker(call.target)
-    written = {name.rpartition(".")[2].strip('"`[]').lower() for name in _SQL_WRITE.findall(_sql(call))}
+    written = {name.rpartition(".")[2].strip('"`[]').lower() for name in _SQL_WRITE.findall(sql_of(call))}
     subjects = call.inputs[:1]
     if subjects and operation.endswith("_all"):
         subjects = subjects[0].inputs
@@ -208,7 +208,7 @@ def _is_marker(value: Value) -> bool:
     return True
 
 
-def _sql(call: Call) -> str:
+def sql_of(call: Call) -> str:
     """Return the SQL in a call's first argument, without comments and string literals."""
     if not call.inputs:
         return ""

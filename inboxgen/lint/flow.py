@@ -10,7 +10,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 
-from inboxgen.lint.recovery import call_raises
+from inboxgen.lint.recovery import call_raises, catchers
 from inboxgen.lint.sources import FunctionNode
 from inboxgen.lint.tracer import Tracer
 from inboxgen.lint.values import ASSIGN, EXIT, Call, Caller, Provider, Scope, Site, Value
@@ -24,6 +24,7 @@ class Step:
     call: Call | None = None
     reads: Value | None = None
     is_branch: bool = False
+    statement: Site | None = None  # The statement that starts here.
 
 
 @dataclass(frozen=True)
@@ -83,6 +84,15 @@ class Flow:
                 self._traced[call.scope, call.node, ""].append(call)
         self._body(scope, self.end)
 
+    def reachable_with_errors(self, starts: Iterable[Step], stops: Callable[[Step], bool]) -> set[Step]:
+        """Return the reachable steps, including the `except` clauses of each `try` statement that is entered."""
+        found: set[Step] = set()
+        while steps := reachable(starts, stops) - found:
+            found |= steps
+            statements = [step.statement for step in steps if step.statement]
+            starts = [self.after_error[clause] for statement in statements for clause in catchers(statement)]
+        return found
+
     def _body(self, scope: Scope, after: Step) -> Step:
         body = (scope.function or scope.source.tree).body
         if isinstance(body, ast.expr):
@@ -91,7 +101,8 @@ class Flow:
 
     def _block(self, statements: list[ast.stmt], scope: Scope, exits: _Exits) -> Step:
         for statement in reversed(statements):
-            exits = replace(exits, after=self._statement(statement, scope, exits))
+            start = Step([self._statement(statement, scope, exits)], statement=Site(statement, scope))
+            exits = replace(exits, after=start)
         return exits.after
 
     def _statement(self, node: ast.stmt, scope: Scope, exits: _Exits) -> Step:

@@ -68,6 +68,18 @@ _ADVICE = {
         "raise it again, call `session.rollback()` and have the message retried, "
         "or put `with session.begin_nested():` inside the block that catches it",
     ),
+    "W113": (
+        "the message counts as processed, so the sender's retry is skipped as a duplicate",
+        "raise an exception before the commit; outside a handler or block, you can call `session.rollback()` instead",
+    ),
+    "W114": (
+        "two different messages can read the same value at the same time, and one update then overwrites the other",
+        "read the row with `with_for_update`, or compute in SQL, as in `account.paid = Account.paid + amount`",
+    ),
+    "W115": (
+        "the coroutine never runs, so the transaction commits without the outgoing message",
+        "write `await publish(session, message)`",
+    ),
 }
 # These replace the fixes that name something that a standalone package lacks.
 _STANDALONE_FIXES = {
@@ -108,16 +120,16 @@ def at_call(code: str, call: Call, predicate: str) -> Violation:
     """Return a violation whose message is the name of the called function, followed by `predicate`."""
     function = call.node.func
     if isinstance(function, ast.Attribute) and function.attr == EXIT:
-        name = f"with {_name(function.value)}"
+        name = f"with {short_name(function.value)}"
     else:
-        name = _name(function)
+        name = short_name(function)
     return Violation(code, f"`{name}` {predicate}", call.site, call.context)
 
 
-def _name(node: ast.expr) -> str:
+def short_name(node: ast.expr) -> str:
     """Describe an expression without its arguments, which can be long or hold a password."""
     if isinstance(node, ast.Call):
-        return f"{_name(node.func)}()"
+        return f"{short_name(node.func)}()"
     name = ast.unparse(node)
     return node.attr if isinstance(node, ast.Attribute) and "(" in name else name
 

@@ -6,6 +6,7 @@ import ast
 import os
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 from functools import cached_property, reduce
@@ -13,11 +14,11 @@ from pathlib import Path
 from shlex import quote
 
 from inboxgen.diagnostics import Diagnostic, Location
-from inboxgen.lint import claims, rules
+from inboxgen.lint import claims, responses, results, rules, updates
 from inboxgen.lint.database import Transaction, scoped_registry
 from inboxgen.lint.sources import FunctionNode, Source, Sources, display_path, module_file, unreadable
 from inboxgen.lint.tracer import Tracer
-from inboxgen.lint.values import GENERATED, Call, Class, Function, Instance, Manager, Site, Value
+from inboxgen.lint.values import GENERATED, Call, Caller, Class, Function, Instance, Manager, Site, Value
 from inboxgen.model import Api, Batch, Consumer, Dialect, Effect, Inbox, OnUnknown
 from inboxgen.repository.project import project_folders
 
@@ -113,6 +114,21 @@ class Linter:
             if diagnostic := violation.diagnostic(standalone=standalone):
                 self._found.setdefault((diagnostic.location, diagnostic.code), diagnostic)
 
+    def _warn(self, site: Site, warnings: Iterator[rules.Violation]) -> None:
+        """Record warnings. Code that is too deeply nested for their rules must not change the exit code."""
+        with suppress(RecursionError):
+            self._report(site, warnings)
+
+    def _work_warnings(
+        self, calls: Sequence[Call], tracer: Tracer, transaction: Transaction, inboxes: Sequence[Inbox] = ()
+    ) -> Iterator[rules.Violation]:
+        """Check the `calls` in a transaction of one of the `inboxes`. The default is all."""
+        inboxes = inboxes or [spec.inbox for spec in self._specs]
+        if {inbox.api for inbox in inboxes if inbox.outbox} == {Api.ASYNC}:
+            yield from results.check_publish_is_awaited(tracer.calls)
+        dialects = {dialect for inbox in inboxes for dialect in inbox.dialects}
+        yield from updates.check_lost_updates(calls, tracer, transaction, dialects)
+
     def _check_handlers(self, source: Source) -> None:
         for spec in self._specs:
             if consumer := spec.handlers.get(source.path):
@@ -143,13 +159,19 @@ class Linter:
             session = Value()
             transaction = _transaction(tracer, inbox, session)
             tracer.sessions.append(session)
-            tracer.run(function, [session, Value()], {})
+            entry = Caller(function.node, function.scope)
+            tracer.run(function, [session, Value()], {}, entry)
             # A natural consumer has no marker to commit with. A staged one is already being made external.
             allowed = {Effect.NATURAL: "L101", Effect.EXTERNAL: "L105"}.get(consumer.effect)
             violations = self._violations(tracer.calls, transaction)
             self._report(_site(function), (violation for violation in violations if violation.code != allowed), [inbox])
             if consumer.effect is Effect.NATURAL:
                 self._report(_site(function), rules.check_natural(tracer.calls))
+            else:
+                self._warn(entry, responses.returned_errors(tracer, tracer.callees[entry]))
+            # With `ignore_older`, the inbox locks the entity's version before the handler runs.
+            unlocked = [] if consumer.ignore_older else tracer.calls
+            self._warn(entry, self._work_warnings(unlocked, tracer, transaction, [inbox]))
 
     def _check_function(self, tracer: Tracer, function: Function) -> None:
         """Check a function that no spec describes, inferring its kind from its parameters."""
@@ -165,6 +187,7 @@ class Linter:
             return  # It owns its transaction, so the rules for claims apply.
         transaction = Transaction(tuple(sessions.values()), includes_scoped=True, includes_opened=not sessions)
         self._report(_site(function), self._violations(tracer.calls, transaction))
+        self._warn(_site(function), self._work_warnings(tracer.calls, tracer, transaction))
 
     def _check_external(self, tracer: Tracer, function: Function, *, retries: bool) -> None:
         claim = Value()
@@ -180,14 +203,15 @@ class Linter:
     def _check_blocks(self, source: Source) -> None:
         tracer = self._tracer(source)
         tracer.execute(source.tree.body, tracer.module_scope(source))
-        self._check_traced_blocks(tracer.calls)
+        self._check_traced_blocks(tracer)
         for node, owner in _functions(source.tree):
             if any(isinstance(child, ast.With | ast.AsyncWith) for child in ast.walk(node)):
                 tracer = self._tracer(source)
                 tracer.run(_function(tracer, source, node, owner), [], {"*": Value()})
-                self._check_traced_blocks(tracer.calls)
+                self._check_traced_blocks(tracer)
 
-    def _check_traced_blocks(self, calls: list[Call]) -> None:
+    def _check_traced_blocks(self, tracer: Tracer) -> None:
+        calls = tracer.calls
         dialects = {dialect for spec in self._specs if spec.inbox.caller_transaction for dialect in spec.inbox.dialects}
         survives_errors = bool(dialects) and dialects <= {Dialect.MYSQL, Dialect.MARIADB, Dialect.SQLITE}
         for opening in calls:
@@ -203,6 +227,8 @@ class Linter:
             transaction = replace(_caller_transaction(opening), survives_errors=survives_errors)
             self._report(block, self._violations(inside, transaction))
             self._report(block, rules.check_tests_is_new(inside, transaction, block))
+            self._warn(block, self._work_warnings(inside, tracer, transaction))
+            self._warn(block, claims.check_responses(opening, tracer, transaction, self._tables))
 
     def _check_claims(self, source: Source) -> None:
         tracer = self._tracer(source)
@@ -223,9 +249,12 @@ class Linter:
         for call in tracer.calls:
             if inboxes := self._claimed_inboxes(call):
                 is_async = all(inbox.api is Api.ASYNC for inbox in inboxes)
-                self._report(call.site, claims.check_result(call, is_async=is_async), inboxes)
-                violations = claims.check_until_commit(call, tracer, _caller_transaction(call), self._tables)
-                self._report(call.site, violations, inboxes)
+                self._report(call.site, results.check_claim(call, is_async=is_async), inboxes)
+                transaction = _caller_transaction(call)
+                self._report(call.site, claims.check_until_commit(call, tracer, transaction, self._tables), inboxes)
+                inside = claims.calls_before_commit(call, tracer, transaction)
+                self._warn(call.site, self._work_warnings(inside, tracer, transaction, inboxes))
+                self._warn(call.site, claims.check_responses(call, tracer, transaction, self._tables))
 
 
 def _caller_transaction(call: Call) -> Transaction:

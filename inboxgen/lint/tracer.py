@@ -66,7 +66,7 @@ class Tracer:
         self._sources = sources
         self._roots = roots
         self._packages = packages
-        self._modules: dict[Source, Scope] = {}
+        self.modules: dict[Source, Scope] = {}
         self._context: tuple[Site, ...] = ()
         self._running: list[ast.AST] = []
         self._visits: Counter[tuple[ast.AST, ast.AST]] = Counter()
@@ -76,7 +76,7 @@ class Tracer:
 
     def module_scope(self, source: Source) -> Scope:
         """Return a module's globals, which are evaluated on first use."""
-        return self._modules.setdefault(source, Scope(source))
+        return self.modules.setdefault(source, Scope(source))
 
     def lookup(self, name: str, scope: Scope) -> Value | None:
         """Return the value of a variable, or None if it is built in or undefined."""
@@ -166,7 +166,7 @@ class Tracer:
             found = self._member(owner, name, None)
         return found or owner.then(name)
 
-    def _lineage(self, owner: Class) -> Iterator[Class]:
+    def lineage(self, owner: Class) -> Iterator[Class]:
         """Yield a class, and then its bases in the application."""
         classes = [owner]
         for current in classes:
@@ -178,7 +178,7 @@ class Tracer:
 
     def _late_factory(self, instance: Instance, name: str) -> Value | None:
         """Return the session factory or engine that a method such as `connect` assigns when the application starts."""
-        for current in self._lineage(instance.of_class):
+        for current in self.lineage(instance.of_class):
             for method in assigning_methods(current.node, name):
                 # The method's other assignments must not affect the instance.
                 copy = replace(instance, attributes=dict(instance.attributes), inputs=list(instance.inputs))
@@ -191,7 +191,7 @@ class Tracer:
         return None
 
     def _member(self, owner: Class, name: str, instance: Instance | None) -> Value | None:
-        for current in self._lineage(owner):
+        for current in self.lineage(owner):
             statement = dict(definitions(current.node.body)).get(name)
             if isinstance(statement, FunctionNode):
                 decorators = {ast.unparse(node).rpartition(".")[2] for node in statement.decorator_list}

@@ -50,12 +50,12 @@ class Project:
             (path.relative_to(self.root).as_posix(), number, code)
             for path in self.root.rglob("*.py")
             for number, line in enumerate(path.read_text(encoding="utf-8").split("\n"), 1)
-            for code in re.findall(r"# (L\d+)", line)
+            for code in re.findall(r"# ([LW]\d+)", line)
         ]
         status, out, err = self.run("lint", *arguments, "--format", "json")
         assert err == ""
         assert sorted((entry["path"], entry["line"], entry["code"]) for entry in json.loads(out)) == sorted(expected)
-        assert status == (1 if expected else 0)
+        assert status == (1 if any(code.startswith("L") for _, _, code in expected) else 0)
 
 
 @pytest.fixture

@@ -48,8 +48,9 @@ ERRORS_INTRODUCTION = """\
 # Error reference
 
 `inboxgen explain CODE` prints the same text. `E` codes are errors in the spec, `R` codes are rejected changes or
-repository states, and `S` codes are stale files. `L` codes come from `lint`. `verify` reports problems (`V`), warnings
-(`W`) and unknown results (`U`). For errors at run time, see the [Python API](api.md#exceptions)."""
+repository states, and `S` codes are stale files. `lint` reports errors (`L`) and warnings (`W1xx`). `verify` reports
+problems (`V`), warnings (`W7xx`) and unknown results (`U`).
+For errors at run time, see the [Python API](api.md#exceptions)."""
 
 # The package has its own name because tests import other packages named orders_inbox into the same process.
 PACKAGE = "manual_inbox"

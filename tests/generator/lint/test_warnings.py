@@ -1,0 +1,202 @@
+"""Warnings about error responses, lost updates and a `publish` without `await`."""
+
+import pytest
+
+from inboxgen.diagnostics.explain import explain
+from tests.generator.lint.conftest import HANDLER
+from tests.product.docs.pages import blocks
+
+INBOX = "consumers: [credit]\n"
+CALLER = INBOX + "transaction: caller\n"
+OUTBOX = "messages: {Shipped: {order_id: int}}\noutbox: {broker: own, publishes: {Shipped: {to: shipments}}}\n"
+ASYNC = OUTBOX + "api: async\n"
+INCREMENT = "def handle(session, message):\n    account = session.get(Account, 1)\n    account.paid += 1"
+
+
+def check(project, code, settings=INBOX, dialect="postgresql"):
+    project.write("orders.yaml", f"inbox: orders\ndialects: [{dialect}]\n{settings}")
+    project.write("orders_inbox/__init__.py", "")
+    project.write("shop/routes.py" if CALLER in settings else HANDLER, code)
+    project.assert_marked_lines_are_reported("orders.yaml")
+
+
+@pytest.mark.parametrize(("code", "settings"), [("W113", CALLER), ("W114", INBOX), ("W115", INBOX + ASYNC)])
+def test_the_explain_page_shows_a_violation_and_its_fix(project, code, settings):
+    wrong, right = blocks(explain(code))
+    assert f"# {code}" in wrong.text
+    for text in (wrong.text, right.text, wrong.text.replace(f"# {code}", f"# inboxgen: ignore[{code}]")):
+        check(project, text, settings)
+
+
+@pytest.mark.parametrize(("form", "label"), [("text", "warning[W114]"), ("json", '"warning"'), ("github", "::warning")])
+def test_warnings_do_not_change_the_exit_code(project, form, label):
+    for rest, expected in (("", 0), ("\n    session.commit()", 1)):
+        project.write("shop/tasks.py", INCREMENT.replace("handle", "on_paid") + rest)
+        status, out, _ = project.run("lint", "shop", "--handler", "on_*", "--format", form)
+        assert status == expected
+        assert label in out
+
+
+def test_error_responses_of_a_handler(project):
+    code = """
+        from http import HTTPStatus
+        from fastapi import responses, status
+        from flask import jsonify, make_response
+
+        def price():
+            return "EUR", 500
+
+        def handle(session, message):
+            currency, amount = price()
+            match message.kind:
+                case 1:
+                    return jsonify(), HTTPStatus.NOT_FOUND  # W113
+                case 2:
+                    return make_response("", 500)  # W113
+                case 3:
+                    return responses.JSONResponse({}, status_code=status.HTTP_409_CONFLICT)  # W113
+                case 4:
+                    response = jsonify()
+                    response.status_code = 503  # W113
+                    return response
+            return jsonify(amount=amount), 200
+    """
+    check(project, code)
+
+
+def test_error_responses_that_keep_the_marker(project):
+    code = """
+        from orders_inbox import claim_credit, deduplicate_credit
+
+        def process(session):
+            if missing():
+                return "", 500  # W113
+            return "", 200
+
+        def through_a_function(session, key):
+            response = "", 200
+            with deduplicate_credit(session, key) as is_new:
+                if is_new:
+                    response = process(session)
+            session.commit()
+            return response
+
+        def after_the_commit(session, key):
+            if not signed():
+                return "", 400
+            if not claim_credit(session, key):
+                return "", 409
+            session.commit()
+            try:
+                work()
+            except LookupError:
+                return "", 500  # W113
+
+        def through_a_parameter(session, key, response: Response):
+            with session.begin():
+                if claim_credit(session, key):
+                    if missing():
+                        response.status_code = 503  # W113
+    """
+    check(project, code, CALLER)
+
+
+def test_error_responses_that_allow_a_retry(project):
+    code = """
+        from orders_inbox import claim_credit, deduplicate_credit
+
+        def without_a_commit(session, key):
+            if claim_credit(session, key):
+                if missing():
+                    return "", 503
+            session.commit()
+
+        def rolled_back(session, key):
+            with session.begin():
+                savepoint = session.begin_nested()
+                if claim_credit(session, key):
+                    if missing():
+                        session.rollback()
+                        return "", 503
+                    if early():
+                        savepoint.rollback()
+                        return "", 503
+
+        def raised(session, key):
+            try:
+                with session.begin(), deduplicate_credit(session, key) as is_new:
+                    if is_new is False:
+                        return "", 409
+                    work()
+            except LookupError:
+                return "", 503
+    """
+    check(project, code, CALLER)
+
+
+def test_updates_from_unlocked_reads(project):
+    code = """
+        from sqlalchemy import select
+
+        class Account: ...
+        class Versioned:
+            __mapper_args__ = {"version_id_col": version}
+        class Order(Versioned): ...
+
+        def handle(session, message):
+            account = session.query(Account).filter_by(id=1).first()
+            if account is None:
+                account = Account()
+            account.paid = (account.paid or 0) + 1  # W114
+            account.paid = Account.paid + 1
+            account.entries += [message]
+            for item in session.scalars(select(Item)):
+                item.stock -= 1  # W114
+            Account.query.get(1).paid += 1  # W114
+            session.get(Account, 1, with_for_update=False).paid += 1  # W114
+            session.get(Order, 1).paid += 1
+            session.scalar(unknown_statement).paid += 1
+            message.count += 1
+    """
+    check(project, code)
+
+
+@pytest.mark.parametrize(
+    "protection",
+    [
+        "session.get(Customer, 1, with_for_update=True)",
+        "session.scalar(select(Account).with_for_update())",
+        "session.execute(text('SELECT pg_advisory_xact_lock(1)'))",
+        "session.execute(update(Account).values(seen=True))",
+    ],
+)
+def test_a_lock_protects_an_update(project, protection):
+    check(project, INCREMENT.replace("\n", f"\n    {protection}\n", 1))
+
+
+def test_the_database_can_protect_an_update(project):
+    check(project, INCREMENT, dialect="sqlite")
+    code = "engine = create_engine(url, isolation_level='REPEATABLE READ')\n" + INCREMENT
+    check(project, code)
+    check(project, code + "  # W114", dialect="mysql")
+
+
+def test_the_work_of_async_blocks_and_claims(project):
+    code = """
+        from orders_inbox import claim_credit, deduplicate_credit, publish
+
+        async def block(session, key):
+            async with deduplicate_credit(session, key) as is_new:
+                if is_new:
+                    (await session.get(Account, 1)).paid += 1  # W114
+                    unused = publish(session, message)  # W115
+                    later = publish(session, message)
+                    await later
+
+        async def claim(session, key):
+            if await claim_credit(session, key):
+                (await session.get(Account, 1)).paid += 1  # W114
+                publish(session, message)  # W115
+            await session.commit()
+    """
+    check(project, code, CALLER + ASYNC)
