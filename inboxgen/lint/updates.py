@@ -16,6 +16,7 @@ from inboxgen.model import Dialect
 _RESULT = r"(get|first|one)(_or_404|_or_none)?|get_one|scalars?|scalar_one(_or_none)?|all"
 _ROWS = re.compile(rf"(\w+\(\)\.)*({_RESULT})\(\)")
 _MODEL_QUERY = re.compile(rf".*\.query\.{_ROWS.pattern}")  # Flask-SQLAlchemy's `Model.query`.
+_CONSTRUCTOR = re.compile(r"\b[A-Z]\w*\(\)$")
 _LOCK_NAME = re.compile(r"for_update|(?<![A-Za-z])(lock(s|ed)?|LOCK|mutex)(?![A-Za-z])|Lock")
 _LOCK_SQL = re.compile(r"FOR (NO KEY )?UPDATE|UPDLOCK|LOCK TABLE|advisory_\w*lock|GET_LOCK|getapplock", re.IGNORECASE)
 _UPDATE = re.compile(r"\bupdate\b|_update\(\)", re.IGNORECASE)
@@ -66,7 +67,7 @@ def _loaded_row(value: Value, transaction: Transaction) -> Value | None:
     """Return the result of the query that a row came from, if all of that query is visible."""
     if value.name == "?":
         # It may be a loop's variable, or a row that is created if it is missing.
-        value = next((origin for origin in value.inputs if not isinstance(origin, Instance)), value)
+        value = next((origin for origin in value.inputs if not _is_new_object(origin)), value)
     operation = transaction.operation(value) or ""
     if _MODEL_QUERY.fullmatch(value.name):
         return value
@@ -75,6 +76,10 @@ def _loaded_row(value: Value, transaction: Transaction) -> Value | None:
     if operation.startswith(("get", "query")):
         return value
     return value if any(origin.name.endswith(".select()") for origin in ancestry(value)) else None
+
+
+def _is_new_object(value: Value) -> bool:
+    return isinstance(value, Instance) or bool(_CONSTRUCTOR.search(value.name))
 
 
 def _may_lock(call: Call, transaction: Transaction) -> bool:

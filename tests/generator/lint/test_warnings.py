@@ -150,6 +150,8 @@ def test_updates_from_unlocked_reads(project):
             account.paid = (account.paid or 0) + 1  # W114
             account.paid = Account.paid + 1
             account.entries += [message]
+            (session.get(Wallet, 1) if message.is_known else Wallet()).paid += 1  # W114
+            (Wallet() if message.is_first else session.get(Wallet, 1)).paid += 1  # W114
             for item in session.scalars(select(Item)):
                 item.stock -= 1  # W114
             Account.query.get(1).paid += 1  # W114
