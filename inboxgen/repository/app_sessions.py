@@ -9,13 +9,13 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
+from inboxgen.repository.flask_applications import FlaskProject
 from inboxgen.repository.syntax import parse_or_empty
 
 # In order of preference: each one wraps the next.
 _SYNC_FACTORIES = ("scoped_session", "sessionmaker", "create_engine")
 _ASYNC_FACTORIES = ("async_scoped_session", "async_sessionmaker", "create_async_engine")
-_FLASK_FACTORIES = ("Flask", "create_app")
-_CANDIDATE = re.compile("|".join((*_SYNC_FACTORIES, *_ASYNC_FACTORIES, *_FLASK_FACTORIES, "SQLAlchemy")))
+_CANDIDATE = re.compile("|".join((*_SYNC_FACTORIES, *_ASYNC_FACTORIES, "SQLAlchemy")))
 
 
 class DetectedApp(NamedTuple):
@@ -35,14 +35,16 @@ def detect_app(sources: Mapping[Path, str], names: Mapping[Path, str], *, is_asy
         if _CANDIDATE.search(text) and path.stem.isidentifier():
             for variable, function in _assigned_calls(text):
                 found[function].append(f"{names[path]}:{variable}")
-    detected = _choose(found, sources, is_async=is_async)
+    if found["SQLAlchemy"] and not is_async:
+        modules = {names[path]: text for path, text in sources.items() if path.stem.isidentifier()}
+        detected = _flask_settings(found["SQLAlchemy"], modules)
+    else:
+        detected = _choose(found, sources, is_async=is_async)
     unnamed = tuple(value for value in detected.settings.values() if ".py:" in value)
     return DetectedApp({}, unnamed) if unnamed else detected
 
 
 def _choose(found: Mapping[str, list[str]], sources: Mapping[Path, str], *, is_async: bool) -> DetectedApp:
-    if found["SQLAlchemy"] and not is_async:
-        return _flask_settings(found["SQLAlchemy"], [name for factory in _FLASK_FACTORIES for name in found[factory]])
     factories = _ASYNC_FACTORIES if is_async else _SYNC_FACTORIES
     factory = next((name for name in factories if found[name]), "")
     if len(found[factory]) != 1:
@@ -67,10 +69,13 @@ def _assigned_calls(text: str) -> Iterator[tuple[str, str]]:
                     yield variable, function
 
 
-def _flask_settings(extensions: list[str], applications: list[str]) -> DetectedApp:
+def _flask_settings(extensions: list[str], modules: Mapping[str, str]) -> DetectedApp:
+    if len(extensions) > 1:
+        return DetectedApp({}, tuple(sorted(extensions)))
+    project = FlaskProject(modules, extensions[0])
+    applications = project.applications()
     # Modules for background jobs often create an application of their own.
     entry_points = [name for name in applications if "." not in name] or applications
-    if len(extensions) != 1 or len(entry_points) != 1:
-        candidates = [name for names in (extensions, entry_points) if len(names) > 1 for name in sorted(names)]
-        return DetectedApp({}, tuple(candidates))
+    if len(entry_points) != 1:
+        return DetectedApp({}, tuple(sorted(entry_points or project.candidates())))
     return DetectedApp({"sessions": f"{extensions[0]}.session", "flask": entry_points[0]})

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from inboxgen.model.inbox import App
+from inboxgen.runtime.application.factory_call import literal_arguments
 from inboxgen.spec.messages import check_import_path
 from inboxgen.spec.report import Report
 from inboxgen.spec.shape import Spec
@@ -14,7 +15,9 @@ def app(spec: Spec, report: Report) -> App | None:
         return None
     paths = {name: path for name, path in spec.app if path}
     for name, path in paths.items():
-        check_import_path(report, ("app", name), path)
+        check_import_path(report, ("app", name), path.partition("(")[0])
+    if "(" in paths.get("flask", ""):
+        _check_factory_call(report, paths["flask"])
     if paths.pop("metadata", None) and not paths:
         return None
     settings = App(**paths)
@@ -31,3 +34,12 @@ def app(spec: Spec, report: Report) -> App | None:
 def app_metadata(spec: Spec) -> str:
     """Return the path of the application's metadata, or "" if the inbox has its own."""
     return (spec.app.metadata or "") if spec.app else ""
+
+
+def _check_factory_call(report: Report, call: str) -> None:
+    try:
+        literal_arguments(call)
+    except ValueError:
+        what = f"`{call}` is not a call whose arguments are Python literals"
+        fix = "write it like `shop:create_app('production', debug=False)`, or name a function without arguments"
+        report.value(("app", "flask"), "E209", what, fix=fix)

@@ -70,6 +70,12 @@ FIELD_TYPE = Format(
 )
 _DOTTED_NAME = r"[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)*"
 # The groups distinguish this pattern from PARSER's, because a format is looked up by its pattern.
+FLASK_APP = Format(
+    rf"^({_DOTTED_NAME}):({_DOTTED_NAME})(\(.*\))?$",
+    "E209",
+    "a valid import path",
+    "write MODULE:NAME, as in `wsgi:app`, `shop:create_app` or `shop:create_app('production')`",
+)
 APP_OBJECT = Format(
     f"^({_DOTTED_NAME}):({_DOTTED_NAME})$",
     "E209",
@@ -125,6 +131,7 @@ FORMATS = {
         KEY_TYPE,
         FIELD_TYPE,
         APP_OBJECT,
+        FLASK_APP,
         PARSER,
         DURATION,
         LIFETIME,

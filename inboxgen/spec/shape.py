@@ -66,6 +66,7 @@ Text = Annotated[str, Field(min_length=1)]
 Duration = Annotated[str, Field(pattern=formats.DURATION.pattern)]
 Size = Annotated[str, Field(pattern=formats.SIZE.pattern)]
 AppObject = Annotated[str, Field(pattern=formats.APP_OBJECT.pattern)]
+FlaskApp = Annotated[str, Field(pattern=formats.FLASK_APP.pattern)]
 PathText = Annotated[str, Field(pattern=formats.PATH.pattern)]
 KeyTypeText = Annotated[str, Field(pattern=formats.KEY_TYPE.pattern)]
 FieldName = Annotated[str, Field(pattern=formats.NAME.pattern)]
@@ -415,9 +416,10 @@ class App(Section):
     """The class of the session that handlers receive, such as `sqlmodel:Session`."""
     context: AppObject | None = None
     """A function that returns a context manager to enter around each delivery, for example to set the tenant."""
-    flask: AppObject | None = None
-    """Your Flask application. Each delivery gets a new application context: of the current application if there is
-    one, as in a test, and otherwise of this one."""
+    flask: FlaskApp | None = None
+    """Your Flask application or its factory, which may have literal arguments: `shop:create_app('production')`.
+    Each delivery gets a new application context: of the current application if there is one, as in a test, and
+    otherwise of this one."""
     metadata: AppObject | None = None
     """The `MetaData` on which to declare the inbox's tables, such as `shop.db:Base.metadata`, so that `create_all()`
     and your fixtures see them. It works with every `runtime` and `transaction`, and enables nothing else."""

@@ -1,28 +1,68 @@
 """Provides the application context for `app.flask`."""
 
+from collections.abc import Callable
+from threading import RLock
+
 from flask import Flask, current_app, has_app_context
 from flask.ctx import AppContext
 
 from ..errors import AtomicityError
+from .factory_call import literal_arguments
 from .imports import import_setting
 
 
 class FlaskApplication:
-    """The Flask application at a MODULE:NAME path."""
+    """The Flask application or factory at MODULE:NAME or MODULE:NAME(ARGUMENTS)."""
 
-    def __init__(self, path: str) -> None:
-        self._path = path
+    def __init__(self, setting: str) -> None:
+        self._setting = setting
+        self._created: Flask | None = None
+        self._is_creating = False
+        self._lock = RLock()
 
     def __call__(self) -> AppContext:
         """Return a new application context, which has its own `db.session`."""
         if has_app_context():  # a test's application has another database
             return current_app.app_context()
-        application = import_setting("app.flask", self._path)
-        if not isinstance(application, Flask):
-            raise AtomicityError(
-                f"app.flask {self._path} must be a Flask application, got "
-                f"{type(application).__name__}. Name the object that your factory "
-                "returns.",
-                misconfigured=True,
+        path, _, call = self._setting.partition("(")
+        named = import_setting("app.flask", path)
+        if isinstance(named, Flask):
+            if call:
+                raise self._error("is not a factory. Remove the parentheses.")
+            return named.app_context()
+        if not callable(named):
+            found = type(named).__name__
+            raise self._error(f"must be a Flask application or a factory, got {found}.")
+        with self._lock:  # each application would have a connection pool of its own
+            if self._created is None:
+                self._created = self._create(named)
+            return self._created.app_context()
+
+    def _create(self, factory: Callable[..., object]) -> Flask:
+        if self._is_creating:
+            raise self._error(
+                "uses the inbox while it creates the application. In the factory, "
+                "put that call inside `with app.app_context():`."
             )
-        return application.app_context()
+        args, kwargs = literal_arguments(self._setting)
+        self._is_creating = True
+        try:
+            application = factory(*args, **kwargs)
+        except AtomicityError:
+            raise
+        except Exception as error:  # the factory is the application's code
+            raise self._error(
+                f"raised {type(error).__name__}: {error}. Check the factory's "
+                "settings. To pass arguments, write MODULE:NAME('production')."
+            ) from error
+        finally:
+            self._is_creating = False
+        if not isinstance(application, Flask):
+            found = type(application).__name__
+            raise self._error(f"must return a Flask application, got {found}.")
+        return application
+
+    def _error(self, problem: str) -> AtomicityError:
+        return AtomicityError(
+            f"app.flask {self._setting} {problem}", misconfigured=True
+        )

@@ -5,6 +5,8 @@ import pytest
 from inboxgen.spec import load
 from tests.generator.layouts.applications import ENV, NEVER_IMPORTED, SPEC, repository
 
+FACTORY = "def create_app(config=None):\n    app = Flask(__name__)\n    db.init_app(app)\n    return app\n"
+APPLICATION = "app = Flask(__name__)\n"
 ASYNC_SUBPROJECT = {
     "api/pyproject.toml": "project.dependencies = ['AsyncPG>=0.29']\ntool.pytest.ini_options.testpaths = ['checks']\n",
     "api/checks/conftest.py": "",
@@ -56,7 +58,7 @@ def test_another_inbox_is_not_mistaken_for_the_application(tmp_path):
     [
         ("from sqlmodel import *\nengine = create_engine(URL)", ["shop:engine", "sqlmodel:Session"]),
         ("engine = create_engine(URL)\nLocal = orm.sessionmaker(engine)", ["shop:Local"]),
-        ("db = SQLAlchemy()", ["shop:db.session", "wsgi:app"]),
+        (f"db = SQLAlchemy()\n{FACTORY}", ["shop:db.session", "wsgi:app"]),
         ("main = sessionmaker(one)\nreplica = sessionmaker(two)", None),
         ("Unbound = sessionmaker()", None),
     ],
@@ -71,7 +73,7 @@ def test_sessions_are_detected_unless_ambiguous(tmp_path, source, expected):
 @pytest.mark.parametrize(
     ("source", "candidates"),
     [
-        ("db = SQLAlchemy()", "admin:app, wsgi:app"),
+        (f"db = SQLAlchemy()\n{FACTORY}", "admin:app, wsgi:app"),
         ("main = sessionmaker(one)\nreplica = sessionmaker(two)", "shop:main, shop:replica"),
     ],
 )
@@ -80,6 +82,32 @@ def test_several_candidates_for_app_are_listed(tmp_path, source, candidates):
     files |= dict.fromkeys(["wsgi.py", "admin.py"], "app = create_app()")
     answer = repository(tmp_path, files).inboxgen("init", "billing.yaml")
     assert f"found several candidates for `app` ({candidates})" in answer.output
+
+
+@pytest.mark.parametrize(
+    ("files", "expected"),
+    [
+        ({"shop/web.py": FACTORY}, "shop.web:create_app"),
+        ({"shop/web.py": FACTORY.replace("=None", "")}, None),
+        ({"shop/web.py": FACTORY, "wsgi.py": "from shop.web import create_app as build\napp = build(1)"}, "wsgi:app"),
+        ({"shop/web.py": f"from .data import db as store\n{APPLICATION}store.init_app(app)"}, "shop.web:app"),
+        ({"shop/web.py": APPLICATION, "shop/data.py": "from .web import app\ndb = SQLAlchemy(app)"}, "shop.web:app"),
+        (
+            {
+                "shop/web.py": "from . import plugins\n" + FACTORY.replace("db.", "plugins."),
+                "shop/plugins.py": "def init_app(app):\n    db.init_app(app)",
+            },
+            "shop.web:create_app",
+        ),
+        ({}, None),
+    ],
+    ids=["factory", "required argument", "factory's result", "alias", "constructor", "helper", "none"],
+)
+def test_only_a_flask_application_that_initializes_the_database_is_detected(tmp_path, files, expected):
+    project = {"requirements.txt": "", "shop/__init__.py": "", "shop/data.py": "db = SQLAlchemy()"}
+    unrelated = {"preview.py": APPLICATION, "status.py": FACTORY.replace("db.", "cors.") + "app = create_app()"}
+    app = init(repository(tmp_path, project | unrelated | files)).app
+    assert (app and app.flask) == expected
 
 
 SESSIONS = "from sqlalchemy.orm import sessionmaker\nLocal = sessionmaker(engine)\n"

@@ -7,7 +7,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from sqlalchemy.orm import sessionmaker
 
+from inboxgen.runtime.application.flask_context import FlaskApplication
+from inboxgen.runtime.errors import AtomicityError
 from inboxgen.runtime.worker.logs import configure_logging
+from tests.generator.layouts.applications import repository
 from tests.runtime.applications import flask_shop
 from tests.runtime.applications.conftest import module, on_postgresql, publish
 from tests.runtime.applications.flask_shop import Post, db
@@ -164,7 +167,43 @@ def test_a_test_application_replaces_the_named_one(shop, tmp_path):
     assert shop.committed() == ([], 0)
 
 
-def test_a_factory_is_not_an_application():
-    package = generated(NAMED_APPLICATION.replace("flask_shop:app", "flask_shop:create_app"))
-    with pytest.raises(package.AtomicityError, match="create_app must be a Flask application, got function"):
-        module(package, "wiring").check_wiring()
+@on_postgresql
+def test_a_factory_is_called_once_for_all_threads(shop):
+    calls = []
+
+    def create_app(name, *, debug):
+        calls.append((name, debug))
+        return flask_shop.app
+
+    shop.monkeypatch.setattr(flask_shop, "create_app", create_app)
+    shop.package = generated(NAMED_APPLICATION.replace(":app", ":create_app('a.in.b', debug=False)"))
+    shop.handle(publish)
+    with ThreadPoolExecutor(2) as pool:
+        assert list(pool.map(lambda title: shop.deliver(title=title), "ab")) == ["PROCESSED"] * 2
+    assert shop.committed() == (["a", "b"], 2)
+    assert calls == [("a.in.b", False)]
+
+
+@pytest.mark.parametrize(
+    ("name", "problem"),
+    [
+        ("create_app", "raised TypeError: .*'url'.*To pass arguments"),
+        ("SPEC", "must be a Flask application or a factory, got str"),
+        ("SPEC.strip", "must return a Flask application, got str"),
+        ("app()", "Remove the parentheses"),
+        ("recursive", "uses the inbox while it creates the application"),
+    ],
+)
+def test_an_unusable_factory_is_reported(monkeypatch, name, problem):
+    application = FlaskApplication(f"{flask_shop.__name__}:{name}")
+    monkeypatch.setattr(flask_shop, "recursive", application, raising=False)
+    for _ in range(2):
+        with pytest.raises(AtomicityError, match=problem):
+            application()
+
+
+@pytest.mark.parametrize("call", ["(name)", "(1)(2)", "(**{})", "(,)", "({[]})", "() or f()"])
+def test_a_factory_takes_only_literals(tmp_path, call):
+    answer = repository(tmp_path, {}).new(NAMED_APPLICATION.replace(":app", f":create_app{call}"))
+    assert answer.code == 2
+    assert "whose arguments are Python literals" in answer.output
