@@ -10,6 +10,9 @@ from inboxgen.model import Api, Inbox
 
 BROKERS = ("rabbitmq", "kafka", "sqs", "azure-service-bus", "nats", "redis", "celery", "dramatiq", "webhook", "none")
 
+# Where publishing works with an older version than consuming does.
+_RELAY_REQUIRES = {"celery": "celery>=5.3.6"}
+
 
 class Client(NamedTuple):
     """A library that receives messages from a broker.
@@ -293,5 +296,5 @@ def relay_client(inbox: Inbox) -> Client | None:
     """Return the client whose library the relay uses, or None without an outbox or with `broker: own`."""
     for client in CLIENTS:
         if inbox.outbox and (client.broker, client.api) == (inbox.outbox.broker, inbox.api):
-            return client
+            return client._replace(requires=_RELAY_REQUIRES.get(client.name, client.requires))
     return None

@@ -38,11 +38,13 @@ def dependency_steps(inbox: Inbox, plan: Plan) -> list[str]:
             changes.append(f"make sure that SQLAlchemy is {version} or later")
     client = client_of(inbox)
     created = {step.path for step in plan.changes if step.action is Action.CREATE}
+    checked_library = ""
     if declared and client and client.requires and f"{inbox.package}/transport.py" in created:
+        checked_library = client.name
         changes += _changes(client.requires, declared)
     publishes_with = relay_client(inbox)
     has_new_publisher = any(step.path == f"{inbox.package}/publisher.py" for step in plan.changes)
-    if declared and publishes_with and has_new_publisher:
+    if declared and publishes_with and has_new_publisher and publishes_with.name != checked_library:
         changes += _changes(publishes_with.requires, declared)
     return [f"in your dependencies, {' and '.join(dict.fromkeys(changes))}"] if changes else []
 

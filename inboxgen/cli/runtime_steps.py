@@ -65,11 +65,13 @@ def install_instructions() -> list[str]:
         ]
     # Installing the folder itself would record its path, which exists only on this machine.
     source = quote(str(RUNTIME))
-    wheel = f"./{WHEEL_FOLDER}/{RUNTIME_PACKAGE}-{version}-py3-none-any.whl"
+    path = f"{WHEEL_FOLDER}/{RUNTIME_PACKAGE}-{version}-py3-none-any.whl"
+    wheel = f"./{path}"
     return [
         f"with pip: pip wheel --no-deps --wheel-dir {WHEEL_FOLDER} {source} && pip install {wheel}",
         f"with uv:  uv build --wheel --no-create-gitignore --out-dir {WHEEL_FOLDER} {source} && uv add {wheel} {pin}",
-        f"Commit the wheel. With pip, also add this line to requirements.txt: {wheel}",
+        # pip-compile makes a plain path absolute, but keeps a `file:` URL relative.
+        f"Commit the wheel. With pip, also add this line to requirements.txt: file:{path}",
     ]
 
 

@@ -13,6 +13,7 @@ from inboxgen.cli.create_all_steps import create_all_steps
 from inboxgen.cli.dependency_steps import dependency_steps
 from inboxgen.cli.outbox_steps import outbox_steps
 from inboxgen.cli.runtime_steps import runtime_steps
+from inboxgen.cli.template_steps import template_steps
 from inboxgen.diagnostics.report import paint, printable, text, up_to_date
 from inboxgen.model import FileKind, Inbox
 from inboxgen.repository.core_changes import count_files, split_core
@@ -83,6 +84,7 @@ def next_steps(inbox: Inbox, plan: Plan) -> str:
             f"in {cycle}: move this import into the function that uses it. "
             f"It is circular, because {inbox.module} imports {inbox.app_metadata}"
         )
+    steps += template_steps(plan)
     if plan.revision or plan.before is None:
         steps.append(_migration_step(inbox, plan))
     steps += _purge_script_steps(plan)
@@ -99,6 +101,7 @@ def next_steps(inbox: Inbox, plan: Plan) -> str:
         steps += [f"fill in {files}", begin(inbox, functions)]
     steps += outbox_steps(inbox, plan)
     steps += _test_steps(inbox, plan, handlers)
+    steps += _lint_steps(inbox, plan, handlers)
     steps += _exclusion_steps(inbox, plan)
     numbered = "".join(f"  {number}. {step}\n" for number, step in enumerate(steps, 1))
     return f"Next:\n{numbered}" if steps else ""
@@ -138,6 +141,17 @@ def _test_steps(inbox: Inbox, plan: Plan, handlers: list[str]) -> list[str]:
     fixtures = [f"{PurePosixPath(path).stem}_message" for path in handlers]
     names = ", ".join(fixtures) if len(fixtures) <= MAX_LISTED_HANDLERS else "CONSUMER_message"
     return [f"{step}\n     It needs a fixture in conftest.py that returns a message for each handler: {names}"]
+
+
+def _lint_steps(inbox: Inbox, plan: Plan, handlers: list[str]) -> list[str]:
+    """Recommend `lint` for a new inbox or new handlers."""
+    if plan.before and not handlers:
+        return []
+    command = f"inboxgen lint {quote(plan.spec)}"
+    purpose = "to find mistakes that lose or repeat work"
+    if inbox.caller_transaction:
+        return [f"run `{command} PATH` {purpose}, where PATH has the code that uses the inbox"]
+    return [f"run `{command}` {purpose}"]
 
 
 def _exclusion_steps(inbox: Inbox, plan: Plan) -> list[str]:

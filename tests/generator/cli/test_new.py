@@ -34,6 +34,7 @@ def test_new_lists_written_files_and_next_steps(project: Path, inboxgen: Run) ->
         "with ORDERS_INBOX_TEST_URL set to the URL of a migrated database\n"
         "     It needs a fixture in conftest.py that returns a message for each handler: "
         "credit_message, email_message\n"
+        "  5. run `inboxgen lint orders.yaml` to find mistakes that lose or repeat work\n"
     )
 
 

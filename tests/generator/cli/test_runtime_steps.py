@@ -83,7 +83,9 @@ def test_git_url_has_the_commit_and_no_credentials(page_for, url, printed):
     ids=["index", "local Git", "archive"],
 )
 def test_other_origins_build_a_wheel(page_for, origin):
-    assert "&& uv add ./vendor/inboxgen_runtime-" in page_for(origin)
+    page = page_for(origin)
+    assert "&& uv add ./vendor/inboxgen_runtime-" in page
+    assert "requirements.txt: file:vendor/inboxgen_runtime-" in page
 
 
 def test_adding_the_runtime_names_its_newer_sqlalchemy(steps_for):

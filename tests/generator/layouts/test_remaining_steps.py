@@ -1,6 +1,7 @@
 """`new` prints the edits that the application still needs, and they work."""
 
 import re
+import shlex
 import subprocess
 
 import pytest
@@ -118,3 +119,17 @@ INCLUDE = "from orders_inbox.models import include_in_create_all\ninclude_in_cre
 def test_create_all_without_the_inbox_gets_a_step(tmp_path, files, expected):
     output = repository(tmp_path, files).generate(spec=f"{SPEC}migrations: none\ntransaction: caller\n")
     assert re.findall(r"(\S+) builds a database .* include_in_create_all.*orders_inbox.models", output) == expected
+
+
+def test_functions_of_the_revision_template_can_be_copied_and_accepted(tmp_path):
+    added = "def check_data(connection):\n    pass\n"
+    template = "<%!\ndef helper(): pass\n%>\ndef upgrade(): pass\ndef upgrade_${name}(): pass\n" + added
+    tree = repository(tmp_path, {"db/env.py": ENV, "db/script.py.mako": template})
+    output = tree.generate(spec=SPEC)
+    assert "db/script.py.mako adds (check_data) " in output
+    (revision,) = tmp_path.glob("db/versions/*.py")
+    revision.write_text(revision.read_text(encoding="utf-8") + added, encoding="utf-8")
+    (command,) = re.findall("Then run: inboxgen (.*)", output)
+    accepted = tree.inboxgen(*shlex.split(command))
+    assert accepted.code == 0, accepted.output
+    assert "script.py.mako" not in accepted.output

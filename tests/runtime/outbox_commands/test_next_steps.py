@@ -48,3 +48,8 @@ outbox:
     assert "sends tasks.bill, tasks.memo: deploy the Celery workers first, then every relay" in " ".join(
         changed.split()
     )
+
+
+def test_the_relay_accepts_an_older_celery_than_a_worker(tmp_path):
+    tree = repository(tmp_path, {"requirements.txt": "celery==5.5.3\n"})
+    assert "in your dependencies" not in tree.generate(spec=f"{SPEC}{OUTBOX}  broker: celery\n")

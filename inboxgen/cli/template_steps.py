@@ -1,0 +1,38 @@
+"""Report the functions of the project's revision template that a generated revision lacks."""
+
+from __future__ import annotations
+
+import re
+from shlex import quote
+
+from inboxgen.model import FileKind
+from inboxgen.repository.plan import Plan
+from inboxgen.repository.revisions.config import TEMPLATE
+from inboxgen.repository.tree import read_file
+
+# The template is not rendered, because that would run the user's code.
+_FUNCTION = re.compile(r"^(?:async )?def (\w+)\(", re.MULTILINE)
+# Mako's comments and Python blocks, which do not appear in a revision.
+_NOT_OUTPUT = re.compile(r"<%doc>.*?</%doc>|<%[!\s].*?%>", re.DOTALL)
+
+
+def template_steps(plan: Plan) -> list[str]:
+    """Describe what to copy into the revisions that this run writes."""
+    if plan.environment is None:
+        return []
+    repository = plan.repository
+    template = f"{plan.environment.script_folder}/{TEMPLATE}"
+    output = _NOT_OUTPUT.sub("", read_file(repository.locate(template)).text or "")
+    functions = [name for name in dict.fromkeys(_FUNCTION.findall(output)) if name not in ("upgrade", "downgrade")]
+    immutable = {entry.path for entry in plan.after.entries if entry.kind == FileKind.IMMUTABLE}
+    revisions = [
+        repository.shown(step.path) for step in plan.changes if step.path in immutable and step.path.endswith(".py")
+    ]
+    if not (functions and revisions):
+        return []
+    accept = " ".join(f"--accept {quote(path)}" for path in revisions)
+    return [
+        f"copy the functions that {repository.shown(template)} adds ({', '.join(functions)}) "
+        f"and their imports into {' and '.join(revisions)}\n"
+        f"     Then run: inboxgen new {quote(plan.spec)} {accept}"
+    ]
