@@ -8,15 +8,16 @@ def literal_arguments(setting: str) -> tuple[list[object], dict[str, object]]:
 
     Raises ValueError unless all of them are literals.
     """
+    if "(" not in setting:
+        return [], {}
     try:
-        match ast.parse(setting.partition(":")[2], mode="eval").body:
-            case ast.Name() | ast.Attribute():
-                return [], {}
-            case ast.Call(function, args, keywords):
-                named = {k.arg: ast.literal_eval(k.value) for k in keywords if k.arg}
-                is_one_call = "(" not in ast.unparse(function)
-                if is_one_call and len(named) == len(keywords):
-                    return [ast.literal_eval(value) for value in args], named
+        call = ast.parse(setting.partition(":")[2], mode="eval").body
+        if not isinstance(call, ast.Call) or "(" in ast.unparse(call.func):
+            raise ValueError(f"{setting} is not a single call")
+        positional = [ast.literal_eval(value) for value in call.args]
+        named = {kw.arg: ast.literal_eval(kw.value) for kw in call.keywords if kw.arg}
     except (SyntaxError, TypeError) as error:
-        raise ValueError(f"invalid arguments in {setting}") from error
-    raise ValueError(f"invalid arguments in {setting}")
+        raise ValueError(f"{setting} has invalid arguments") from error
+    if len(named) != len(call.keywords):
+        raise ValueError(f"{setting} repeats or unpacks keyword arguments")
+    return positional, named
