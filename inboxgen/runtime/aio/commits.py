@@ -6,20 +6,12 @@ from typing import Any, cast
 
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ..callbacks import PENDING_KEY
 from ..callbacks.callback import Callback
-from ..callbacks.pending import add_callback, pending_callbacks
+from ..callbacks.pending import add_callback
 from ..definition import InboxDefinition
 from .flavor import IS_ASYNC
-from .sessions import (
-    AnySession,
-    Factory,
-    as_current,
-    as_scoped,
-    current_session,
-    rebind,
-    unscoped,
-)
+from .services import ServiceSessions
+from .sessions import AnySession, Factory, as_scoped, current_session, unscoped
 
 
 def register_callback(
@@ -43,16 +35,12 @@ async def open_service_session(
     connection = await outer.connection(bind_arguments=dict(inbox.bind))
     await connection.run_sync(inbox.require_transaction)
     await outer.flush()
-    rebind(inner, connection)
-    inner.sync_session.join_transaction_mode = "create_savepoint"
-    pending_callbacks(inbox, outer.sync_session).follow(inner.sync_session)
+    sessions = ServiceSessions(inbox, outer, connection)
     try:
-        async with inner, as_current(factory, inner):
+        async with sessions.open(inner, as_scoped(factory)):
             yield inner
-            await inner.commit()  # keep what the service left uncommitted
         await outer.flush()  # expiring would discard changes to its objects
     finally:
-        inner.info.pop(PENDING_KEY, None)
         outer.expire_all()  # the service may have changed the rows that it has loaded
 
 

@@ -7,20 +7,12 @@ from typing import Any, cast
 
 from sqlalchemy.orm import Session
 
-from ..callbacks import PENDING_KEY
 from ..callbacks.callback import Callback
-from ..callbacks.pending import add_callback, pending_callbacks
+from ..callbacks.pending import add_callback
 from ..definition import InboxDefinition
 from .flavor import IS_ASYNC
-from .sessions import (
-    AnySession,
-    Factory,
-    as_current,
-    as_scoped,
-    current_session,
-    rebind,
-    unscoped,
-)
+from .services import ServiceSessions
+from .sessions import AnySession, Factory, as_scoped, current_session, unscoped
 
 
 def register_callback(
@@ -44,16 +36,12 @@ def open_service_session(
     connection = outer.connection(bind_arguments=dict(inbox.bind))
     inbox.require_transaction(connection)
     outer.flush()
-    rebind(inner, connection)
-    inner.join_transaction_mode = "create_savepoint"
-    pending_callbacks(inbox, outer).follow(inner)
+    sessions = ServiceSessions(inbox, outer, connection)
     try:
-        with inner, as_current(factory, inner):
+        with sessions.open(inner, as_scoped(factory)):
             yield inner
-            inner.commit()  # keep what the service left uncommitted
         outer.flush()  # expiring would discard changes to its objects
     finally:
-        inner.info.pop(PENDING_KEY, None)
         outer.expire_all()  # the service may have changed the rows that it has loaded
 
 

@@ -60,3 +60,52 @@ def test_the_recipe_works_in_a_tests_transaction(shop):
         assert [shop.deliver(sessions) for _ in range(2)] == ["PROCESSED", "DUPLICATE"]
         assert Post.query.one().title == "hello"
     assert shop.committed() == ([], 0)
+
+
+def publish_in_new_context(title):
+    with flask_shop.app.app_context():
+        publish_post({"title": title})
+
+
+def test_a_nested_context_stays_in_the_transaction(shop):
+    def handle(session, message):
+        with shop.package.service_session(session, db.session):
+            db.session.add(Post(title="a"))
+            db.session.flush()
+            with flask_shop.app.app_context():
+                db.session.add(Post(title="discarded by the teardown"))
+                db.session.flush()
+            publish_in_new_context(message["title"])
+        assert db.session() is session
+
+    shop.handle(handle)
+    with pytest.raises(LookupError):
+        shop.deliver(title="rejected")
+    assert shop.committed() == ([], 0)
+    assert shop.deliver() == "PROCESSED"
+    assert shop.committed() == (["a", "hello"], 1)
+
+
+def undo_a_nested_commit(_inner):
+    publish_in_new_context("lost")
+    db.session.remove()
+
+
+def undo_an_enclosing_write(inner):
+    with flask_shop.app.app_context():
+        Post.query.count()
+        inner.add(Post(title="lost"))
+        inner.flush()
+
+
+@pytest.mark.parametrize("service", [undo_a_nested_commit, undo_an_enclosing_write])
+def test_undoing_the_work_of_another_context_raises(shop, service):
+    def handle(session, message):
+        with shop.package.service_session(session, db.session) as inner:
+            Post.query.count()
+            service(inner)
+
+    shop.handle(handle)
+    with pytest.raises(shop.package.AtomicityError, match="also undid the work"):
+        shop.deliver()
+    assert shop.committed() == ([], 0)

@@ -1,0 +1,1 @@
+"""Keeps the sessions of a service inside the transaction of its caller."""

@@ -1,0 +1,99 @@
+# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
+"""The sessions that a service uses inside `service_session`."""
+
+from collections.abc import Generator
+from contextlib import contextmanager, nullcontext
+
+from sqlalchemy import URL, Connection
+from sqlalchemy.exc import UnboundExecutionError
+from sqlalchemy.orm import Session
+
+from ..callbacks import PENDING_KEY
+from ..callbacks.pending import pending_callbacks
+from ..definition import InboxDefinition
+from ..errors import AtomicityError
+from ..services.savepoints import SharedSavepoints
+from ..services.scopes import redirect
+from .sessions import rebind
+
+_OTHER_DATABASE = (
+    "inside service_session, the scoped session changed to another database URL, whose "
+    "commits could not be undone. Use that database outside the `with` statement."
+)
+
+
+class ServiceSessions:
+    """Sessions whose transactions are savepoints on the connection of `outer`."""
+
+    def __init__(
+        self, inbox: InboxDefinition, outer: Session, connection: Connection
+    ) -> None:
+        self._inbox = inbox
+        self._outer = outer
+        self._connection = connection
+        self._sessions: list[Session] = []
+        self._savepoints = SharedSavepoints()
+        self._factory_url: URL | None = None
+
+    @contextmanager
+    def open(self, first: Session, scoped: object) -> Generator[None]:
+        """Join `first`, and the later sessions of `scoped` unless that is None."""
+        if scoped:
+            self._factory_url = self._url_of(first)
+        self._join(first)
+        try:
+            with first, self._redirected(scoped) if scoped else nullcontext():
+                yield
+                self._commit()
+        finally:
+            for session in self._sessions:
+                session.info.pop(PENDING_KEY, None)
+
+    def _join(self, session: Session) -> None:
+        """Move a new session into the transaction."""
+        rebind(session, self._connection)
+        session.join_transaction_mode = "create_savepoint"
+        pending = pending_callbacks(self._inbox, self._outer)
+        pending.follow(session)
+        self._savepoints.follow(session)
+        self._sessions.append(session)
+
+    def _adopt(self, session: Session) -> None:
+        """Join a session to which the scoped session is about to refer."""
+        if session in self._sessions or session.in_transaction():
+            return  # The application is restoring one with `registry.set`.
+        same_database = (self._factory_url, self._connection.engine.url)
+        if self._url_of(session) not in same_database:
+            raise AtomicityError(_OTHER_DATABASE)
+        self._join(session)
+
+    def _commit(self) -> None:
+        """Keep what the service left uncommitted."""
+        self._savepoints.require_nothing_undone()
+        for session in self._innermost_first():
+            if session.in_transaction():
+                # Once it is closed, its objects cannot load their attributes again.
+                session.expire_on_commit = False
+                session.commit()
+
+    @contextmanager
+    def _redirected(self, scoped: object) -> Generator[None]:
+        """Join the sessions that `scoped` creates, and close them afterwards."""
+        try:
+            with redirect(scoped, self._sessions[0], self._adopt):
+                yield
+        finally:
+            if len(self._sessions) > 1:
+                # This includes the first, whose savepoint may be inside another's.
+                for session in self._innermost_first():
+                    session.close()
+
+    def _innermost_first(self) -> list[Session]:
+        depth = self._savepoints.depth
+        return sorted(self._sessions, key=lambda session: -depth(session))
+
+    def _url_of(self, session: Session) -> URL | None:
+        try:
+            return self._inbox.bind_of(session).engine.url
+        except (UnboundExecutionError, AtomicityError):  # no bind for the inbox
+            return None
