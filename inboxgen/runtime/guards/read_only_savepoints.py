@@ -51,14 +51,15 @@ class ReadOnlySavepoints:
 
     def _executed(self, statement: str, context: Any, **_: object) -> None:
         clause = getattr(context, "invoked_statement", None)
+        name: str = getattr(clause, "ident", "")
         self._candidates = []
         if isinstance(clause, SavepointClause):
             # A fixture's own savepoint must stay, so that it undoes the whole test.
-            self._candidates = [*self.names, clause.ident]
+            self._candidates = [*self.names, name]
             self.names = []
         elif isinstance(clause, ReleaseSavepointClause | RollbackToSavepointClause):
             # An unknown savepoint is older than all of these, so it ends them too.
-            index = self.names.index(clause.ident) if clause.ident in self.names else 0
+            index = self.names.index(name) if name in self.names else 0
             del self.names[index:]
         elif not (getattr(clause, "is_select", False) or _SELECT.match(statement)):
             self.names.clear()
