@@ -11,6 +11,7 @@ from typing import TypeVar
 
 from sqlalchemy import exc
 
+from .databases import COMMENTS
 from .databases.savepoints import is_savepoint_rollback
 from .faults import DatabaseErrors, Fault, raised_through
 
@@ -161,7 +162,7 @@ def _statement_start(
     schema = _TENANT_SCHEMA if per_tenant else ""
     table = "|".join(map(re.escape, tables))
     return re.compile(
-        f"(?:{'|'.join(before)}) {schema}(?:{table}) (?:{'|'.join(after)})"
+        f"{COMMENTS}(?:{'|'.join(before)}) {schema}(?:{table}) (?:{'|'.join(after)})"
     )
 
 

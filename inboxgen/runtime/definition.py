@@ -183,6 +183,8 @@ class InboxDefinition:
         self.lookup_takes_locks = any(item.lookup_takes_locks for item in databases)
         # The deployment errors that have been logged since the last commit.
         self.logged_errors: set[str] = set()
+        # The consumers whose commit in another session has been logged.
+        self.warned_consumers: set[str] = set()
         self.drivers: dict[str, Driver] = {}  # by `dialect.driver`
         self.backends: dict[str, Backend] = {}  # by `dialect.name`
         self.claims: dict[Database, sa.Insert] = {}

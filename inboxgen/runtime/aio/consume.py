@@ -181,7 +181,9 @@ class Marking(Generic[_S, _R]):
             await connection.run_sync(guard.database.set_savepoint)
         forbid_restart()
         author = (self.consumer, self.key)
-        others = OtherSessions(self.inbox, guard.session, author, is_async=IS_ASYNC)
+        others = OtherSessions(
+            self.inbox, guard.session, author, is_async=IS_ASYNC, consumer=self.consumer
+        )
         with others:
             result = await handler(session, message)
         if others.have_uncommitted_writes():

@@ -28,7 +28,7 @@ from .guard import (
     Guard,
     active_guard,
 )
-from .other_sessions import is_nested_in, note_statement
+from .other_sessions import is_nested_in, note_commit, note_statement
 
 # Drivers raise these for a parameter that they cannot convert.
 _PARAMETER_ERRORS = (ArithmeticError, TypeError, ValueError)
@@ -131,6 +131,7 @@ def _before_commit(connection: Connection) -> None:
         return
     guard = active_guard(connection)
     if guard is None:
+        note_commit(connection)
         return
     try:
         # The session stays active while its listeners run, so they cannot commit.
@@ -171,5 +172,6 @@ event.listen(Engine, "before_cursor_execute", _before_statement, retval=True)
 event.listen(Engine, "after_cursor_execute", _after_statement)
 event.listen(Engine, "handle_error", _on_error)
 event.listen(Engine, "commit", _before_commit)
+event.listen(Engine, "commit_twophase", note_commit)
 event.listen(Session, "after_commit", _after_commit)
 event.listen(Session, "after_begin", _after_begin)

@@ -2,7 +2,7 @@
 
 The marker would commit without them, so the message would be lost. Only writes by the
 handler's own thread or task count. A session that the handler has committed, rolled
-back or closed has none left.
+back or closed has none left. A commit is only logged, because it can be deliberate.
 
 If the writes wait in an enclosing delivery, that one fails too. It would otherwise
 commit them without their marker, and the redelivery would repeat them.
@@ -22,6 +22,7 @@ from sqlalchemy.orm.attributes import instance_state
 
 from ..databases import cached_by_sql
 from ..definition import InboxDefinition
+from .call_stack import is_in_called_inbox
 
 UNCOMMITTED_WRITES = (
     "the handler left uncommitted writes in another session or connection, which do "
@@ -31,6 +32,12 @@ UNCOMMITTED_WRITES = (
 NESTED_WRITES = (
     "the handler of a nested delivery wrote through the outer delivery's session, "
     "which does not commit with its marker. Write through each handler's own `session`."
+)
+_COMMITTED_WRITES = (
+    "the handler committed writes in another session or connection. They do not roll "
+    "back with the marker, so a retry repeats them. Unless that is intended, write "
+    "through the handler's `session` or service_session(session). `inboxgen lint` can "
+    "help to find the code. This is logged once for each consumer."
 )
 
 _COMMENT_OR_QUOTED = re.compile(r"""--[^\n]*|/\*.*?\*/|'[^']*'|"[^"]*["]""", re.DOTALL)
@@ -61,7 +68,8 @@ class OtherSessions:
     """A context manager that watches every session except the delivery's own.
 
     An async handler owns only its task. A sync handler owns its whole thread, including
-    any event loop that it starts.
+    any event loop that it starts. `consumer` is empty if no marker commits with the
+    effect, which may then be committed in any session.
     """
 
     def __init__(
@@ -70,16 +78,19 @@ class OtherSessions:
         own: Session | None,
         *messages: object,
         is_async: bool,
+        consumer: str = "",
     ) -> None:
         self.inbox = inbox
         self.own = own
+        self.consumer = consumer
         # The consumer and key of each message that the handler is processing.
         self.messages: set[object] = set(messages)
         self.is_async = is_async
         self.place = _current_place()
         self.earlier_changes: dict[Session, _Changes] = {}
         self.begun_by_handler: list[Session] = []
-        self.written: set[Transaction] = set()
+        # The transactions with writes, and whether to warn when each one commits.
+        self.written: dict[Transaction, bool] = {}
         self.flushed: set[SessionTransaction] = set()
         # A query can autoflush changes that were made before the handler ran.
         self.flush_of_earlier_changes: SessionTransaction | None = None
@@ -133,6 +144,17 @@ class OtherSessions:
         """Undo the transactions that the handler began. A retry would repeat them."""
         for session in self.begun_by_handler:
             session.rollback()
+
+    def may_warn(self) -> bool:
+        """Return whether a commit in another session still needs a warning."""
+        return bool(self.consumer) and self.consumer not in self.inbox.warned_consumers
+
+    def warn_of_commit(self) -> None:
+        """Log the consumer's first commit in another session."""
+        if self.may_warn():
+            self.inbox.warned_consumers.add(self.consumer)
+            consumer = self.inbox.name_in_spec(self.consumer)
+            self.inbox.log.warning("%s: %s", consumer, _COMMITTED_WRITES)
 
     def _enclosing_guards_with_writes(self) -> list[Any]:
         """Return the guards, of any inbox, whose transactions have those writes."""
@@ -222,8 +244,22 @@ def note_statement(connection: Connection, sql: str) -> None:
         or (flush and flush.is_active)
     ):
         return
-    if _is_write(sql) and not _autocommits(watch.inbox, connection):
-        watch.written.add(transaction)
+    if not _is_write(sql):
+        return
+    # The first write decides. If it is a claim, its marker deduplicates the others.
+    needs_warning = watch.may_warn() and not is_in_called_inbox(watch)
+    if not _autocommits(watch.inbox, connection):
+        watch.written[transaction] = needs_warning
+    elif needs_warning:
+        watch.warn_of_commit()
+
+
+def note_commit(connection: Connection, *_twophase: object) -> None:
+    """Warn if a handler is committing its writes on another connection."""
+    watch = current_watch()
+    transaction = connection.get_transaction()
+    if watch and transaction and watch.written.get(transaction):
+        watch.warn_of_commit()
 
 
 @cached_by_sql

@@ -179,7 +179,9 @@ class Marking(Generic[_S, _R]):
             guard.database.set_savepoint(connection)
         forbid_restart()
         author = (self.consumer, self.key)
-        others = OtherSessions(self.inbox, guard.session, author, is_async=IS_ASYNC)
+        others = OtherSessions(
+            self.inbox, guard.session, author, is_async=IS_ASYNC, consumer=self.consumer
+        )
         with others:
             result = handler(session, message)
         if others.have_uncommitted_writes():

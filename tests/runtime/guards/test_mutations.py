@@ -157,8 +157,8 @@ NO_COMMITTED_CHECK = Change(LISTENERS, " and not guard.committed", "")
 NO_RESET = Change(LISTENERS, "guard.dbapi_connection.rollback()", "pass")
 NO_SHARING = Change(
     LISTENERS,
-    "if guard is None:\n        return\n    try:",
-    "if guard is None or guard.connection is not connection:\n        return\n    try:",
+    "if guard is None:\n        note_commit",
+    "if guard is None or guard.connection is not connection:\n        note_commit",
 )
 NO_OTHER = Change(GUARD, "if first is not self and active_guard(connection):", "if False:")
 NO_NESTING = Change(TRANSACTIONS, "if not isinstance(owner, Engine) and owner.in_transaction():", "if False:")
