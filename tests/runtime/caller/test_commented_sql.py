@@ -11,8 +11,8 @@ from tests.runtime.caller.conftest import on
 COMMENTED = "-- traced\n/* app='shop' */ {}/* route='/pay' */"
 
 
-def add_comments(engine):
-    @sa.event.listens_for(engine, "before_cursor_execute", retval=True, named=True)
+def add_comments(target):
+    @sa.event.listens_for(target, "before_cursor_execute", retval=True, named=True)
     def comment(statement, parameters, **_):
         return COMMENTED.format(statement), parameters
 
@@ -44,7 +44,7 @@ def test_blocks_recover(app):
 def test_a_claim_recovers(app, runtime):
     app = with_runtime(app, runtime)
     with app.session() as session:
-        add_comments(session.bind)
+        add_comments(session.connection())  # an engine's listener would run after the inbox's
         assert app.claim(session)
         recover_from_an_error(app, session)
         session.commit()
