@@ -127,7 +127,7 @@ def _new_session(sessions: object) -> AsyncSession:
 
 _CAUGHT_ERROR = "a database error was caught outside session.begin_nested()"
 _QUOTES_AND_COMMENTS = re.compile(
-    r"""(?sx) '[^']*' | "[^"]*" | --[^\r\n]* | /\*.*?\*/ | `[^`]*` | (\$\w*\$).*?\1"""
+    r"""(?sx) '[^']*' | "[^"]*" | --[^\r\n]* | /\*.*?\*/ | `[^`]*` | ^\#[^\n]* | (\$\w*\$).*?\1"""
 )
 _UNDOES_SAVEPOINT = re.compile(r"ROLLBACK\s+((\w+\s+)?TO\b[^;]*|TRAN\w*\s+\w+);?")
 _ENDS = re.compile(r"(^|;)\s*(COMMIT|ROLLBACK|ABORT)\b|^END\b")
@@ -441,10 +441,15 @@ def _causes(error: Any) -> Iterator[tuple[str, Any]]:
         seen.add(id(error))
         yield type(error).__module__.partition(".")[0], error
         cause = getattr(error, "orig", None) or error.__cause__
-        if cause and str(getattr(error, "statement", "")).startswith("ROLLBACK T"):
+        statement = str(getattr(error, "statement", ""))
+        if cause and _without_comments(statement).startswith("ROLLBACK T"):
             # The savepoint is gone because an earlier error ended the transaction.
             cause = cause.__context__ or cause
         error = cause
+
+
+def _without_comments(sql: str) -> str:
+    return re.sub(r"(?s)/\*.*?\*/|(--|#)[^\n]*", " ", sql).strip()
 
 
 _POSTGRESQL_TRANSIENT = (

@@ -17,6 +17,8 @@ async def handle(session: AsyncSession, message: CreditRequested) -> None:
     Other messages may be processed concurrently. Update totals in SQL
     (`SET paid = paid + :amount`), or lock the row using `with_for_update()`.
 
+    On SQLite, every other writer waits until this returns.
+
     Await every task that uses `session`. The transaction ends when this returns.
     """
     raise NotImplementedError("credit does not handle its messages yet")

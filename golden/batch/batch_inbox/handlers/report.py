@@ -16,5 +16,7 @@ def handle_batch(session: Session, messages: Sequence[CreditRequested]) -> None:
 
     Other messages may be processed concurrently. Update totals in SQL
     (`SET paid = paid + :amount`), or lock the row using `with_for_update()`.
+
+    On SQLite, every other writer waits until this returns.
     """
     raise NotImplementedError("report does not handle its messages yet")

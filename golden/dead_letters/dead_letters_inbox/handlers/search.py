@@ -15,5 +15,7 @@ def handle(session: Session, message: Mapping[str, object]) -> None:
     Do not commit: the caller does. An exception rolls back the whole transaction, and
     the message is retried. To recover from a failed statement, wrap it in
     `with session.begin_nested():`.
+
+    On SQLite, every other writer waits until this returns.
     """
     raise NotImplementedError("search does not handle its messages yet")

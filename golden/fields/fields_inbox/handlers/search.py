@@ -16,5 +16,7 @@ def handle(session: Session, message: InvoicePaid) -> None:
 
     Outdated messages for the same `number` are skipped.
     Write the entity's whole state, not only what this message changed.
+
+    On SQLite, every other writer waits until this returns.
     """
     raise NotImplementedError("search does not handle its messages yet")

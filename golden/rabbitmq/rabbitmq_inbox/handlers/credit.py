@@ -16,5 +16,7 @@ def handle(session: Session, message: CreditRequested) -> None:
 
     Other messages may be processed concurrently. Update totals in SQL
     (`SET paid = paid + :amount`), or lock the row using `with_for_update()`.
+
+    On SQLite, every other writer waits until this returns.
     """
     raise NotImplementedError("credit does not handle its messages yet")

@@ -17,6 +17,8 @@ def handle(session: Session, message: Credit) -> Receipt:
     Other messages may be processed concurrently. Update totals in SQL
     (`SET paid = paid + :amount`), or lock the row using `with_for_update()`.
 
+    On SQLite, every other writer waits until this returns.
+
     The result is stored in the marker, and is also returned for duplicates.
     """
     raise NotImplementedError("billing does not handle its messages yet")

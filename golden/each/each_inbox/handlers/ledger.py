@@ -1,23 +1,25 @@
-"""The handler of the publish consumer."""
+"""The handler of the ledger consumer."""
 
-from collections.abc import Mapping
+from sqlalchemy.ext.asyncio import AsyncSession
 
-from sqlalchemy.orm import Session
+from ..messages import Paid, Refunded
 
 
-def handle(session: Session, message: Mapping[str, object]) -> None:
+async def handle(session: AsyncSession, message: Paid | Refunded) -> None:
     """Apply the message through `session`, in the same transaction as its marker.
 
     Only writes through `session` happen exactly once. An email could be sent twice.
 
     Do not commit: the caller does. An exception rolls back the whole transaction, and
     the message is retried. To recover from a failed statement, wrap it in
-    `with session.begin_nested():`.
+    `async with session.begin_nested():`.
 
     Other messages may be processed concurrently. Update totals in SQL
     (`SET paid = paid + :amount`), or lock the row using `with_for_update()`.
 
     A batch shares one transaction. If one message fails, the others are rolled back
     and passed to this handler again.
+
+    Await every task that uses `session`. The transaction ends when this returns.
     """
-    raise NotImplementedError("publish does not handle its messages yet")
+    raise NotImplementedError("ledger does not handle its messages yet")
