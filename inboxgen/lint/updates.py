@@ -16,6 +16,7 @@ from inboxgen.model import Dialect
 _RESULT = r"(get|first|one)(_or_404|_or_none)?|get_one|scalars?|scalar_one(_or_none)?|all"
 _ROWS = re.compile(rf"(\w+\(\)\.)*({_RESULT})\(\)")
 _MODEL_QUERY = re.compile(rf".*\.query\.{_ROWS.pattern}")  # Flask-SQLAlchemy's `Model.query`.
+_VIEW_QUERY = re.compile(r".*SQLAlchemy\(\)\.(\w+_or_404\(\))")  # Its `db.get_or_404()`.
 _CONSTRUCTOR = re.compile(r"\b[A-Z]\w*\(\)$")
 _LOCK_NAME = re.compile(r"for_update|(?<![A-Za-z])(lock(s|ed)?|LOCK|mutex)(?![A-Za-z])|Lock")
 _LOCK_SQL = re.compile(r"FOR (NO KEY )?UPDATE|UPDLOCK|LOCK TABLE|advisory_\w*lock|GET_LOCK|getapplock", re.IGNORECASE)
@@ -68,7 +69,8 @@ def _loaded_row(value: Value, transaction: Transaction) -> Value | None:
     if value.name == "?":
         # It may be a loop's variable, or a row that is created if it is missing.
         value = next((origin for origin in value.inputs if not _is_new_object(origin)), value)
-    operation = transaction.operation(value) or ""
+    view_query = _VIEW_QUERY.fullmatch(value.name)
+    operation = view_query[1] if view_query else transaction.operation(value) or ""
     if _MODEL_QUERY.fullmatch(value.name):
         return value
     if not _ROWS.fullmatch(operation):

@@ -12,7 +12,8 @@ from ..errors import AtomicityError
 _UNDONE = (
     "a session inside service_session was rolled back or closed, which also undid the "
     "work of another scope's session, because they share a connection. Commit each "
-    "session before using the next, such as that of a nested application context."
+    "session, even after only a read, before using the next, such as that of a nested "
+    "application context."
 )
 
 

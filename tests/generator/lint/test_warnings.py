@@ -202,3 +202,21 @@ def test_the_work_of_async_blocks_and_claims(project):
             await session.commit()
     """
     check(project, code, CALLER + ASYNC)
+
+
+def test_updates_from_flask_sqlalchemy_view_queries(project):
+    code = """
+        from flask_sqlalchemy import SQLAlchemy
+
+        db = SQLAlchemy()
+        class Account: ...
+
+        def handle(session, message):
+            payer = db.get_or_404(Account, 1)
+            payer.paid += 1  # W114
+            payee = db.one_or_404(db.select(Account))
+            payee.paid += 1  # W114
+            hidden = db.first_or_404(message.query)
+            hidden.paid += 1
+    """
+    check(project, code)
