@@ -1,9 +1,12 @@
 """Drops callbacks when a savepoint from Core or from plain SQL is rolled back."""
 
 from functools import cached_property
+from typing import TYPE_CHECKING
 
 from ..databases.savepoints import SavepointStatement
-from .callback import Callback
+
+if TYPE_CHECKING:  # the generator imports this module, and does not need the ORM
+    from .callback import Callback
 
 
 class Savepoints:
@@ -13,7 +16,7 @@ class Savepoints:
         # The name of each savepoint, and the number of callbacks that precede it.
         self._open: list[tuple[str, int]] = []
 
-    def apply(self, statement: SavepointStatement, callbacks: list[Callback]) -> None:
+    def apply(self, statement: SavepointStatement, callbacks: list["Callback"]) -> None:
         """Record a successful statement, and remove the callbacks that it undid."""
         action, name = statement
         if action == "release":
@@ -33,7 +36,7 @@ class Savepoints:
         return 0  # it was set before the first registration
 
 
-class DeliveryCallbacks(list[Callback]):
+class DeliveryCallbacks(list["Callback"]):
     """The callbacks of a delivery, whose guard reports the savepoint statements."""
 
     @cached_property
