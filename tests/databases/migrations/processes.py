@@ -15,16 +15,19 @@ from typing import IO, Any, TextIO
 
 TIMEOUT_SECONDS = 400
 READS = ("SELECT", "SHOW", "PRAGMA")
-FORKED = multiprocessing.get_context("forkserver")
-FORKED.set_forkserver_preload(["tests.databases.migrations.preload"])
+if sys.platform == "win32":  # which cannot fork, so each child repeats the imports
+    CONTEXT = multiprocessing.get_context("spawn")
+else:
+    CONTEXT = multiprocessing.get_context("forkserver")
+    CONTEXT.set_forkserver_preload(["tests.databases.migrations.preload"])
 
 
 class Child:
     """A process that runs `function` with its end of a pipe, and then `arguments`."""
 
     def __init__(self, function: Callable[..., Any], *arguments: Any) -> None:
-        self.pipe, theirs = FORKED.Pipe()
-        self._process = FORKED.Process(target=function, args=(theirs, *arguments), daemon=True)
+        self.pipe, theirs = CONTEXT.Pipe()
+        self._process = CONTEXT.Process(target=function, args=(theirs, *arguments), daemon=True)
         self._process.start()
         theirs.close()
 
