@@ -1,0 +1,22 @@
+"""Check that another library still has the private names that the inbox relies on."""
+
+
+class UnsupportedLibrary(RuntimeError):
+    """An installed library lacks a private name that a guarantee depends on."""
+
+
+def require_names(owner: object, *names: str, library: str, purpose: str) -> None:
+    """Raise `UnsupportedLibrary` unless the module, class or instance has every name.
+
+    Assigning to a renamed attribute, or overriding a renamed method, raises nothing.
+    Call this at startup, so that the error never counts as a message's failure.
+    `purpose` completes the phrase "which the inbox needs to".
+    """
+    prefix = getattr(owner, "__name__", type(owner).__name__)
+    missing = [f"{prefix}.{name}" for name in names if not hasattr(owner, name)]
+    if missing:
+        raise UnsupportedLibrary(
+            f"The installed version of {library} lacks {', '.join(missing)}, which "
+            f"the inbox needs to {purpose}. Install the version of {library} that "
+            "last worked, or upgrade inboxgen and regenerate the package."
+        )
