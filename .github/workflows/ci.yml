@@ -1,4 +1,4 @@
-# Runs the stages of .ci/run in parallel. This workflow passes actionlint, but has not run yet.
+# Runs the stages of .ci/run in parallel, and the README's commands on each supported system.
 name: CI
 
 on:
@@ -6,13 +6,19 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  schedule:
+    - cron: "23 4 * * 1"
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
+
+env:
+  # The weekly run has no pins, so that it meets a breaking release before users do.
+  INBOXGEN_CONSTRAINTS: ${{ github.event_name == 'schedule' && '.ci/prereleases.txt' || '.ci/constraints.txt' }}
 
 jobs:
   stage:
@@ -44,11 +50,36 @@ jobs:
           init-shell: none
       - run: .ci/run ${{ matrix.stage }}
 
+  system:
+    name: ${{ matrix.os }}, Python ${{ matrix.python }}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 35
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest, ubuntu-latest]
+        python: ["3.11", "3.x"]
+        exclude:
+          - {os: ubuntu-latest, python: "3.11"} # the stage `readme`
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@v6
+        with:
+          python-version: ${{ matrix.python }}
+          check-latest: true
+      - name: Run the README's commands
+        shell: bash
+        env:
+          PIP_CONSTRAINT: ${{ github.workspace }}/${{ env.INBOXGEN_CONSTRAINTS }}
+        run: |
+          python .ci/readme.py "main job"
+          python .ci/readme.py tests
+
   sql-server:
     runs-on: ubuntu-24.04
     timeout-minutes: 35
-    env:
-      PIP_CONSTRAINT: ${{ github.workspace }}/.ci/constraints.txt
     steps:
       - uses: actions/checkout@v5
         with:
@@ -61,7 +92,7 @@ jobs:
           sudo apt-get update -qq
           sudo apt-get install -qq --yes libltdl7 libmariadb-dev unixodbc
           python3 -m venv .venv
-          .venv/bin/pip install --quiet -e '.[test,drivers,brokers,lint]'
+          .venv/bin/pip install --quiet --constraint "$INBOXGEN_CONSTRAINTS" -e '.[test,drivers,brokers,lint]'
       - run: .ci/sql-server
         env:
           # The repository's owner accepts Microsoft's license by setting this variable to Y.

@@ -1,0 +1,36 @@
+# shellcheck shell=bash
+# The functions with which .ci/run starts Windows CPython under Debian's Wine.
+
+# Install Wine, and Python in the new prefix $1. Sets `windows_packages` to the folder for its packages.
+install_windows_python() {
+  export WINEPREFIX=$1 WINEDEBUG=-all LC_ALL=C.UTF-8
+  export WINEPATH='C:\py;C:\py\Scripts;C:\py\Library\bin'
+  # Wine would otherwise download Mono and Gecko, and write desktop menus.
+  export WINEDLLOVERRIDES='mscoree=;mshtml=;winemenubuilder.exe='
+  local home=$WINEPREFIX/drive_c/py packages=(binutils wine wine64) as_root=()
+  windows_packages=$home/Lib/site-packages
+
+  if ! dpkg --status "${packages[@]}" >/dev/null 2>&1; then
+    ((EUID == 0)) || as_root=(sudo)
+    "${as_root[@]}" apt-get update -qq
+    "${as_root[@]}" apt-get install -qq --yes --no-install-recommends "${packages[@]}" >/dev/null
+  fi
+  wineboot --init
+  wine winecfg -v win10
+
+  # Python 3.12 and later query WMI, which crashes Wine 8.0.
+  micromamba create --yes --quiet --prefix "$home" --platform win-64 \
+    --override-channels --channel conda-forge python=3.11
+  # micromamba puts pure-Python packages where Linux expects them.
+  cp -r "$home/lib/python3.11/site-packages/." "$windows_packages"
+  rm -r "${home:?}/lib"
+
+  # Wine 8.0 lacks the random number function that ruff and pydantic import.
+  printf 'EXPORTS\nProcessPrng = advapi32.SystemFunction036\n' >"$WINEPREFIX/random.def"
+  ld -m i386pep --shared -e 0 -o "$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll" "$WINEPREFIX/random.def"
+}
+
+# Under Wine 8.0, Python's standard streams must be pipes.
+windows_python() {
+  true | env -u TMPDIR -u INBOXGEN_TEST_SHARED_ROOT PYTHONPATH="Z:$PWD" wine 'C:\py\python.exe' "$@" 2>&1 | cat
+}
