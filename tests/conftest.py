@@ -62,8 +62,12 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    """Do not import slow modules in the fast tier: they may need packages that are not installed."""
-    if selected_tier(config) == "fast" and collection_path.match("test_*.py") and not has_fast_tests(collection_path):
+    """Do not import slow modules in the fast tier: they may need Linux, or packages that are not installed."""
+    if selected_tier(config) != "fast":
+        return None
+    if collection_path.is_dir() and not any(map(has_fast_tests, collection_path.rglob("test_*.py"))):
+        return True  # otherwise its conftest.py would be imported
+    if collection_path.match("test_*.py") and not has_fast_tests(collection_path):
         return True
     return None
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import marshal
 import os
+from contextlib import suppress
 from importlib.machinery import SourceFileLoader
 from pathlib import Path
 from types import CodeType
@@ -21,13 +22,15 @@ def cache_bytecode(folder: Path) -> None:
 
     def load_or_compile(loader: SourceFileLoader, source: bytes, path: str, *arguments, **options) -> CodeType:
         entry = folder / hashlib.sha256(source).hexdigest()
-        if entry.exists():
+        # Windows denies access to an entry while another process replaces it, and the reverse.
+        with suppress(FileNotFoundError, PermissionError):
             return _with_filename(marshal.loads(entry.read_bytes()), os.fspath(path))
         code = compile_source(loader, source, path, *arguments, **options)
         # Other processes must never see a partial entry.
         partial = entry.with_suffix(f".{os.urandom(8).hex()}")
         partial.write_bytes(marshal.dumps(code))
-        partial.replace(entry)
+        with suppress(PermissionError):
+            partial.replace(entry)
         return code
 
     SourceFileLoader.source_to_code = load_or_compile

@@ -5,6 +5,8 @@ This module must not import inboxgen: see tests/runtime/without_generator/.
 
 from __future__ import annotations
 
+import shutil
+import sys
 from importlib import import_module
 from pathlib import Path
 from runpy import run_path
@@ -18,12 +20,15 @@ RUNTIME = Path(__file__).resolve().parents[2] / "inboxgen" / "runtime"
 
 
 def install_runtime(folder: Path, version: str | None = None, source: Path = RUNTIME) -> None:
-    """Put the runtime and its metadata into `folder`. The package is a link to the source, so do not modify it."""
+    """Put the runtime and its metadata into `folder`. The package may link to the source, so do not modify it."""
     version = version or run_path(str(source / "version.py"))["exact_version"]()
     metadata = folder / f"{RUNTIME_PACKAGE}-{version}.dist-info" / "METADATA"
     metadata.parent.mkdir(parents=True)
     metadata.write_text(f"Metadata-Version: 2.1\nName: inboxgen-runtime\nVersion: {version}\n")
-    (folder / RUNTIME_PACKAGE).symlink_to(source, target_is_directory=True)
+    if sys.platform == "win32":  # where creating a link needs a privilege
+        shutil.copytree(source, folder / RUNTIME_PACKAGE, ignore=shutil.ignore_patterns("__pycache__"))
+    else:
+        (folder / RUNTIME_PACKAGE).symlink_to(source, target_is_directory=True)
 
 
 def runtime_folder() -> Path:

@@ -74,6 +74,6 @@ def _run_in_shell(command: str, cwd: Path | str, env: Mapping[str, str]) -> tupl
     path = os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"]))
     variables = {**inherited, **_GIT_VARIABLES, "PATH": path, **env}
     done = subprocess.run(
-        ["sh", "-c", command], cwd=cwd, env=variables, capture_output=True, text=True, timeout=300, check=False
+        command, shell=True, cwd=cwd, env=variables, capture_output=True, text=True, timeout=300, check=False
     )
     return done.returncode, done.stdout + done.stderr

@@ -116,6 +116,7 @@ def test_an_unwritable_liveness_file_is_reported_before_connecting(run, worker, 
     assert worker.calls == []
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: the probes run a container's commands")
 def test_the_documented_kubernetes_probes(run, worker, tmp_path):
     _spec, pod = snippets("workers.md", "yaml")
     (container,) = yaml.safe_load(pod.replace("/tmp", str(tmp_path)))["containers"]

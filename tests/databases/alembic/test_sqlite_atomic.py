@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import signal
 import sqlite3
 from pathlib import Path
 
 import pytest
 
 from tests.databases.alembic.projects import FIRST, add_first_revision, alembic, make_inbox, run_python, write
+from tests.support.crash import CRASH, CRASH_EXIT_CODE
 
 ENGINES = {
     "sqlite3's own way": 'engine = create_engine("sqlite:///test.sqlite")',
@@ -47,17 +47,17 @@ async def main():
 asyncio.run(main())
 """
 
-KILL = """
-import os, signal
+KILL = f"""
+import os
 from alembic.config import main
 from sqlalchemy import event
 from sqlalchemy.engine import Engine
 @event.listens_for(Engine, "after_cursor_execute")
 def kill(connection, cursor, statement, parameters, context, many):
-    if statement.lstrip().startswith({prefix!r}):
-        os.kill(os.getpid(), signal.SIGKILL)
+    if statement.lstrip().startswith({{prefix!r}}):
+        {CRASH}
 
-main({command!r}.split())
+main({{command!r}}.split())
 """
 
 SCHEMA = "SELECT name FROM sqlite_schema WHERE name NOT LIKE 'sqlite%' AND name NOT LIKE '%alembic%' ORDER BY 1"
@@ -77,7 +77,7 @@ def check_killed(root: Path, env: str) -> None:
     add_first_revision(root, inbox)
 
     killed = run_python(root, KILL.format(prefix='CREATE TABLE "inbox"', command="upgrade head"))
-    assert killed.status == -signal.SIGKILL, killed.stderr
+    assert killed.status == CRASH_EXIT_CODE, killed.stderr
     assert read(root, SCHEMA) == []
 
     done = alembic(root, "upgrade head")
@@ -86,7 +86,7 @@ def check_killed(root: Path, env: str) -> None:
     assert read(root, "SELECT version_num FROM alembic_version") == [FIRST]
 
     killed = run_python(root, KILL.format(prefix='DROP TABLE "inbox"', command="downgrade base"))
-    assert killed.status == -signal.SIGKILL, killed.stderr
+    assert killed.status == CRASH_EXIT_CODE, killed.stderr
     assert read(root, SCHEMA) == ["inbox", "uq_inbox_message_id_consumer"]
 
 
@@ -111,7 +111,7 @@ def test_revision_commits_together_with_the_version(tmp_path: Path) -> None:
 
     killed = run_python(tmp_path, KILL.format(prefix="INSERT INTO alembic_version", command="upgrade head"))
 
-    assert killed.status == -signal.SIGKILL, killed.stderr
+    assert killed.status == CRASH_EXIT_CODE, killed.stderr
     assert read(tmp_path, SCHEMA) == []
 
 

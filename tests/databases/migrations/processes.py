@@ -153,7 +153,7 @@ def command_lines(folder: str, environment: Mapping[str, str], commands: Sequenc
 def _written(stream: TextIO, file: IO[bytes]) -> str:
     stream.flush()
     file.seek(0)
-    return file.read().decode()
+    return file.read().decode(stream.encoding).replace(os.linesep, "\n")
 
 
 def _die_after(statements: int) -> None:

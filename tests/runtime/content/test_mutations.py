@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import signal
 import subprocess
 import sys
 from collections.abc import Callable
@@ -10,18 +9,19 @@ from collections.abc import Callable
 import pytest
 
 from tests.runtime.content.shop import SPEC, Shop
+from tests.support.crash import CRASH, CRASH_EXIT_CODE
 from tests.support.generated import Change, environment, generated
 
 # A delivery whose process is killed as soon as its transaction is committed.
-KILLED = """
-import os, signal, sys
+KILLED = f"""
+import os, sys
 from importlib import import_module
 from sqlalchemy import create_engine, event
 from sqlalchemy.orm import Session
 from tests.runtime.content.shop import Shop
 _, package, url, id = sys.argv
 shop = Shop(import_module(package), create_engine(url), id=id)
-event.listen(Session, "after_commit", lambda session: os.kill(os.getpid(), signal.SIGKILL))
+event.listen(Session, "after_commit", lambda session: {CRASH})
 shop.deliver("credit", shop.message(), shop.note("first"))
 """
 
@@ -30,7 +30,7 @@ def killed_after_the_commit(shop: Shop) -> str:
     """Return the result of the redelivery."""
     url = shop.engine.url.render_as_string(hide_password=False)
     command = [sys.executable, "-c", KILLED, shop.package.__name__, url, shop.id]
-    assert subprocess.run(command, env=environment(), check=False).returncode == -signal.SIGKILL
+    assert subprocess.run(command, env=environment(), check=False).returncode == CRASH_EXIT_CODE
     again = shop.deliver("credit", shop.message(), shop.note("second"))
     return f"{again.outcome.name} {again.result and again.result.text}"
 

@@ -64,6 +64,7 @@ def test_a_concurrently_inserted_row_is_locked(harness):
 
 
 @pytest.mark.parametrize("on", ASYNC_DRIVERS)
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")
 def test_a_message_that_kills_its_worker_is_dead_lettered(on: str, harness_on: Callable[..., Harness]) -> None:
     harness = harness_on(on)
     url = harness.engine.url.render_as_string(hide_password=False)
@@ -119,6 +120,7 @@ for letter, steps in (
 
 
 @pytest.mark.parametrize("on", ASYNC_DRIVERS)
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")
 def test_killed_and_concurrent_replays_apply_once(on: str, harness_on: Callable[..., Harness]) -> None:
     posts = harness_on(on), harness_on(on)
     for harness in posts:

@@ -22,6 +22,7 @@ EXPECTED_RESULTS = {
 }
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork and SIGSTOP")
 def test_crash_at_each_step_is_recovered(inbox: ExternalInbox, caplog: pytest.LogCaptureFixture) -> None:
     url = inbox.engine.url.render_as_string(hide_password=False)
     command = [

@@ -5,6 +5,7 @@ from __future__ import annotations
 import gc
 import random
 import signal
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -35,7 +36,7 @@ def _raise(number: int, frame: FrameType | None) -> None:
     raise TimeLimit
 
 
-@pytest.fixture(autouse=True)
+@pytest.fixture
 def signals() -> Iterator[None]:
     before = signal.signal(signal.SIGALRM, _raise)
     yield
@@ -81,6 +82,8 @@ def delivery_seconds(counter: Counter, sessions: sessionmaker[Session]) -> float
 @pytest.mark.parametrize(
     "driver_case", [name for name in SYNC_DRIVERS if FULL_MATRIX or not name.endswith("-mysql")], indirect=True
 )
+@pytest.mark.usefixtures("signals")
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: SIGALRM")
 def test_interruption_at_any_step_preserves_atomicity(driver_case: DriverCase) -> None:
     """Connections are pooled, so leftover state would reach the next delivery.
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import signal
+import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
@@ -136,6 +137,7 @@ def test_concurrent_purges_and_writers(inbox: ExternalInbox) -> None:
 
 
 @pytest.mark.parametrize("commits", [1, 4])
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")
 def test_purge_can_be_killed_at_any_batch(inbox: ExternalInbox, commits: int) -> None:
     """Committed batches stay deleted, and the next run deletes the rest."""
     mark(inbox, OLD, 35)
