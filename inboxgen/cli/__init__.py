@@ -9,7 +9,7 @@ import sys
 import click
 
 from inboxgen.cli.group import LazyGroup, version
-from inboxgen.cli.output import has_color, print_message
+from inboxgen.cli.output import has_color, print_message, use_utf8_when_redirected
 from inboxgen.diagnostics import DiagnosticError
 from inboxgen.diagnostics.report import Exit, exit_code, text
 
@@ -42,6 +42,7 @@ def main(arguments: list[str] | None = None) -> None:
     # Most objects live until the process exits, so garbage collection frees little. At the default threshold it costs
     # a tenth of the run time. The final collection, which gc.freeze() avoids, costs a sixth.
     gc.set_threshold(1_000_000)
+    use_utf8_when_redirected()
     code = run(sys.argv[1:] if arguments is None else arguments)
     gc.freeze()
     sys.exit(code)

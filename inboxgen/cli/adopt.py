@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
 
 from inboxgen.adoption import AdoptionError
 from inboxgen.cli.output import print_message, print_result
+from inboxgen.runtime.shell import quote
 
 if TYPE_CHECKING:
     from sqlalchemy import Connection
@@ -27,6 +29,7 @@ _MAX_FILE_BYTES = 20_000_000
 @click.option("--key", metavar="COLUMN", multiple=True, help="The message id column. Repeat it for a composite id.")
 @click.option("--consumer", metavar="COLUMN", help="The column that names the consumer.")
 @click.option("--processed", metavar="SQL", help="Seed a new inbox from the rows that meet this condition.")
+@click.option("-o", "--output", metavar="SPEC", type=click.Path(), default="-", help="Write the spec to this new file.")
 def adopt(
     file: str | None,
     dialect: str | None,
@@ -35,13 +38,16 @@ def adopt(
     key: tuple[str, ...],
     consumer: str | None,
     processed: str | None,
+    output: str,
 ) -> None:
     """Print a spec that keeps the history of an existing deduplication table, and report what is unsafe in it.
 
     FILE has the table's DDL, as exported by pg_dump, mysqldump or SQL Server Management Studio. `-` is standard input.
-    A table that fits is adopted in place. Otherwise the spec seeds a new inbox from it. Nothing is changed.
+    A table that fits is adopted in place. Otherwise the spec seeds a new inbox from it.
+    The database is not changed.
     """
     from inboxgen.adoption.proposal import Choices
+    from inboxgen.cli.spec_file import create_spec
 
     choices = Choices(key, consumer, processed)
     try:
@@ -53,14 +59,20 @@ def adopt(
             raise click.UsageError("Pass either FILE and --dialect, or --url and --table.")
     except AdoptionError as error:
         raise click.ClickException(f"{file}: {error}" if file else str(error)) from None
-    print_result(proposal.spec)
+    if output == "-":
+        print_result(proposal.spec)
+        next_step = "save and review the spec, then run `inboxgen new SPEC`"
+    else:
+        create_spec(Path(output), proposal.spec, fix_if_exists="choose another name, or delete the file")
+        print_result(f"create {output}\n")
+        next_step = f"review the spec, then run `inboxgen new {quote(output)}`"
     for hazard in proposal.hazards:
         print_message(f"warning: {hazard}\n")
     for assumption in proposal.assumptions:
         print_message(f"assumed: {assumption}\n")
     for edit in proposal.edits:
         print_message(f"to complete the spec: {edit}\n")
-    print_message("Next: save and review the spec, then run `inboxgen new SPEC`\n")
+    print_message(f"Next: {next_step}\n")
 
 
 def _from_file(file: str, dialect: str, table: str | None, choices: Choices) -> Proposal:

@@ -9,7 +9,6 @@ from shlex import quote
 
 import click
 
-from inboxgen.diagnostics import Diagnostic, Location, RepositoryError
 from inboxgen.names import snake_case
 
 STARTER = Path(__file__).with_name("starter.yaml")
@@ -34,8 +33,8 @@ def init(spec: str, producer: str | None, standalone: bool) -> None:
     """
     from inboxgen.cli.detected_settings import detected_settings, fill_in
     from inboxgen.cli.output import print_message, print_result
+    from inboxgen.cli.spec_file import create_spec
     from inboxgen.repository.application import Application, read_application
-    from inboxgen.repository.apply import create
 
     if standalone and producer is not None:
         raise click.UsageError("--standalone cannot be combined with --producer: decoding messages needs the runtime.")
@@ -55,16 +54,8 @@ def init(spec: str, producer: str | None, standalone: bool) -> None:
             settings.pop("app", None)
     option = "--configure" if application.alembic_folders else "--init-alembic"
     generate = f"inboxgen new {quote(spec)} {option}"
-    try:
-        create(path, fill_in(starter, settings, application.alembic_folders))
-    except FileExistsError:
-        what = "the file already exists"
-        fix = f"choose another name, or edit the file and run `{generate}`"
-        raise RepositoryError([Diagnostic(Location(path.as_posix()), "R413", what, "", fix)]) from None
-    except OSError as error:
-        what = f"cannot write this file: {error.strerror}"
-        fix = "check that the directory exists and is writable"
-        raise RepositoryError([Diagnostic(Location(path.as_posix()), "R411", what, "", fix)]) from None
+    fix = f"choose another name, or edit the file and run `{generate}`"
+    create_spec(path, fill_in(starter, settings, application.alembic_folders), fix_if_exists=fix)
     print_result(f"create {spec}\n")
     for key, value in settings.items():
         print_message(f"detected {key}: {value}\n")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import errno
+import io
 import os
 import sys
 from typing import TextIO
@@ -25,9 +27,20 @@ def has_color(err: bool = False) -> bool:
     return stream.isatty() and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
 
 
+def use_utf8_when_redirected() -> None:
+    """Write the same bytes to a file or pipe on every system, because results include specs, SQL and JSON."""
+    if isinstance(sys.stdout, io.TextIOWrapper) and not sys.stdout.isatty():
+        sys.stdout.reconfigure(encoding="utf-8", newline="\n")
+
+
 def print_result(text: str) -> None:
     """Print a command's result to stdout. The caller adds line endings, and color if `has_color` allows it."""
-    click.echo(_encodable(text, sys.stdout), nl=False, color=True)
+    try:
+        click.echo(_encodable(text, sys.stdout), nl=False, color=True)
+    except OSError as error:
+        if error.errno == errno.EINVAL:  # Windows reports a closed pipe this way.
+            raise BrokenPipeError from error
+        raise
 
 
 def print_message(text: str) -> None:

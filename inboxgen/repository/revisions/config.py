@@ -7,6 +7,7 @@ https://alembic.sqlalchemy.org/en/latest/tutorial.html#editing-the-ini-file
 from __future__ import annotations
 
 import configparser
+import locale
 import os
 import re
 import tomllib
@@ -63,7 +64,7 @@ class ConfigReader:
         self._toml_path = relative(root, toml)
         try:
             if ini.is_file():
-                self.ini.read_string(ini.read_text(encoding="utf-8-sig"), source=ini.name)
+                self.ini.read_string(_read_ini(ini), source=ini.name)
         except (configparser.Error, UnicodeDecodeError, OSError) as error:
             raise config_error(self._ini_path, "R502", f"the file cannot be read: {_one_line(error)}") from error
         try:
@@ -216,6 +217,14 @@ class ConfigReader:
             path = Path(location)
             bases = [self._working_directory, self.folder]
         return next((base / path for base in bases if (base / path).is_dir()), bases[0] / path)
+
+
+def _read_ini(path: Path) -> str:
+    try:
+        return path.read_text(encoding="utf-8-sig")
+    except UnicodeDecodeError:
+        # Alembic uses the locale's encoding, which is a code page on Windows.
+        return path.read_text(encoding=locale.getencoding())
 
 
 def _one_line(error: Exception) -> str:

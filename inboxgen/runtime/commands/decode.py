@@ -1,6 +1,5 @@
 """The `decode` command."""
 
-import sys
 from argparse import ArgumentParser, Namespace
 from contextlib import suppress
 from datetime import datetime
@@ -72,9 +71,6 @@ Exits with 1 if a consumer cannot decode the sample.
         text = (
             "\n\n".join(map(self._format, reports)) or "The delivery has no messages."
         )
-        # A terminal or pipe, especially on Windows, may not accept every character.
-        encoding = sys.stdout.encoding or "utf-8"
-        text = text.encode(encoding, "backslashreplace").decode(encoding)
         has_errors = any("error" in report for report in reports)
         return CommandResult(reports, text, ok=not has_errors)
 

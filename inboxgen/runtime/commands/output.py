@@ -1,5 +1,7 @@
 """Formats and prints what commands report."""
 
+import errno
+import io
 import os
 import sys
 from collections.abc import Mapping, Sequence
@@ -11,6 +13,15 @@ from . import exact_json
 from .results import CommandResult
 
 
+def escape_unencodable_output() -> None:
+    """Make standard output escape what its encoding lacks, as standard error does.
+
+    Windows uses a code page for a file or pipe. This also covers what handlers print.
+    """
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        sys.stdout.reconfigure(errors="backslashreplace")
+
+
 def print_result(result: CommandResult, *, as_json: bool) -> None:
     """Write a command's result to standard output."""
     if result.is_printed:
@@ -18,7 +29,7 @@ def print_result(result: CommandResult, *, as_json: bool) -> None:
     if as_json:
         write_now(sys.stdout, exact_json.dumps(result.data, indent=2) + "\n")
     elif result.raw is not None:
-        write_now(sys.stdout.buffer, result.raw)
+        write_now(sys.stdout.buffer if sys.stdout else None, result.raw)
     else:
         write_now(sys.stdout, result.text + "\n")
 
@@ -35,7 +46,10 @@ def write_now(stream: IO[AnyStr] | None, content: AnyStr) -> None:
     try:
         stream.write(content)
         stream.flush()
-    except BrokenPipeError:  # as in `| head`
+    except OSError as error:
+        # Windows reports a closed pipe, as in `| head`, as an invalid argument.
+        if not isinstance(error, BrokenPipeError) and error.errno != errno.EINVAL:
+            raise
         # Discard further output. Otherwise Python's flush at exit would fail too.
         null_device = os.open(os.devnull, os.O_WRONLY)
         os.dup2(null_device, stream.fileno())

@@ -9,7 +9,7 @@ from sqlalchemy import Connection
 
 from .consumers import ConsumerNames
 from .exposition import Gauges, Labels, format_gauge
-from .results import CommandResult
+from .results import CommandResult, metrics_result
 from .stats import Counts, Stats
 from .status.state import Status
 
@@ -50,8 +50,8 @@ class PrometheusStats(Stats):
         text = self._exposition(counts, rows)
         if self.further_gauges:
             further = self.further_gauges(connection)
-            return CommandResult(rows + further.rows, f"{text}\n{further.text}")
-        return CommandResult(rows, text)
+            return metrics_result(rows + further.rows, f"{text}\n{further.text}")
+        return metrics_result(rows, text)
 
     def _count_alerts(self, statuses: Sequence[Status]) -> list[Counts]:
         """Count each consumer's alerts. Zeros keep the series from disappearing."""

@@ -34,3 +34,8 @@ class CommandResult(NamedTuple):
     ok: bool = True  # If false, the command exits with EXIT_UNHEALTHY.
     raw: bytes | None = None  # If set, it is written unchanged instead of `text`.
     is_printed: bool = False  # The command has written its output while it ran.
+
+
+def metrics_result(data: object, text: str) -> CommandResult:
+    """Return metrics as Prometheus requires them: in UTF-8, with line feeds."""
+    return CommandResult(data, text, raw=f"{text}\n".encode())

@@ -247,3 +247,11 @@ def test_planned_environment_has_no_parent_revision(tmp_path: Path) -> None:
     environment = new_environment("alembic.ini", "migrations")
     assert environment.first_parent() is None
     assert environment.folder_after(None) == "migrations/versions"
+
+
+def test_ini_file_can_be_in_the_code_page_of_the_locale(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "alembic.ini").write_text(f"# Aufträge\n{INI}", encoding="cp1252")
+    monkeypatch.setattr("locale.getencoding", lambda: "cp1252")
+    assert found(tmp_path, {}).script_folder == "migrations"
+    monkeypatch.setattr("locale.getencoding", lambda: "utf-8")
+    assert rejected(tmp_path, {}) == {("R502", "alembic.ini", 0)}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import os
 import re
 import subprocess
 import sys
@@ -89,6 +90,25 @@ def test_alembic_output_contains_the_offline_script(tmp_path: Path, dialect: Dia
 
     assert completed.status == 0, completed.stderr
     assert offline(load(first_revision(inbox)), dialect) in completed.stdout
+
+
+def test_redirected_script_is_utf8_under_a_code_page(tmp_path: Path) -> None:
+    inbox = make_inbox()
+    write_package(tmp_path, inbox)
+    write_init_environment(tmp_path, inbox)
+    statement = "SELECT 'Zürich, Łódź'"
+    steps = {dialect: Steps((statement,)) for dialect in Dialect}
+    revision = revision_file(inbox, Migration("x", ORDER, steps, steps), Destination(""), revision=FIRST, parent=None)
+    (tmp_path / "migrations/versions").mkdir()
+    (tmp_path / "migrations/versions/ours.py").write_text(revision, encoding="utf-8")
+
+    script = subprocess.check_output(
+        [sys.executable, "-m", "alembic", "-x", "url=mysql://", "upgrade", "head", "--sql"],
+        cwd=tmp_path,
+        env=os.environ | {"PYTHONIOENCODING": "cp1252"},
+    )
+
+    assert statement.encode() in script
 
 
 def test_colons_and_percent_signs_arrive_untouched(connection: Connection) -> None:

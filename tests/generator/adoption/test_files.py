@@ -1,6 +1,9 @@
 """`inboxgen adopt FILE`."""
 
+import os
 import random
+import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -149,3 +152,26 @@ def test_mistakes_in_the_condition_are_reported(adopt, condition, expected):
     result = adopt("CREATE TABLE t (event_id uuid PRIMARY KEY, status text)", "postgresql", "--processed", condition)
     assert ("to complete the spec" in result.err) == bool(expected)
     assert expected in result.err
+
+
+def test_saved_and_redirected_specs_are_utf8_under_a_code_page(adopt, tmp_path):
+    script = "CREATE TABLE [Aufträge_Łódź] ([MessageId] uniqueidentifier NOT NULL PRIMARY KEY)"
+    spec = tmp_path / "saved.yaml"
+    assert adopt(script, "mssql", "--output", str(spec)).out == f"create {spec}\n"
+    redirected = subprocess.check_output(
+        [sys.executable, "-m", "inboxgen", "adopt", "-", "--dialect", "mssql"],
+        input=script.encode(),
+        env=os.environ | {"PYTHONIOENCODING": "cp1252"},
+    )
+    assert redirected == spec.read_bytes()
+    assert "Aufträge_Łódź" in redirected.decode()
+
+
+@pytest.mark.parametrize(("name", "code"), [("orders.yaml", "R413"), ("missing/orders.yaml", "R411")])
+def test_output_must_be_a_new_writable_file(adopt, tmp_path, name, code):
+    existing = tmp_path / "orders.yaml"
+    existing.write_bytes(b"mine")
+    result = adopt(SSMS, "mssql", "-o", str(tmp_path / name))
+    assert (result.code, result.out) == (3, "")
+    assert code in result.err
+    assert existing.read_bytes() == b"mine"

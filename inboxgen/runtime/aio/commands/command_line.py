@@ -12,7 +12,7 @@ from sqlalchemy import exc
 
 from ...commands.command import OfflineCommand, TransactionCommand
 from ...commands.disabled import explain_disabled
-from ...commands.output import print_note, print_result
+from ...commands.output import escape_unencodable_output, print_note, print_result
 from ...commands.results import (
     EXIT_INTERRUPTED,
     EXIT_OK,
@@ -59,6 +59,7 @@ class CommandLine:
 
     def main(self) -> int:
         """Run the command in `sys.argv`, and return its exit code."""
+        escape_unencodable_output()
         if len(sys.argv) > 1 and sys.argv[1] in self.disabled:
             return explain_disabled(self._package, self.disabled)
         options = self._parse_arguments()

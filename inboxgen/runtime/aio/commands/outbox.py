@@ -7,7 +7,7 @@ from ...commands.outbox.arguments import add_outbox_arguments, check_outbox_argu
 from ...commands.outbox.backlog import outbox_gauges, report_backlog
 from ...commands.outbox.dropping import SelectedRows, drop_message, report_count
 from ...commands.output import show_progress
-from ...commands.results import CommandError, CommandResult
+from ...commands.results import CommandError, CommandResult, metrics_result
 from ...outbox.definition import Outbox
 from ..maintenance import in_transaction
 from ..sessions import Factory
@@ -45,7 +45,7 @@ drop --older-than AGE  for Debezium users, who run no relay: delete old rows
         if options.prometheus:
             read_gauges = partial(outbox_gauges, outbox=self._outbox)
             gauges = await in_transaction(self._inbox, sessions, read_gauges)
-            return CommandResult(gauges.rows, gauges.text)
+            return metrics_result(gauges.rows, gauges.text)
         if options.action == "drop":
             work = partial(
                 drop_message,
