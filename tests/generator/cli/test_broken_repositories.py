@@ -42,6 +42,8 @@ BREAK: dict[str, Callable[[Path], None]] = {
 @pytest.mark.parametrize("what", BREAK)
 @pytest.mark.parametrize("arguments", [["new", "orders.yaml"], ["check"], ["diff", "orders.yaml"]])
 def test_damaged_files_cause_no_traceback(repository: Repository, what: str, arguments: list[str]) -> None:
+    if sys.platform == "win32" and what.startswith("a link"):
+        pytest.skip("needs POSIX: symbolic links")
     BREAK[what](repository.root)
     for spec in (SPEC, SPEC.replace("100", "200")):
         (repository.root / "orders.yaml").write_text(spec)
@@ -99,6 +101,7 @@ def test_an_inaccessible_directory(repository: Repository, monkeypatch: pytest.M
     assert repository.inboxgen("check").code == 0
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: deleting the working directory")
 def test_deleted_working_directory_is_reported(tmp_path: Path) -> None:
     program = f"import os; os.rmdir({str(tmp_path)!r}); from inboxgen.cli import main; main(['check'])"
     environment = {**os.environ, "PYTHONPATH": str(Path(__file__).parents[3])}
@@ -109,6 +112,7 @@ def test_deleted_working_directory_is_reported(tmp_path: Path) -> None:
     assert "Traceback" not in completed.stderr
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="needs Linux: file names that are not Unicode")
 def test_a_name_that_is_not_utf8(tmp_path: Path) -> None:
     name = os.fsencode(tmp_path) + b"/orders\xff.yaml"
     with Path(os.fsdecode(name)).open("w") as spec:

@@ -1,7 +1,6 @@
 from __future__ import annotations
 
 import os
-import pty
 import shutil
 import subprocess
 import sys
@@ -114,8 +113,9 @@ def test_completion_offers_subcommands_and_options() -> None:
 
 
 @pytest.mark.parametrize(("variable", "value"), [("NO_COLOR", "1"), ("TERM", "dumb")])
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: pseudo-terminals")
 def test_color_needs_a_terminal_and_can_be_disabled(monkeypatch: pytest.MonkeyPatch, variable: str, value: str) -> None:
-    main, terminal = pty.openpty()
+    main, terminal = os.openpty()
     with os.fdopen(terminal, "w") as stream:
         monkeypatch.setattr(sys, "stdout", stream)
         monkeypatch.setenv("TERM", "xterm")

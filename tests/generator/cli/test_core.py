@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from inboxgen.targets.package.core import RUNTIME, core_files
+from tests.generator.cli.git import git
 from tests.support.generated import ROOT
 from tests.support.trees import text_files
 
@@ -68,9 +69,9 @@ def test_names_and_keys_do_not_change_it(change, inboxgen):
 
 
 def test_git_knows_that_it_is_generated():
-    subprocess.run(["git", "init", "--quiet"], check=True)
+    git("init", "--quiet")
     paths = [f"{CORE}/faults/postgresql.py", "orders_inbox/classifier.py"]
-    output = subprocess.check_output(["git", "check-attr", "linguist-generated", *paths], text=True)
+    output = git("check-attr", "linguist-generated", *paths)
     assert [line.rpartition(": ")[2] for line in output.splitlines()] == ["set", "unspecified"]
 
 
@@ -111,14 +112,14 @@ def test_diff_shows_it_on_request(inboxgen):
     stat = inboxgen("diff", "orders.yaml", "--stat").out
     assert stat == f" {CORE}/ | +{lines} -0\n 2 files changed, {lines} added, 0 removed\n"
 
-    subprocess.run(["git", "apply", "-"], input=inboxgen("diff", "orders.yaml", "--core").out, text=True, check=True)
+    git("apply", "-", stdin=inboxgen("diff", "orders.yaml", "--core").out)
     assert text_files(CORE) == before
 
 
 def test_git_apply_skips_the_summary(inboxgen):
     Path("orders_inbox/key.py").unlink()
     (CORE / "classifier.py").unlink()
-    subprocess.run(["git", "apply", "-"], input=inboxgen("diff", "orders.yaml").out, text=True, check=True)
+    git("apply", "-", stdin=inboxgen("diff", "orders.yaml").out)
     assert Path("orders_inbox/key.py").exists()
 
 

@@ -1,12 +1,12 @@
 from __future__ import annotations
 
 import re
-import subprocess
 from pathlib import Path
 
 import pytest
 
 from tests.generator.cli.conftest import Run
+from tests.generator.cli.git import git
 from tests.support.fake_product import rewrite
 
 
@@ -28,7 +28,7 @@ def test_sql_comes_first_then_revisions(changed: Path, inboxgen: Run) -> None:
 
 def test_diff_can_be_applied_as_a_patch(changed: Path, inboxgen: Run) -> None:
     patch = inboxgen("diff", "orders.yaml").out
-    subprocess.run(["git", "apply", "-"], cwd=changed, input=patch, text=True, check=True)
+    git("apply", "-", stdin=patch)
     assert (changed / "orders_inbox" / "models.py").read_text() == "COLUMNS = 'id extra'\n"
     assert not re.search(r"^\+\+\+ b/orders_inbox/", inboxgen("diff", "orders.yaml").out, re.MULTILINE)
 

@@ -3,6 +3,7 @@
 import re
 import shlex
 import shutil
+import sys
 
 import pytest
 
@@ -25,7 +26,7 @@ ADD_REVISION = """printf 'revision = "{0}"\\ndown_revision = None\\n' > migratio
 CAUSES = {
     "R401": "echo nonsense >> orders.lock",
     "R406": "echo 'EDITED = True' >> orders_inbox/models.py",
-    "R408": "echo '-- edited' >> golden/orders/sqlite/schema.sql; sed -i s/sqlite/postgresql/ orders.yaml",
+    "R408": "echo '-- edited' >> golden/orders/sqlite/schema.sql; sed -i.bak s/sqlite/postgresql/ orders.yaml",
     "R412": f"{REMOVE_INBOX}; touch pyproject.toml; mkdir ../db; mv alembic.ini migrations ../db",
     "R414": "rm orders.lock",
     "R415": f"{REMOVE_INBOX}; sed s/orders/other/ orders.yaml > other.yaml; inboxgen new other.yaml",
@@ -42,7 +43,7 @@ CAUSES = {
         "echo 'uniqueness: alternate-key' >> orders.yaml"
     ),
     "R515": f"{REMOVE_INBOX}; rm alembic.ini; cp -r migrations reporting",
-    "R517": f"{REMOVE_INBOX}; sed -i 's/def upgrade()/def upgrade(engine_name)/' migrations/script.py.mako",
+    "R517": f"{REMOVE_INBOX}; sed -i.bak 's/def upgrade()/def upgrade(engine_name)/' migrations/script.py.mako",
     "S301": REMOVE_INBOX,
     "S308": "echo 'import sqlalchemy.orm; Base = sqlalchemy.orm.declarative_base()' > migrations/env.py",
 }
@@ -88,6 +89,7 @@ def apply_snippet(tree, block):
 
 
 @pytest.mark.parametrize(("code", "block"), SNIPPETS)
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_snippet_fixes_the_diagnostic(generated, tmp_path, code, block):
     # The extra line changes the spec's hash, so that `check` compares everything.
     tree = Tree(shutil.copytree(generated, tmp_path / "service"))

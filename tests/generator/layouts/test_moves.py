@@ -3,6 +3,7 @@
 import os
 import re
 import shutil
+import sys
 from functools import partial
 from pathlib import Path
 
@@ -26,7 +27,7 @@ inboxgen = trees.Tree(Path()).inboxgen
 @pytest.fixture(autouse=True)
 def repository(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    run_command("git init")
+    Path(".git").mkdir()
 
 
 def add_service(folder="."):
@@ -215,6 +216,7 @@ def test_interrupted_move_is_completed(monkeypatch):
     assert inboxgen("check").code == 0
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: named pipes")
 def test_search_does_not_wait_for_a_named_pipe():
     add_service()
     move("orders.yaml", MOVED, with_lock=False)

@@ -3,6 +3,7 @@ from __future__ import annotations
 import errno
 import os
 import stat
+import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -86,6 +87,7 @@ def change(project: Path) -> None:
 @pytest.mark.parametrize("first", [True, False], ids=["first-run", "change"])
 @pytest.mark.slow
 @pytest.mark.reduced_matrix
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")
 def test_a_run_killed_at_any_write_is_finished_by_the_next(
     project: Path, planned: Planner, killed: Killed, first: bool, after: bool
 ) -> None:
@@ -107,6 +109,7 @@ def test_a_run_killed_at_any_write_is_finished_by_the_next(
     assert number > 30
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")
 def test_killed_init_alembic_is_completed_without_the_flag(project: Path, planned: Planner, killed: Killed) -> None:
     start = {"orders.yaml": (project / "orders.yaml").read_text()}
     clean(project, start)
@@ -125,6 +128,7 @@ def test_killed_init_alembic_is_completed_without_the_flag(project: Path, planne
 
 
 @pytest.mark.parametrize("second", [14, 33])
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")
 def test_another_spec_after_two_killed_runs_leaves_one_revision(
     project: Path, planned: Planner, killed: Killed, second: int
 ) -> None:
@@ -172,6 +176,7 @@ def test_full_disk_is_reported_once_and_the_next_run_finishes(
     assert "pending" not in (project / "orders.lock").read_text()
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: file modes")
 def test_read_only_directory_is_reported(project: Path, planned: Planner) -> None:
     plan = planned()
     project.chmod(0o555)
@@ -183,6 +188,7 @@ def test_read_only_directory_is_reported(project: Path, planned: Planner) -> Non
     assert not (project / "orders.lock").exists()
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: file modes")
 def test_a_rewritten_file_keeps_its_mode(project: Path, planned: Planner) -> None:
     apply(planned())
     path = project / "orders_inbox" / "models.py"
@@ -192,6 +198,7 @@ def test_a_rewritten_file_keeps_its_mode(project: Path, planned: Planner) -> Non
     assert stat.S_IMODE(path.stat().st_mode) == 0o640
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: symbolic links")
 def test_the_lock_file_that_is_a_link_is_not_written_through(project: Path, planned: Planner) -> None:
     plan = planned()
     (project / "elsewhere").touch()

@@ -1,6 +1,9 @@
 from __future__ import annotations
 
+import sys
 from pathlib import Path
+
+import pytest
 
 from inboxgen.repository.apply import apply
 from inboxgen.repository.lock import HEADER
@@ -37,11 +40,17 @@ def test_a_file_that_is_not_utf8_has_no_text(tmp_path: Path) -> None:
 def test_blocked_paths_are_described(tmp_path: Path) -> None:
     (tmp_path / "folder").mkdir()
     (tmp_path / "file").touch()
+    assert obstacle(tmp_path, "folder") == "folder is a directory"
+    assert obstacle(tmp_path, "file/a") == "file is a file, not a directory"
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: symbolic links")
+def test_symbolic_links_are_obstacles(tmp_path: Path) -> None:
+    (tmp_path / "folder").mkdir()
+    (tmp_path / "file").touch()
     (tmp_path / "link").symlink_to("file")
     (tmp_path / "dangling").symlink_to("nowhere")
     (tmp_path / "elsewhere").symlink_to("folder")
-    assert obstacle(tmp_path, "folder") == "folder is a directory"
-    assert obstacle(tmp_path, "file/a") == "file is a file, not a directory"
     assert obstacle(tmp_path, "link") == "link is a symbolic link"
     assert obstacle(tmp_path, "dangling") == "dangling is a symbolic link"
     assert obstacle(tmp_path, "elsewhere/a") == "elsewhere is a symbolic link"
@@ -62,6 +71,7 @@ def test_a_path_may_leave_the_specs_folder(tmp_path: Path) -> None:
     assert "A.py" not in Repository(tmp_path / "specs").read("../versions/b.py").obstacle
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: file modes")
 def test_unreadable_path_is_an_obstacle(tmp_path: Path) -> None:
     (tmp_path / "a").touch(mode=0)
     with unprivileged(tmp_path / "a"):
@@ -71,7 +81,7 @@ def test_unreadable_path_is_an_obstacle(tmp_path: Path) -> None:
 def test_lock_files_are_known_by_their_first_line(tmp_path: Path) -> None:
     for name in ("b/orders.lock", "a.lock", ".hidden/x.lock", "venv/y.lock", "node_modules/z.lock"):
         (tmp_path / name).parent.mkdir(exist_ok=True)
-        (tmp_path / name).write_text(HEADER + "\r\n")
+        (tmp_path / name).write_text(HEADER + "\n", newline="\r\n")
     (tmp_path / "venv" / "pyvenv.cfg").touch()
     (tmp_path / "uv.lock").write_text("version = 1\n")
     assert find_locks(tmp_path, HEADER) == [tmp_path / "a.lock", tmp_path / "b" / "orders.lock"]
@@ -81,7 +91,7 @@ def test_crlf_files_are_equal_and_keep_their_line_ends_when_rewritten(project: P
     apply(planned())
     for path in project.rglob("*"):
         if path.is_file():
-            path.write_bytes(path.read_bytes().replace(b"\n", b"\r\n"))
+            path.write_bytes(path.read_bytes().replace(b"\r\n", b"\n").replace(b"\n", b"\r\n"))
     assert not apply(planned())
     rewrite(project / "orders.yaml", consumers="credit")
     assert not planned().rejections

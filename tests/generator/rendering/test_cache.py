@@ -2,6 +2,7 @@
 
 import errno
 import os
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -50,11 +51,13 @@ def test_a_folder_that_cannot_be_created_disables_the_cache(folder):
     assert cached(None, "key", lambda: "computed") == "computed"
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: file modes")
 def test_a_folder_that_others_can_write_is_not_used(folder):
     folder.chmod(0o770)
     assert cache_folder() is None
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: user IDs")
 def test_another_users_folder_is_not_used(folder, monkeypatch):
     monkeypatch.setattr(os, "geteuid", lambda: folder.stat().st_uid + 1)
     assert cache_folder() is None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -74,19 +75,26 @@ def test_error_uses_path_as_given(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
 
 
 def test_unreadable_path_is_rejected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    os.mkfifo(tmp_path / "pipe")
     unreadable = tmp_path / "closed.yaml"
     unreadable.write_text(SMALLEST)
 
     def deny_access(*_: object, **__: object) -> None:
         raise PermissionError(13, "Permission denied")
 
-    for path in (tmp_path, tmp_path / "pipe", Path("nul\0name"), unreadable):
+    for path in (tmp_path, Path("nul\0name"), unreadable):
         if path == unreadable:
             monkeypatch.setattr(Path, "open", deny_access)
         with pytest.raises(SpecError) as raised:
             spec.load(path)
         assert [finding.code for finding in raised.value.diagnostics] in (["E102"], ["E101"])
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: named pipes")
+def test_named_pipe_is_rejected(tmp_path: Path) -> None:
+    os.mkfifo(tmp_path / "pipe")
+    with pytest.raises(SpecError) as raised:
+        spec.load(tmp_path / "pipe")
+    assert [finding.code for finding in raised.value.diagnostics] == ["E102"]
 
 
 def test_oversized_file_is_rejected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
