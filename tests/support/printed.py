@@ -7,12 +7,14 @@ import io
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from collections.abc import Mapping
 from pathlib import Path
 
 from inboxgen.cli import run
+from tests.conftest import missing
 from tests.databases.migrations.processes import call, command_lines
 
 # The developer's own hooks, signing keys and identity must not affect a test.
@@ -69,6 +71,8 @@ def _run_inboxgen(arguments: list[str], cwd: Path | str) -> tuple[int, str]:
 
 
 def _run_in_shell(command: str, cwd: Path | str, env: Mapping[str, str]) -> tuple[int, str]:
+    if command.startswith("git ") and not shutil.which("git"):
+        missing("git is not installed")
     # In a Git hook, GIT_DIR and GIT_INDEX_FILE point at the developer's repository.
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("GIT_")}
     path = os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"]))

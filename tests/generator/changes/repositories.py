@@ -44,17 +44,17 @@ class Repository:
 
     def new(self, spec: str, *arguments: str) -> Answer:
         """Write the spec and run `inboxgen new`."""
-        (self.root / SPEC).write_text(spec)
+        (self.root / SPEC).write_text(spec, encoding="utf-8", newline="")
         return self.inboxgen("new", SPEC, *arguments)
 
     def new_from_parent(self, spec: str, *arguments: str) -> Answer:
         """Do the same in the parent directory, where a printed command needs more than the spec's file name."""
-        (self.root / SPEC).write_text(spec)
+        (self.root / SPEC).write_text(spec, encoding="utf-8", newline="")
         return Repository(self.root.parent).inboxgen("new", f"{self.root.name}/{SPEC}", *arguments)
 
     def follow(self, answer: Answer, spec: str, option: str = "") -> str:
         """Write the spec, and run the first `inboxgen new` with `option` that `new_from_parent` printed."""
-        (self.root / SPEC).write_text(spec)
+        (self.root / SPEC).write_text(spec, encoding="utf-8", newline="")
         return run_printed(answer.output, "inboxgen new", option, cwd=self.root.parent)
 
     def inboxgen(self, *arguments: str) -> Answer:
@@ -81,10 +81,10 @@ class Repository:
 
     def regenerate_handlers(self) -> None:
         """Regenerate each handler whose signature has changed."""
-        record = parse_lock((self.root / "orders.lock").read_text(), "orders.lock")
+        record = parse_lock((self.root / "orders.lock").read_text(encoding="utf-8"), "orders.lock")
         for path, signature in signatures(record.spec).items():
             handler = self.root / path
-            if handler.exists() and find_mismatch(handler.read_text(), signature):
+            if handler.exists() and find_mismatch(handler.read_text(encoding="utf-8"), signature):
                 handler.write_text(f"{signature}:\n    raise NotImplementedError\n")
 
     def alembic(self, url: URL, *commands: str) -> ProcessResult:
@@ -98,7 +98,7 @@ class Repository:
     def files(self) -> dict[str, str]:
         """Return the text of every file, by path."""
         found = (path for path in self.root.rglob("*") if path.is_file() and "__pycache__" not in path.parts)
-        return {path.relative_to(self.root).as_posix(): path.read_text() for path in found}
+        return {path.relative_to(self.root).as_posix(): path.read_text(encoding="utf-8") for path in found}
 
 
 def fill(url: URL, inbox: Inbox, rows: int = ROWS, *, age: str = "2020-01-01 00:00:00") -> None:

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import sys
 from pathlib import Path
 
 import pytest
@@ -22,6 +23,7 @@ def write(path: Path, name: str, table: str = "inbox") -> None:
     path.write_text(SPEC.format(name=name, table=table))
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_a_lost_lock_file_is_not_taken_for_a_first_run(root: Path, inboxgen: Run) -> None:
     write(root / "orders.yaml", "orders")
     assert inboxgen("new", "orders.yaml", "--init-alembic").code == 0

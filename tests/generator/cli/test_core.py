@@ -31,7 +31,7 @@ def lines_about_core(output):
 def test_modules_are_copied_unchanged():
     modules = {path: text for path, text in text_files(CORE).items() if path.endswith(".py")}
     assert "classifier.py" in modules
-    assert modules == {path: (RUNTIME / path).read_text() for path in modules}
+    assert modules == {path: (RUNTIME / path).read_text(encoding="utf-8") for path in modules}
 
 
 def test_it_carries_the_whole_license():
@@ -70,7 +70,7 @@ def test_names_and_keys_do_not_change_it(change, inboxgen):
 
 def test_git_knows_that_it_is_generated():
     git("init", "--quiet")
-    paths = [f"{CORE}/faults/postgresql.py", "orders_inbox/classifier.py"]
+    paths = [f"{CORE.as_posix()}/faults/postgresql.py", "orders_inbox/classifier.py"]
     output = git("check-attr", "linguist-generated", *paths)
     assert [line.rpartition(": ")[2] for line in output.splitlines()] == ["set", "unspecified"]
 
@@ -84,10 +84,10 @@ def test_ruff_leaves_it_alone(command):
 
 
 def test_new_reports_it_in_one_line(first_run, inboxgen):
-    assert lines_about_core(first_run.out) == [f"create {CORE}/ ({len(text_files(CORE))} files)"]
+    assert lines_about_core(first_run.out) == [f"create {CORE.as_posix()}/ ({len(text_files(CORE))} files)"]
 
     (CORE / "classifier.py").unlink()
-    assert lines_about_core(inboxgen("new", "orders.yaml").out) == [f"update {CORE}/ (1 file)"]
+    assert lines_about_core(inboxgen("new", "orders.yaml").out) == [f"update {CORE.as_posix()}/ (1 file)"]
 
 
 def test_moving_the_package_moves_it(inboxgen):
@@ -96,7 +96,10 @@ def test_moving_the_package_moves_it(inboxgen):
     Path("moved/handlers").mkdir(parents=True)
     Path("orders_inbox/handlers/credit.py").rename("moved/handlers/credit.py")
     answer = inboxgen("new", "orders.yaml")
-    assert lines_about_core(answer.out) == [f"create moved/_core/ ({count} files)", f"delete {CORE}/ ({count} files)"]
+    assert lines_about_core(answer.out) == [
+        f"create moved/_core/ ({count} files)",
+        f"delete {CORE.as_posix()}/ ({count} files)",
+    ]
     assert not CORE.exists()
 
 
@@ -107,10 +110,10 @@ def test_diff_shows_it_on_request(inboxgen):
     (CORE / "faults/postgresql.py").unlink()
 
     answer = inboxgen("diff", "orders.yaml")
-    summary = f"{CORE}/: 2 files of the runtime would change. Pass --core to show the changes.\n"
+    summary = f"{CORE.as_posix()}/: 2 files of the runtime would change. Pass --core to show the changes.\n"
     assert (answer.code, answer.out) == (1, summary)
     stat = inboxgen("diff", "orders.yaml", "--stat").out
-    assert stat == f" {CORE}/ | +{lines} -0\n 2 files changed, {lines} added, 0 removed\n"
+    assert stat == f" {CORE.as_posix()}/ | +{lines} -0\n 2 files changed, {lines} added, 0 removed\n"
 
     git("apply", "-", stdin=inboxgen("diff", "orders.yaml", "--core").out)
     assert text_files(CORE) == before
@@ -137,7 +140,7 @@ def test_check_reports_it_once(inboxgen):
     (CORE / "text.py").unlink()
     answer = inboxgen("check")
     assert (answer.code, answer.out.splitlines()[-1]) == (1, "1 problem")
-    assert answer.out.startswith(f"{CORE}: stale[S304]: this folder is out of date")
+    assert answer.out.startswith(f"{CORE.as_posix()}: stale[S304]: this folder is out of date")
 
 
 @pytest.mark.parametrize("path", ["mine.py", "text/__init__.py"])
@@ -147,7 +150,7 @@ def test_a_foreign_module_is_rejected(path, command, inboxgen):
     (CORE / path).write_text("")
     answer = inboxgen(*command)
     assert answer.code == 3
-    assert f"{CORE / path}: error[R425]" in answer.out + answer.err
+    assert f"{CORE.as_posix()}/{path}: error[R425]" in answer.out + answer.err
     assert (CORE / path).exists()
 
 

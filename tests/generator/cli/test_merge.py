@@ -1,5 +1,9 @@
 """Two Git branches each change the schema, and the steps of R402 resolve their merge."""
 
+import sys
+
+import pytest
+
 from inboxgen.model import FileKind
 from tests.product.upgrades.trees import Tree
 from tests.support.printed import commit_all, run_command, run_printed
@@ -13,6 +17,7 @@ def generated_paths(tree):
     return {entry.path for entry in tree.lock.entries if entry.kind != FileKind.USER_OWNED}
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_printed_steps_resolve_a_conflict_in_the_lock_file(tmp_path):
     tree = Tree(tmp_path / "my service")
     tree.root.mkdir()

@@ -11,7 +11,7 @@ from tests.support.trees import inbox
 
 
 def tree(project: Path) -> dict[str, bytes]:
-    return {str(path.relative_to(project)): path.read_bytes() for path in project.rglob("*") if path.is_file()}
+    return {path.relative_to(project).as_posix(): path.read_bytes() for path in project.rglob("*") if path.is_file()}
 
 
 STANDALONE_NOTE = (

@@ -3,6 +3,7 @@
 The fake generator keeps these tests quick. Fixes that need real revisions are tested next to their features.
 """
 
+import sys
 from pathlib import Path
 
 import pytest
@@ -69,6 +70,7 @@ def assert_up_to_date():
     ],
     ids=lambda value: value[:4].strip(),
 )
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_printed_run_brings_the_tree_up_to_date(generated, reported, code, cause):
     run_command(cause, cwd=FOLDER)
     run_printed(reported(code, "check"), "inboxgen new")
@@ -77,6 +79,7 @@ def test_printed_run_brings_the_tree_up_to_date(generated, reported, code, cause
 
 @pytest.mark.parametrize("code", RESTORABLE)
 @pytest.mark.parametrize("is_committed", [False, True])
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_file_is_restored(generated, reported, code, is_committed):
     commit_all()
     run_command(RESTORABLE[code], cwd=FOLDER)
@@ -90,6 +93,7 @@ def test_file_is_restored(generated, reported, code, is_committed):
 
 
 @pytest.mark.parametrize(("code", "program"), [("R403", "mkdir"), ("R407", "touch")])
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_first_run_is_repeated_with_its_options(spec, reported, code, program):
     run_command(f"mkdir orders_inbox; {program} {MODELS}", cwd=FOLDER)
     output = reported(code, "new", "--init-alembic")
@@ -103,6 +107,7 @@ def test_dry_run_stays_a_dry_run(spec, reported):
     assert list(FOLDER.iterdir()) == [spec]
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_second_edit_is_accepted_together_with_the_first(generated, reported):
     run_command(f"echo 'edited = 1' | tee -a {SCRIPT} migrations/versions/*", cwd=FOLDER)
     (script,) = FOLDER.glob(SCRIPT)
@@ -125,6 +130,7 @@ def test_uncommitted_handler_moves_into_a_new_folder(generated, spec, reported, 
 
 
 @pytest.mark.parametrize("start", ["inboxgen new", "(cd"])
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_head_is_chosen_or_the_heads_are_merged(generated, reported, inboxgen, start):
     run_command(f"rm -r {LOCK} golden migrations/versions/*", cwd=FOLDER)
     template = "revision = ${repr(up_revision)}\ndown_revision = ${repr(down_revision)}\n"

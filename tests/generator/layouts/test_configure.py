@@ -24,7 +24,7 @@ def test_edits_are_made_once_and_leave_only_the_handlers_to_lint(tmp_path):
     tree = repository(tmp_path, files)
 
     def contents():
-        return {name: (tmp_path / name).read_text() for name in files}
+        return {name: (tmp_path / name).read_text(encoding="utf-8") for name in files}
 
     tree.generate(spec=SPEC)
     assert "update db/env.py\nupdate pyproject.toml\n" in tree.generate("--configure", "--dry-run", spec=SPEC)

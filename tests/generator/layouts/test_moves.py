@@ -131,9 +131,10 @@ def test_two_specs_move_together():
 def test_part_of_the_output_moves_with_the_spec():
     add_service()
     move("orders.yaml", MOVED)
-    run_command("mv golden tests specs")
+    shutil.move("golden", "specs")
+    shutil.move("tests", "specs")
     assert follow_steps(MOVED) == ("package: ../orders_inbox",)
-    run_command("mkdir db && mv specs db")
+    move("specs", "db/specs", with_lock=False)
     assert follow_steps(f"db/{MOVED}") == ("package: ../../orders_inbox",)
 
 
@@ -159,6 +160,7 @@ def test_named_environment_is_followed():
     assert "migrations: {alembic: alembic.ini}" in follow_steps("orders.yaml")
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_copies_of_deleted_files_are_not_taken_for_a_move():
     add_service()
     add_service("other")
@@ -169,6 +171,7 @@ def test_copies_of_deleted_files_are_not_taken_for_a_move():
     assert "R426" not in output
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_problems_are_reported_where_the_files_are():
     add_service()
     move("orders.yaml", MOVED)
@@ -178,6 +181,7 @@ def test_problems_are_reported_where_the_files_are():
     assert found == [("golden", "R404"), ("orders_inbox", "R409"), ("orders_inbox", "R406")]
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 def test_renamed_and_edited_revision_and_earlier_scripts_are_followed():
     add_service()
     revision = "migrations/versions/first.py"

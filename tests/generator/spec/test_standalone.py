@@ -52,7 +52,7 @@ def test_misspelled_key_keeps_its_own_error(tmp_path):
 def test_option_is_suggested_for_exactly_the_examples_that_accept_it(tmp_path):
     suggested = set()
     for path in EXAMPLES:
-        text = f"{path.read_text()}runtime: none\n"
+        text = f"{path.read_text(encoding='utf-8')}runtime: none\n"
         if could_be_standalone(path):
             assert load_text(tmp_path, text).standalone
             suggested.add(path.stem)
