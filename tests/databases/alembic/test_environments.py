@@ -134,9 +134,9 @@ def test_revision_is_written_to_the_directory_of_its_parent(tmp_path: Path, sqli
     write_package(tmp_path, inbox)
     write_stock_environment(tmp_path, "generic", sqlite_url)
     ini = tmp_path / "alembic.ini"
-    ini.write_text(ini.read_text().replace("[alembic]", "[alembic]\nversion_locations = %(here)s/one:%(here)s/two", 1))
-    ini.write_text(ini.read_text().replace("path_separator = os", "path_separator = :"))
-    before = alembic(tmp_path, f"revision -m first --rev-id aaaa --version-path {tmp_path}/two")
+    ini.write_text(ini.read_text().replace("[alembic]", "[alembic]\nversion_locations = %(here)s/one;%(here)s/two", 1))
+    ini.write_text(ini.read_text().replace("path_separator = os", "path_separator = ;"))
+    before = alembic(tmp_path, f"revision -m first --rev-id aaaa --version-path '{tmp_path}/two'")
     assert before.status == 0, before.stderr
 
     environment = add_first_revision(tmp_path, inbox)

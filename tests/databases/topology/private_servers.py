@@ -6,6 +6,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import sys
 import tempfile
 import time
 from contextlib import contextmanager, suppress
@@ -19,7 +20,7 @@ from tests.support.servers import autocommit_engine
 
 TIMEOUT = 120
 # The servers do not run as root.
-USER = "nobody" if os.geteuid() == 0 else None
+USER = "nobody" if sys.platform != "win32" and os.geteuid() == 0 else None
 _PORTS = iter(random.SystemRandom().sample(range(20000, 25000), 500))
 
 

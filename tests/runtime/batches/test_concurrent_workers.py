@@ -7,11 +7,14 @@ import subprocess
 import sys
 from collections import Counter
 
+import pytest
+
 from tests.runtime.batches.concurrent_workers import names
 from tests.runtime.batches.shop import Shop
 from tests.support.generated import ROOT, environment
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")
 def test_overlapping_batches_apply_each_message_once(shop: Shop) -> None:
     url = shop.engine.url.render_as_string(hide_password=False)
     command = [sys.executable, "-m", "tests.runtime.batches.concurrent_workers", shop.package.__name__, url, shop.batch]

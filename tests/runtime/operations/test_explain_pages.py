@@ -92,6 +92,7 @@ def test_the_probe_page_lists_every_check():
     assert set(re.findall("`(.*?)`", first_column)) == set(CONSEQUENCES)
 
 
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: cron runs the command in sh")
 def test_the_crontab_command(inbox, tmp_path):
     (line,) = snippets("purge", "crontab")
     command = line.split(maxsplit=6)[-1]  # Skip the five time fields and the user.
