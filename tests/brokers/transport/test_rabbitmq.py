@@ -689,7 +689,7 @@ def test_aio_pika_uses_the_virtual_host_setting_and_times_out(monkeypatch):
 
 def test_aio_pika_copies_a_header_string_that_is_not_utf_8():
     pytest.importorskip("aio_pika")
-    codec = import_module("inboxgen.runtime.brokers.rabbitmq.codec")
+    codec = import_module("inboxgen.runtime.brokers.rabbitmq.pamqp_internals")
     received = import_module("pika").BasicProperties()
     received.decode(codec.properties_of(codec.Content(b"", {"name": b"M\xfcller"}, {})).marshal())
     assert received.headers == {"name": b"M\xfcller"}

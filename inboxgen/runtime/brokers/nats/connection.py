@@ -13,8 +13,9 @@ from ...decoding.delivery import describe_error
 from ...deliveries.decisions import Unreachable, Unusable
 from ...worker.protocol import Rejected
 from ..tls import CONTEXT_SETTINGS
+from .header_internals import require_header_methods
 from .headers import RawHeaders
-from .tls import TlsCheckingClient
+from .tls_internals import TlsCheckingClient
 
 TIMEOUT_SECONDS = 5
 NANOSECONDS = 10**9  # per second; the unit of JetStream's durations
@@ -49,6 +50,7 @@ class Connection:
 
     async def open(self, url: str, user_settings: dict[str, Any]) -> None:
         """Connect to one of the comma-separated servers in `url`."""
+        require_header_methods()
         settings = {
             "servers": url.split(","),
             "connect_timeout": TIMEOUT_SECONDS,

@@ -24,7 +24,7 @@ from .amqp import (
     Incoming,
     Unroutable,
 )
-from .codec import can_encode, content_of, install_decoders, properties_of
+from .pamqp_internals import can_encode, content_of, install_decoders, properties_of
 from .queues import UNLIMITED
 
 _CLOSE_SECONDS = 2

@@ -21,7 +21,7 @@ from .amqp import (
     Incoming,
     Unroutable,
 )
-from .pika_sockets import close_connection, open_connection
+from .pika_internals import close_connection, open_connection, read_handshake
 
 _CLOSE_SECONDS = 2
 _CONFIRM_POLL_SECONDS = 0.1
@@ -70,10 +70,7 @@ class Client:
             raise Unreachable(
                 f"cannot connect to RabbitMQ at {address}: {error!r}{fix}"
             ) from None
-        # The thread-safe wrapper does not expose the results of the handshake.
-        negotiated = self._connection._connection
-        self.server_version = negotiated.server_properties["version"]
-        self.frame_size = negotiated.params.frame_max
+        self.server_version, self.frame_size = read_handshake(self._connection)
         self._connection.add_on_connection_blocked_callback(self._on_blocked)
         self._open_channel()
         if confirms:

@@ -8,7 +8,7 @@ from time import monotonic
 from aiormq.exceptions import DeliveryError, PublishError
 
 from ...brokers.rabbitmq.aio_pika_client import Client
-from ...brokers.rabbitmq.codec import properties_of
+from ...brokers.rabbitmq.pamqp_internals import properties_of
 from ...text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
 from .alarm import Alarm

@@ -11,7 +11,7 @@ from ...deliveries.decisions import Unreachable, Unusable
 from ...text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
 from .alarm import HEARTBEAT_SECONDS, Alarm
-from .celery_amqp import AlarmWatcher
+from .py_amqp_internals import AlarmWatcher
 from .reasons import REJECTED
 
 _TRANSPORT_OPTIONS = {
@@ -79,7 +79,11 @@ class CeleryPublisher:
         self._next_check = monotonic() + _CHECK_SECONDS
         client = self._connection.connection
         if isinstance(client, py_amqp.Connection):
-            self._watcher = AlarmWatcher(client, self._alarm)
+            try:
+                self._watcher = AlarmWatcher(client, self._alarm)
+            except Unusable:
+                self._discard_connection()  # or the next call would use it unwatched
+                raise
 
     def send(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
         """Send only the first message, since Celery waits for each confirmation."""

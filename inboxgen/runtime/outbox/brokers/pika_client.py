@@ -10,6 +10,7 @@ from typing import Any
 import pika
 
 from ...brokers.rabbitmq.pika_client import Client
+from ...brokers.rabbitmq.pika_internals import watch_for_close
 from ...text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
 from .alarm import Alarm
@@ -97,9 +98,7 @@ class WaveClient(Client):
 
     def _open_channel(self) -> None:
         super()._open_channel()
-        # The thread-safe wrapper does not report why the broker closed a channel.
-        watch = partial(self._channel._channel.add_on_close_callback, self._on_close)
-        self._connection.add_callback_threadsafe(watch)
+        watch_for_close(self._connection, self._channel, self._on_close)
 
     def _on_blocked(self, _connection: object, frame: Any) -> None:
         self.alarm.begin(frame.method.reason)

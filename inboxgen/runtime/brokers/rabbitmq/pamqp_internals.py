@@ -5,11 +5,13 @@ That closes the connection before the message can be settled, so it blocks its q
 """
 
 import struct
+from functools import partial
 from typing import Any, cast
 
 from pamqp import decode, encode
 from pamqp.commands import Basic
 
+from ..client_names import require_client_names
 from .amqp import PROPERTIES, Content
 
 _ATTRIBUTES = {name: name for name in PROPERTIES} | {"type": "message_type"}
@@ -35,6 +37,7 @@ def install_decoders() -> None:
 
     The values that pamqp can already decode are not affected.
     """
+    _require_codec()
     module: Any = decode
     module.METHODS.update(
         shortstr=_decode_short_string, timestamp=_decode_timestamp, table=_decode_table
@@ -65,6 +68,17 @@ def can_encode(number: int) -> bool:
     except struct.error:
         return False
     return True
+
+
+def _require_codec() -> None:
+    """Raise Unusable unless pamqp has what this module replaces and calls."""
+    require = partial(
+        require_client_names, library="pamqp", purpose="read and copy every message"
+    )
+    require(decode, "METHODS", "TABLE_MAPPING")
+    require(decode, "short_str", "timestamp", "embedded_value")
+    require(encode, "encode_table_value")
+    require(Basic.Properties, "encode_property")
 
 
 def _decode_short_string(data: bytes) -> tuple[int, str | bytes]:

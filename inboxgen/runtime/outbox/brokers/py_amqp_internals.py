@@ -6,9 +6,11 @@ the alarm's reason. It has no setting for either, so this wraps its reads and wr
 
 import socket
 from contextlib import suppress
+from functools import partial
 from struct import pack
 from typing import Any
 
+from ...brokers.client_names import require_client_names
 from .alarm import Alarm
 
 _METHOD_FRAME = 1
@@ -26,6 +28,7 @@ class AlarmWatcher:
     """Takes over the timeouts of an open py-amqp connection that has heartbeats."""
 
     def __init__(self, connection: Any, alarm: Alarm) -> None:
+        _require_frame_methods(connection)
         self._connection = connection
         self._transport = connection.transport
         self._alarm = alarm
@@ -88,3 +91,13 @@ class AlarmWatcher:
         elif kind == _METHOD_FRAME and payload.startswith(_UNBLOCKED):
             self._alarm.end()
         return kind, channel, payload
+
+
+def _require_frame_methods(connection: Any) -> None:
+    """Raise Unusable unless py-amqp has what AlarmWatcher replaces and calls."""
+    require = partial(
+        require_client_names, library="amqp", purpose="wait through a RabbitMQ alarm"
+    )
+    require(connection, "blocking_read", "on_inbound_frame", "transport")
+    require(connection, "frame_writer", "frame_writer_cls", "write_timeout")
+    require(connection.transport, "having_timeout", "read_frame", "sock")

@@ -1,6 +1,7 @@
 """Keeps nats-py before 2.17 from sending plain text although TLS is configured.
 
-Those versions start TLS only if the server requires it.
+Those versions start TLS only if the server requires it. The private names here need
+no check at startup: those versions have them, and later ones enforce TLS themselves.
 """
 
 from typing import Any
@@ -8,7 +9,7 @@ from typing import Any
 from nats.aio.client import __version__
 
 from ...deliveries.decisions import Unusable
-from .headers import RawHeadersClient
+from .header_internals import RawHeadersClient
 
 _CAN_IGNORE_TLS = __version__.startswith(tuple(f"2.{minor}." for minor in range(17)))
 

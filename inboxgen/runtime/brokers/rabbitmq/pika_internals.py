@@ -1,16 +1,21 @@
-"""Opens and closes pika's thread-safe connections without leaving sockets open.
+"""Uses private names for what pika's thread-safe connection does not offer.
+
+It exposes neither the results of the handshake nor why the broker closed a channel.
 
 pika never closes a connection's I/O loop, which has a socket pair. If the broker does
 not answer, it also leaves the TCP socket to the garbage collector. Until then, the
 broker keeps the connection's unacknowledged messages from other workers.
 """
 
+from collections.abc import Callable
 from contextlib import suppress
+from functools import partial
 from threading import Lock
 from typing import Any
 
 import pika
 
+from ..client_names import require_client_names
 from .amqp import TIMEOUT_SECONDS
 
 _closing = Lock()  # two threads can close the same connection
@@ -33,6 +38,24 @@ def open_connection(parameters: Any) -> Any:
     finally:
         for adapter in failed:
             adapter.ioloop.close()
+
+
+def read_handshake(connection: Any) -> tuple[str, int]:
+    """Return the server's version and the frame size, or raise Unusable."""
+    purpose = "read RabbitMQ's version and frame size"
+    require_client_names(connection, "_connection", library="pika", purpose=purpose)
+    adapter = connection._connection
+    return adapter.server_properties["version"], adapter.params.frame_max
+
+
+def watch_for_close(
+    connection: Any, channel: Any, on_close: Callable[[object, Exception], None]
+) -> None:
+    """Have `on_close` called with the channel and the reason, or raise Unusable."""
+    purpose = "learn why RabbitMQ rejected a message"
+    require_client_names(channel, "_channel", library="pika", purpose=purpose)
+    watch = partial(channel._channel.add_on_close_callback, on_close)
+    connection.add_callback_threadsafe(watch)
 
 
 def close_connection(connection: Any, seconds: float) -> None:
