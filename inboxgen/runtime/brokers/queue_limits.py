@@ -10,10 +10,10 @@ _SPARE_DELIVERIES = 4
 
 
 class Limits(NamedTuple):
-    """How often and how long a queue delivers a message. None means no limit."""
+    """How often and how long a queue delivers a message."""
 
-    max_deliveries: int | None
-    time_to_live_seconds: float
+    max_deliveries: int | None  # None if there is no limit
+    time_to_live_seconds: float | None  # None if the broker does not report it
 
     def preempts_worker(self, max_failures: int) -> bool:
         """Return whether the broker can dead-letter a message before the worker."""
@@ -41,7 +41,12 @@ def check_limits(queue: str, limits: Limits, settings: QueueSettings) -> None:
     """Warn about the limits that contradict the spec."""
     _check_delivery_limit(queue, limits, settings)
     expected = settings.time_to_live_seconds
-    if expected is not None and limits.time_to_live_seconds > expected:
+    if expected is None:
+        return
+    if limits.time_to_live_seconds is None:
+        reason = f"the broker does not report {settings.time_to_live_term}"
+        report_unchecked(queue, reason, settings)
+    elif limits.time_to_live_seconds > expected:
         settings.log_once.warning(
             "%s: %s is %ds, but `broker.time_to_live` is %ds, so a duplicate can "
             "arrive after its marker was purged. Correct one of them.",

@@ -39,7 +39,8 @@ class Queue(NamedTuple):
 
 def read_queue(url: str, attributes: dict[str, str]) -> Queue:
     """Convert the attributes in a GetQueueAttributes response."""
-    retention = int(attributes["MessageRetentionPeriod"])
+    period = attributes.get("MessageRetentionPeriod")  # ElasticMQ omits it
+    retention = int(period) if period else None
     if not attributes.get("RedrivePolicy"):
         return Queue(url, Limits(None, retention))
     policy = json.loads(attributes["RedrivePolicy"])
