@@ -18,11 +18,11 @@ def check(specs: tuple[str, ...], output_format: str) -> Exit:
 
     Exits with 0 if all files are up to date, 1 if `new` would change something, and 3 if it would be rejected.
     """
-    from inboxgen.cli.recorded import recorded_specs
+    from inboxgen.cli.recorded import expand_patterns, recorded_specs
     from inboxgen.cli.survey import survey
     from inboxgen.diagnostics.report import render, up_to_date
 
-    paths = specs or recorded_specs()
+    paths = expand_patterns(specs) or recorded_specs()
     results = survey(paths)
     problems = (*results.rejections, *results.stale)
     print_result(render(problems, Format(output_format), has_color()))

@@ -39,9 +39,10 @@ def lint(paths: tuple[Path, ...], patterns: tuple[str, ...], output_format: str)
     Exits with 0 if there are no errors, 1 if there are, 2 if a spec or Python file is invalid, and 3 if a lock file
     is. Warnings do not change the exit code.
     """
-    from inboxgen.cli.recorded import recorded_specs
+    from inboxgen.cli.recorded import expand_patterns, recorded_specs
     from inboxgen.lint.targets import Linter
 
+    paths = tuple(map(Path, expand_patterns(map(str, paths))))
     if not paths:
         paths = (Path(),) if patterns else tuple(map(Path, recorded_specs()))
     specs: dict[Path, Spec] = {}

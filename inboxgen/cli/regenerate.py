@@ -16,7 +16,7 @@ def regenerate(specs: tuple[str, ...], force: bool) -> Exit:
     If any spec is rejected, nothing is written.
     """
     from inboxgen.cli.output import has_color, print_message, print_result
-    from inboxgen.cli.recorded import recorded_specs
+    from inboxgen.cli.recorded import expand_patterns, recorded_specs
     from inboxgen.cli.summary import format_changed_files, format_warnings, next_steps
     from inboxgen.cli.survey import survey
     from inboxgen.diagnostics.report import text, up_to_date
@@ -26,7 +26,7 @@ def regenerate(specs: tuple[str, ...], force: bool) -> Exit:
     from inboxgen.repository.plan import Options
 
     options = Options(force)
-    results = survey(specs or recorded_specs(), options)
+    results = survey(expand_patterns(specs) or recorded_specs(), options)
     if results.rejections:
         print_message(text(results.rejections, has_color(err=True)))
         return results.worst

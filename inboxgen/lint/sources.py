@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import ast
 import io
-import os
 import platform
 import re
 import tokenize
@@ -17,6 +16,7 @@ from pathlib import Path
 
 from inboxgen.diagnostics import Diagnostic, Location
 from inboxgen.repository.syntax import parse_module
+from inboxgen.spec.paths import display_path
 
 _IGNORE_COMMENT = re.compile(r"#\s*inboxgen:\s*ignore\s*\[([^\]]*)\]")
 
@@ -109,11 +109,6 @@ def unreadable(path: Path, error: BaseException) -> Diagnostic:
         cause = str(error)
         fix = "save the file as UTF-8"
     return Diagnostic(location, "L100", f"cannot read the Python source: {cause}", "its code was not checked", fix)
-
-
-def display_path(path: Path) -> str:
-    """Return a path relative to the working directory, unless it is on another drive."""
-    return Path(os.path.relpath(path) if path.drive == Path.cwd().drive else path).as_posix()
 
 
 def module_file(stem: Path) -> Path | None:

@@ -16,11 +16,12 @@ from shlex import quote
 from inboxgen.diagnostics import Diagnostic, Location
 from inboxgen.lint import claims, responses, results, rules, updates
 from inboxgen.lint.database import Transaction, scoped_registry
-from inboxgen.lint.sources import FunctionNode, Source, Sources, display_path, module_file, unreadable
+from inboxgen.lint.sources import FunctionNode, Source, Sources, module_file, unreadable
 from inboxgen.lint.tracer import Tracer
 from inboxgen.lint.values import GENERATED, Call, Caller, Class, Function, Instance, Manager, Site, Value
 from inboxgen.model import Api, Batch, Consumer, Dialect, Effect, Inbox, OnUnknown
 from inboxgen.repository.project import project_folders
+from inboxgen.spec.paths import display_path
 
 _BLOCK = re.compile(r".*inbox>?\.(consumers\.)?deduplicate_\w+")
 _SESSION_PARAMETER = re.compile(r"(_?session|db|db_session)(:.*)?|\w+: .*Session\w*'?")

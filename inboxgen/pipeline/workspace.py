@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 from shlex import quote
@@ -13,6 +12,7 @@ from inboxgen.repository.lock import HEADER, Lock, parse_lock, path_of
 from inboxgen.repository.orphans import moved_spec
 from inboxgen.repository.tree import Presence, Repository, find_locks, read_file
 from inboxgen.repository.up_to_date import is_fresh
+from inboxgen.spec.paths import display_path, relative
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +36,10 @@ def open_workspace(spec: str) -> Workspace:
     path = Path(spec)
     repository = Repository(path.parent, PurePosixPath(path.as_posix()).parent.as_posix())
     text = read_file(path).text
+    if text is not None and (stored_name := repository.other_spelling(path)):
+        # The file system ignores case, but the lock file and the generated headers use the stored name.
+        path = path.with_name(stored_name)
+        spec = path.as_posix()
     lock_path = path_of(path.name)
     if text is None:
         from inboxgen.spec import load
@@ -64,12 +68,12 @@ def _missing_spec(spec: str, lock: str) -> Diagnostic:
 
 def specs_under(folder: Path) -> list[str]:
     """Return the specs under a directory that have a lock file, relative to the working directory."""
-    return [_spec_of(Path(os.path.relpath(path))) for path in find_locks(folder, HEADER)]
+    return [_spec_of(Path(display_path(path))) for path in find_locks(folder, HEADER)]
 
 
 def accepted(paths: tuple[str, ...], workspace: Workspace) -> frozenset[str]:
     """Convert `--accept` paths to the lock file's form, relative to the spec's directory."""
-    return frozenset(Path(os.path.relpath(path or ".", workspace.repository.root)).as_posix() for path in paths)
+    return frozenset(relative(workspace.repository.root, Path(path)) for path in paths)
 
 
 def _read_lock(repository: Repository, lock_path: str, spec: str) -> Lock | None:
@@ -88,4 +92,4 @@ def _spec_of(lock: Path) -> str:
     """Return the spec of a lock file. If it is missing, return where it moved or its default name, to report that."""
     candidates = [lock.with_suffix(suffix) for suffix in (".yaml", ".yml")]
     spec = next((path for path in candidates if path.is_file()), None) or moved_spec(lock) or candidates[0]
-    return Path(os.path.relpath(spec)).as_posix()
+    return display_path(spec)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
@@ -15,7 +14,7 @@ from inboxgen.repository.lock import HEADER, Lock, parse_lock, path_of
 from inboxgen.repository.revisions import AlembicEnvironment
 from inboxgen.repository.tree import Repository, find_locks, read_file
 from inboxgen.spec import from_normal_form, normal_form
-from inboxgen.spec.paths import repository_root
+from inboxgen.spec.paths import display_path, repository_root
 
 _FIRST_CHANGES = ("create inbox", "take over inbox")
 
@@ -102,7 +101,7 @@ def _lock_files_with_same_table(
             (path.parent / entry.path).parent.resolve() for entry in other.entries if entry.path.endswith(".py")
         }
         if folders & other_folders and tables & _tables(other.spec, other.unsettled):
-            yield Path(os.path.relpath(path)).as_posix()
+            yield display_path(path)
 
 
 def _tables(*specs: tuple[str, ...]) -> set[tuple[str | None, ...]]:

@@ -81,10 +81,18 @@ class Repository:
             return _unreadable(error)
         return read_file(self.locate(path))
 
+    def other_spelling(self, path: Path) -> str:
+        """Return the directory's name for `path` if it differs only in case, or an empty string."""
+        names = self._listing(path.parent)
+        if path.name in names:
+            return ""
+        folded = path.name.casefold()
+        return next((name for name in sorted(names) if name.casefold() == folded), "")
+
     def _obstacle(self, path: str) -> str:
         components = list(self._components(path))
         for current in components:
-            if conflict := self._case_conflict(current):
+            if conflict := self.other_spelling(current):
                 return f"{conflict} differs only in case, which some file systems ignore"
             if current.is_symlink():
                 return f"{self._relative(current)} is a symbolic link"
@@ -99,13 +107,6 @@ class Repository:
             current = Path(os.path.normpath(current / part))
             if part != "..":
                 yield current
-
-    def _case_conflict(self, path: Path) -> str:
-        names = self._listing(path.parent)
-        if path.name in names:
-            return ""
-        folded = path.name.casefold()
-        return next((name for name in sorted(names) if name.casefold() == folded), "")
 
     def _listing(self, folder: Path) -> frozenset[str]:
         if folder not in self._listings:

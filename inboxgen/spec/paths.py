@@ -16,8 +16,16 @@ def absolute(path: Path) -> Path:
 
 
 def relative(start: Path, path: Path) -> str:
-    """Return the POSIX path from the directory `start` to `path`."""
-    return Path(os.path.relpath(path, start)).as_posix()
+    """Return the POSIX path from the directory `start` to `path`. It is absolute if their drives differ."""
+    try:
+        return Path(os.path.relpath(path, start)).as_posix()
+    except ValueError:
+        return absolute(path).as_posix()
+
+
+def display_path(path: Path) -> str:
+    """Return a path as the user would type it in the working directory."""
+    return relative(Path(), path)
 
 
 def repository_root(folder: Path) -> Path:

@@ -12,6 +12,7 @@ from inboxgen.diagnostics import Diagnostic, Location, RepositoryError
 from inboxgen.repository.revisions.config import AlembicConfig
 from inboxgen.repository.revisions.graph import Revision
 from inboxgen.repository.syntax import parse_module
+from inboxgen.spec.paths import relative
 
 # The file names that alembic.script.base loads.
 _VERSION_FILE = re.compile(r"(?!\.#|__init__).*\.py")
@@ -53,7 +54,7 @@ def _version_files(root: Path, config: AlembicConfig) -> Iterator[str]:
             for path in (Path(folder, name) for name in sorted(names) if _VERSION_FILE.fullmatch(name)):
                 if path.resolve() not in seen:
                     seen.add(path.resolve())
-                    yield Path(os.path.relpath(path, root)).as_posix()
+                    yield relative(root, path)
 
 
 def _read_revision(root: Path, path: str) -> Revision:

@@ -64,6 +64,12 @@ def test_release_keeps_the_failure_count(stream, run, connect, owner, counter, i
         run(receiver.release([message]))
 
 
+def test_server_without_xinfo_is_usable(stream, run, connect, monkeypatch):
+    monkeypatch.setattr("redis.asyncio.Redis.xinfo_stream", lambda client, name: client.execute_command("NO-XINFO"))
+    stream.send({"id": "m"})
+    assert len(run(run(connect()).receive(1, 0))) == 1
+
+
 def test_released_new_entries_are_available_at_once(stream, run, connect):
     for name in "ab":
         stream.send({"id": name})

@@ -71,6 +71,16 @@ def test_redrive_count_below_the_spec_is_reported(open_receiver, queue, caplog):
     assert "maxReceiveCount is 10, but `broker.max_deliveries` is 11" in caplog.text
 
 
+def test_missing_retention_period_skips_only_its_own_check(open_receiver, queue, caplog):
+    caplog.set_level(logging.INFO)
+    attributes = queue.attributes()
+    del attributes["MessageRetentionPeriod"]
+    with patch.object(queue, "attributes", return_value=attributes):
+        open_receiver(queue.name, time_to_live_seconds=60, max_deliveries=101)
+    assert "the broker does not report MessageRetentionPeriod" in caplog.text
+    assert "maxReceiveCount is 100" in caplog.text
+
+
 def test_low_default_prefetch_is_explained(open_receiver, queue, caplog):
     caplog.set_level(logging.INFO)
     for max_receives, prefetch in [(7, 10), (6, 1)]:

@@ -6,7 +6,7 @@ from logging import Logger
 from typing import Any, NamedTuple
 
 from ...deliveries.decisions import Unusable
-from .connection import NANOSECONDS, Connection, JetStreamError
+from .connection import NANOSECONDS, Connection, Denied, JetStreamError
 from .settings import NatsSettings
 
 _UNLIMITED = -1
@@ -75,7 +75,7 @@ async def find_full(connection: Connection, durable: Durable, held: int) -> str 
     """
     try:
         info = await connection.call(f"CONSUMER.INFO.{durable.stream}.{durable.name}")
-    except JetStreamError:
+    except (Denied, JetStreamError):
         return None  # the next pull reports a consumer that is missing or unavailable
     limit = info["config"].get("max_ack_pending", _UNLIMITED)
     # A limit of 1 keeps the order, so later messages are meant to wait.

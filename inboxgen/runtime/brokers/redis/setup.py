@@ -5,7 +5,7 @@ from typing import Any
 
 from redis.asyncio import ConnectionPool, Redis
 from redis.asyncio.connection import parse_url
-from redis.exceptions import AskError, NoPermissionError, ResponseError
+from redis.exceptions import AskError, ResponseError
 
 from ...deliveries.decisions import Unusable
 from ...worker.protocol import Subscription
@@ -100,7 +100,7 @@ async def _report_trimmed(redis: Any, stream: str, group: str, log: Logger) -> N
     try:
         stream_info = await redis.xinfo_stream(stream)
         group_infos = await redis.xinfo_groups(stream)
-    except NoPermissionError:
+    except ResponseError:  # XINFO may be denied, disabled or unknown to a proxy
         return
     removed = stream_info.get("entries-added", 0) - stream_info["length"]
     for group_info in group_infos:

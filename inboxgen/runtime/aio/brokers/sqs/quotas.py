@@ -54,4 +54,5 @@ async def _count_messages(sqs: Any, queue: Queue) -> int:
         )
     except sqs.exceptions.ClientError:
         return 0  # the permission is optional
-    return sum(int(response["Attributes"].get(name, 0)) for name in _COUNTS)
+    attributes = response.get("Attributes", {})
+    return sum(int(attributes.get(name, 0)) for name in _COUNTS)

@@ -62,7 +62,7 @@ def _describe(sqs: Any, url: str) -> Queue:
         if error_code(error) != "AccessDenied":
             raise
         return Queue(url)
-    return read_queue(url, response["Attributes"])
+    return read_queue(url, response.get("Attributes", {}))
 
 
 def _require_dead_letter_queue(sqs: Any, queue: Queue) -> None:
