@@ -20,6 +20,7 @@ from .classifier import Classifier
 from .databases import Database, Driver, require_sqlalchemy
 from .errors import AtomicityError
 from .outcomes import Report
+from .sqlalchemy_internals import has_binds
 
 if TYPE_CHECKING:  # inboxgen compiles these statements without loading the ORM
     from sqlalchemy import orm
@@ -212,8 +213,7 @@ class InboxDefinition:
 
     def check_binds(self, session: "orm.Session") -> None:
         """Raise AtomicityError if the session has `binds` that omit the inbox."""
-        # The attribute is private in SQLAlchemy 2.0.
-        if not any(vars(session).get(name) for name in ("binds", "_Session__binds")):
+        if not has_binds(session):
             return
         try:
             session.get_bind(**self.bind)

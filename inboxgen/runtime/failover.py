@@ -10,17 +10,7 @@ from contextlib import contextmanager
 from sqlalchemy import Engine
 
 from .definition import InboxDefinition
-
-
-def discard_connections(engine: Engine) -> None:
-    """Make the pool replace each of its present connections at its next checkout."""
-    # SQLAlchemy calls this private method after a disconnect. dispose() is only the
-    # fallback: it abandons the connections that are in use, and would do so again for
-    # each failed delivery, until the server has none left.
-    if invalidate := getattr(engine.pool, "_invalidate", None):
-        invalidate(None)
-    else:
-        engine.dispose(close=False)
+from .sqlalchemy_internals import discard_connections
 
 
 @contextmanager

@@ -1,5 +1,7 @@
 """Check that another library still has the private names that the inbox relies on."""
 
+from inspect import get_annotations
+
 
 class UnsupportedLibrary(RuntimeError):
     """An installed library lacks a private name that a guarantee depends on."""
@@ -13,10 +15,17 @@ def require_names(owner: object, *names: str, library: str, purpose: str) -> Non
     `purpose` completes the phrase "which the inbox needs to".
     """
     prefix = getattr(owner, "__name__", type(owner).__name__)
-    missing = [f"{prefix}.{name}" for name in names if not hasattr(owner, name)]
+    missing = [f"{prefix}.{name}" for name in names if not _has_name(owner, name)]
     if missing:
         raise UnsupportedLibrary(
             f"The installed version of {library} lacks {', '.join(missing)}, which "
             f"the inbox needs to {purpose}. Install the version of {library} that "
             "last worked, or upgrade inboxgen and regenerate the package."
         )
+
+
+def _has_name(owner: object, name: str) -> bool:
+    # A class's annotations name the attributes of its instances. Creating an instance
+    # could connect, or call the application's listeners.
+    classes = owner.__mro__ if isinstance(owner, type) else ()
+    return hasattr(owner, name) or any(name in get_annotations(cls) for cls in classes)

@@ -15,10 +15,10 @@ from ..classifier import find_cause
 from ..databases import check_driver
 from ..definition import InboxDefinition
 from ..errors import AtomicityError
-from ..failover import discard_connections
 from ..faults import Fault
 from ..guards import listeners as listeners  # importing it registers them
 from ..guards.guard import Guard, GuardedDatabase
+from ..sqlalchemy_internals import discard_connections
 from ..text import describe, with_grantee
 from ..translated_errors import raise_hidden_violation
 from .flavor import core_connection, needs_rollback

@@ -4,8 +4,6 @@ They are in one list, in the order of registration. Each savepoint records the l
 the list when it begins, and its rollback cuts the list back to that length.
 """
 
-from typing import Any
-
 from sqlalchemy import Connection, Engine, RootTransaction, event
 from sqlalchemy.orm import Session, SessionTransaction
 
@@ -16,6 +14,7 @@ from .callback import Callback
 from .connections import ConnectionWatch
 from .follow_ups import note_follow_up
 from .savepoints import DeliveryCallbacks
+from .sqlalchemy_internals import configured_isolation_level, open_connections
 
 _JOINED = (
     "after_commit cannot see the COMMIT, because the session has joined its "
@@ -66,7 +65,7 @@ class PendingCallbacks:
             session.begin()
         self._callbacks.append(callback)
         note_follow_up(session, "after_commit")
-        for connection, *_ in _open_connections(self._owner).values():
+        for connection, *_ in open_connections(self._owner).values():
             self._watch(connection)
 
     def _watch(self, connection: Connection, **_: object) -> None:
@@ -142,11 +141,11 @@ def _require_visible_commit(inbox: InboxDefinition, session: Session) -> None:
         # The rollback after a callback would otherwise end the test's transaction.
         session.join_transaction_mode = "create_savepoint"
         return
-    connections = _open_connections(session)
+    connections = open_connections(session)
     if bind not in connections:
         if isinstance(bind, Connection) and bind.in_transaction():
             raise AtomicityError(_JOINED)
-        if _configured_isolation_level(bind) == "AUTOCOMMIT":
+        if configured_isolation_level(bind) == "AUTOCOMMIT":
             raise AtomicityError(_AUTOCOMMIT)
         return
     connection, transaction, session_commits_it, *_ = connections[bind]
@@ -159,18 +158,3 @@ def _require_visible_commit(inbox: InboxDefinition, session: Session) -> None:
 
 def _simulates_commits(bind: Engine | Connection) -> bool:
     return bool(bind.get_execution_options().get(SIMULATED_OPTION))
-
-
-# The next two functions read private attributes. The public alternatives may connect,
-# which a plain function cannot do with an AsyncSession.
-
-
-def _open_connections(session: Session) -> dict[Engine | Connection, tuple[Any, ...]]:
-    """Return each bind's connection, its transaction, and whether to commit that."""
-    root: Any = session.get_transaction()
-    return root._connections if root else {}
-
-
-def _configured_isolation_level(bind: Engine | Connection) -> object:
-    default = getattr(bind.dialect, "_on_connect_isolation_level", None)
-    return bind.get_execution_options().get("isolation_level", default)

@@ -16,7 +16,11 @@ from ..translated_errors import is_database_error, raise_hidden_violation
 from .claim import Claim, Deduplicator, connection_of
 from .guard import TRANSACTION_ENDED, Guard
 from .loaded_objects import loaded_values, restore_objects
-from .lost_work import fail_connection_commit, fail_session_commit, restore_as_failed
+from .lost_work_internals import (
+    fail_connection_commit,
+    fail_session_commit,
+    restore_as_failed,
+)
 from .nesting import innermost_block
 from .zope_sessions import mark_changed_for_zope
 

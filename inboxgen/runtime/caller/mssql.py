@@ -5,7 +5,8 @@ from typing import Any
 
 from sqlalchemy import Connection
 
-from ..databases.mssql import TRANCOUNT, skip_row_counts
+from ..databases.mssql import TRANCOUNT
+from ..databases.mssql_internals import skip_row_counts
 from ..databases.savepoints import is_savepoint_rollback
 from ..errors import AtomicityError
 from .guard import TRANSACTION_ENDED, Guard

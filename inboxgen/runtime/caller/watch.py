@@ -17,7 +17,7 @@ from sqlalchemy.orm import Session, SessionTransaction
 from ..databases.savepoints import is_savepoint_rollback, parse_savepoint
 from ..errors import AtomicityError
 from .guard import CAUGHT_ERROR, Guard, has_open_block
-from .lost_work import fail_session_commit, reopen
+from .lost_work_internals import fail_session_commit, reopen
 
 
 @dataclass

@@ -13,6 +13,8 @@ from typing import Any
 from sqlalchemy import make_url
 from sqlalchemy.engine import ExceptionContext
 
+from .pg8000_internals import pg8000_pid
+
 # invalid_sql_statement_name and duplicate_prepared_statement
 _NAME_ERRORS = ("26000", "42P05")
 
@@ -37,7 +39,7 @@ def announced_pid(driver: Any) -> object:
         return driver.get_server_pid()
     if hasattr(driver, "info"):  # psycopg and psycopg2
         return driver.info.backend_pid
-    return int.from_bytes(getattr(driver, "_backend_key_data", b"")[:4])  # pg8000
+    return pg8000_pid(driver)
 
 
 class NameErrorReporter:

@@ -4,7 +4,8 @@ from typing import Any
 
 from sqlalchemy import Connection, Insert, Update, exc
 
-from ..databases.mssql import TRANCOUNT, SQLServer, skip_row_counts
+from ..databases.mssql import TRANCOUNT, SQLServer
+from ..databases.mssql_internals import skip_row_counts
 from . import AtomicityError
 from .guard import TRANSACTION_ENDED, Guard, GuardedDatabase
 

@@ -177,8 +177,11 @@ class OtherSessions:
 def _current_place() -> _Place:
     """Identify the running thread and task. Children inherit context variables."""
     thread = get_ident()
-    loop = asyncio._get_running_loop()  # get_running_loop() would raise in sync code
-    return thread, id(asyncio.current_task(loop)) if loop else thread
+    try:
+        loop = asyncio.get_running_loop()
+    except RuntimeError:  # sync code
+        return thread, thread
+    return thread, id(asyncio.current_task(loop))
 
 
 def current_watch() -> OtherSessions | None:

@@ -12,7 +12,7 @@ from sqlalchemy import Connection, Executable, text
 
 from . import AtomicityError
 from .guard import TRANSACTION_ENDED, Guard
-from .psycopg_cursor import (
+from .psycopg_internals import (
     FLAG,
     SET_WITNESS,
     WITNESS,

@@ -10,6 +10,7 @@ from typing import Any
 from sqlalchemy import Engine, event, make_url
 
 from ..commands.engines import EngineSetup
+from ..commands.pg8000_internals import end_pg8000_timeout
 from ..commands.pooling import announced_pid, connect_args_for
 from ..guards.asyncpg_commits import connection_class
 from .asyncpg_cache import cache_on_direct_connections
@@ -75,7 +76,7 @@ class WorkerEngineSetup(EngineSetup):
         if engine.driver == "asyncpg":
             cache_on_direct_connections(engine)
         if engine.driver == "pg8000" and "timeout" not in engine.url.query:
-            event.listen(engine, "connect", _end_pg8000_timeout)
+            event.listen(engine, "connect", end_pg8000_timeout)
 
 
 def _configure_postgresql(connection: Any, record: Any) -> None:
@@ -89,9 +90,3 @@ def _configure_postgresql(connection: Any, record: Any) -> None:
         if is_direct and timeout == "0":
             cursor.execute(f"SET lock_timeout = {int(1000 * LOCK_SECONDS)}")
     connection.commit()
-
-
-def _end_pg8000_timeout(connection: Any, _record: object) -> None:
-    """Remove the connect timeout, which pg8000 would also apply to every statement."""
-    if socket := getattr(connection, "_usock", None):  # it has no public setting
-        socket.settimeout(None)

@@ -16,7 +16,9 @@ MSSQL = "_core/databases/mssql"
 NO_QUESTION = Change("_core/guards/listeners", "guard.database.check_server(guard)", "pass")
 NO_DEPTH = Change("_core/guards/mssql", "if depth != 1:", "if False:")
 NO_IDENTITY = Change("_core/definition", "self.table.c[self.id] == sa.bindparam(self.id)", "sa.true()")
-NO_COUNTS = Change(MSSQL, "cursor.description is None and _next_result(", "False and _next_result(")
+NO_COUNTS = Change(
+    "_core/databases/mssql_internals", "cursor.description is None and _next_result(", "False and _next_result("
+)
 NO_ROW_COUNT = Change(MSSQL, "@@ROWCOUNT = 1 AND ", "")
 NO_NEWNESS = Change(MSSQL, " AND SCOPE_IDENTITY() <> COALESCE(@last, 0)", "")
 NO_WAIT = Change("_core/sync/transactions", "session.invalidate()\n", "raise\n")

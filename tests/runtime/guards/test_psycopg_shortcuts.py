@@ -183,7 +183,7 @@ def test_read_only_engine_cannot_claim(connect_either_way):
 
 def test_claim_is_skipped_if_begin_fails(connect_either_way, monkeypatch):
     client = connect_either_way()
-    module = runtime_module(client.counter.package, "guards.psycopg_cursor")
+    module = runtime_module(client.counter.package, "guards.psycopg_internals")
     monkeypatch.setattr(module, "_begin_sql", lambda _: b"BEGIN NONSENSE")
     result = client.deliver()
     assert result == rolled_back("ProgrammingError")
@@ -513,7 +513,7 @@ class Without:
 
 def test_any_missing_name_turns_the_shortcuts_off(connect, monkeypatch, request):
     client = connect()
-    module = runtime_module(client.counter.package, "guards.psycopg_cursor")
+    module = runtime_module(client.counter.package, "guards.psycopg_internals")
     request.addfinalizer(module.missing_name.cache_clear)
     for name in module._REQUIRED_NAMES:
         monkeypatch.setattr(module, "load_psycopg", partial(Without, psycopg, name))

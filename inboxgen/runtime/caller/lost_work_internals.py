@@ -5,10 +5,22 @@ events cannot stop every rollback. This module therefore sets private attributes
 """
 
 from contextlib import suppress
+from functools import partial
 from typing import Any
 
-from sqlalchemy import RootTransaction, TwoPhaseTransaction
-from sqlalchemy.orm.session import SessionTransaction, SessionTransactionState
+from sqlalchemy import Connection, RootTransaction, TwoPhaseTransaction
+from sqlalchemy.orm.session import Session, SessionTransaction, SessionTransactionState
+
+from ..private_names import require_names
+
+_require = partial(
+    require_names, library="SQLAlchemy", purpose="fail a commit whose work was lost"
+)
+_require(Connection, "_transaction", "_dbapi_connection")
+_require(Session, "_transaction")
+_require(SessionTransaction, "_state", "_rollback_exception")
+_require(SessionTransaction, "_transaction_is_active", "_transaction_is_closed")
+_require(SessionTransactionState, "DEACTIVE")
 
 
 def fail_session_commit(transaction: SessionTransaction) -> None:

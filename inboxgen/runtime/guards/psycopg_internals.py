@@ -1,7 +1,8 @@
 """A psycopg cursor that begins and flags a transaction in its statement's round trip.
 
 psycopg waits for the reply to BEGIN even in its own pipeline mode. This cursor
-therefore uses `Connection.pgconn`, whose methods are libpq's functions.
+therefore uses `Connection.pgconn`, whose methods are libpq's functions. Some of the
+names are undocumented. If one is missing, deliveries use the ordinary cursor.
 """
 
 import re

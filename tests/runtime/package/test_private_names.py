@@ -1,0 +1,92 @@
+"""SQLAlchemy and pg8000 have the private names that inboxgen uses, and a missing one stops the import."""
+
+import re
+from importlib import import_module
+from importlib.util import module_from_spec
+
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.connectors.asyncio import AsyncAdapt_dbapi_cursor
+from sqlalchemy.dialects import mssql
+from sqlalchemy.engine import default
+from sqlalchemy.orm import Session, SessionTransaction
+
+from inboxgen.runtime.commands.pg8000_internals import pg8000_pid
+from inboxgen.runtime.private_names import UnsupportedLibrary
+from inboxgen.runtime.sqlalchemy_internals import discard_connections, has_binds
+
+CALLER = "inboxgen.runtime.caller.lost_work_internals"
+CALLBACKS = "inboxgen.runtime.callbacks.sqlalchemy_internals"
+SQL_SERVER = "inboxgen.runtime.databases.mssql_internals"
+REQUIRED = [
+    (CALLER, sa.Connection, "_transaction"),
+    (CALLER, sa.Connection, "_dbapi_connection"),
+    (CALLER, Session, "_transaction"),
+    (CALLER, SessionTransaction, "_state"),
+    (CALLER, SessionTransaction, "_rollback_exception"),
+    (CALLER, SessionTransaction, "_transaction_is_active"),
+    (CALLER, SessionTransaction, "_transaction_is_closed"),
+    (CALLBACKS, SessionTransaction, "_connections"),
+    (SQL_SERVER, AsyncAdapt_dbapi_cursor, "_cursor"),
+    (SQL_SERVER, AsyncAdapt_dbapi_cursor, "_rows"),
+]
+
+
+@pytest.fixture
+def engine():
+    engine = sa.create_engine("sqlite://", poolclass=sa.QueuePool)
+    yield engine
+    engine.dispose()
+
+
+def assert_import_fails(spec, missing):
+    with pytest.raises(UnsupportedLibrary, match=re.escape(f"SQLAlchemy lacks {missing}, which the inbox needs to")):
+        spec.loader.exec_module(module_from_spec(spec))
+
+
+def test_real_objects_have_the_required_names(engine):
+    """The startup check accepts an annotation, which could outlive its attribute."""
+    with Session(engine) as session, session.begin() as transaction:
+        instances = {type(instance): instance for instance in (session, transaction, session.connection())}
+        assert [name for _, owner, name in REQUIRED if not hasattr(instances.get(owner, owner), name)] == []
+
+
+@pytest.mark.parametrize(("module", "owner", "name"), REQUIRED)
+def test_a_missing_name_stops_the_import(module, owner, name, monkeypatch):
+    spec = import_module(module).__spec__
+    for base in owner.__mro__:
+        if name in vars(base):
+            monkeypatch.delattr(base, name)
+        monkeypatch.delitem(getattr(base, "__annotations__", {}), name, raising=False)
+    assert_import_fails(spec, f"{owner.__name__}.{name}")
+
+
+def test_a_missing_isolation_level_stops_the_import(monkeypatch):
+    spec = import_module(CALLBACKS).__spec__
+    dialect = default.DefaultDialect()
+    del dialect._on_connect_isolation_level
+    monkeypatch.setattr(default, "DefaultDialect", lambda: dialect)
+    assert_import_fails(spec, "DefaultDialect._on_connect_isolation_level")
+
+
+def test_binds_are_found(engine):
+    assert has_binds(Session(binds={sa.Table("orders", sa.MetaData()): engine}))
+    assert not has_binds(Session(engine))
+
+
+def test_discarding_connections_keeps_the_pool(engine):
+    pool = engine.pool
+    discard_connections(engine)
+    assert engine.pool is pool
+
+
+def test_sql_server_dialect_has_the_flag_that_the_generator_sets():
+    assert hasattr(mssql.dialect, "_supports_offset_fetch")
+
+
+def test_pg8000_has_its_process_id_and_socket(postgresql_url):
+    engine = sa.create_engine(postgresql_url.set(drivername="postgresql+pg8000"), poolclass=sa.NullPool)
+    with engine.connect() as connection:
+        driver = connection.connection.driver_connection
+        assert pg8000_pid(driver) == connection.scalar(sa.func.pg_backend_pid().select())
+        assert hasattr(driver, "_usock")
