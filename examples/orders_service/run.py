@@ -15,7 +15,7 @@ import tempfile
 import uuid
 from pathlib import Path
 
-from sqlalchemy import create_engine, text
+from sqlalchemy import Engine, NullPool, create_engine, text
 
 HERE = Path(__file__).parent
 INSTANCES = 2
@@ -60,14 +60,14 @@ def build(repository: Path, environment: dict[str, str], options: str = "") -> N
     shutil.copy(HERE / "credit.py", repository / "orders_inbox" / "handlers")
     for name in ("ready", "done"):
         (repository / name).mkdir()
-    with create_engine(environment["DATABASE_URL"]).begin() as connection:
+    with engine_for(environment).begin() as connection:
         connection.execute(text("CREATE TABLE account (id CHAR(32) PRIMARY KEY, cents INTEGER NOT NULL)"))
 
 
 def race(mode: str, repository: Path, environment: dict[str, str]) -> int:
     """Deliver the same 1-cent credit to every instance, and return how many times it was applied."""
     account = uuid.uuid4()
-    engine = create_engine(environment["DATABASE_URL"])
+    engine = engine_for(environment)
     with engine.begin() as connection:
         connection.execute(text("INSERT INTO account VALUES (:id, 0)"), {"id": account.hex})
     delivery = json.dumps({"message_id": str(uuid.uuid4()), "account_id": str(account), "cents": 1})
@@ -86,6 +86,11 @@ def race(mode: str, repository: Path, environment: dict[str, str]) -> int:
     with engine.connect() as connection:
         balance = text("SELECT cents FROM account WHERE id = :id")
         return int(connection.execute(balance, {"id": account.hex}).scalar_one())
+
+
+def engine_for(environment: dict[str, str]) -> Engine:
+    """Return an engine that closes each connection after use, because Windows cannot delete an open file."""
+    return create_engine(environment["DATABASE_URL"], poolclass=NullPool)
 
 
 def run_tool(module: str, *arguments: str, cwd: Path, env: dict[str, str]) -> None:

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pika
-from sqlalchemy import Engine, create_engine, make_url, text
+from sqlalchemy import Engine, NullPool, create_engine, make_url, text
 
 CREDITS = 100
 QUEUE = "orders-example"
@@ -23,7 +23,7 @@ QUEUE = "orders-example"
 def database(url: str) -> Iterator[str]:
     """Create a temporary database on the server at `url`, and yield its URL."""
     name = f"orders_example_{uuid.uuid4().hex[:8]}"
-    engine = create_engine(url, isolation_level="AUTOCOMMIT")
+    engine = create_engine(url, isolation_level="AUTOCOMMIT", poolclass=NullPool)
     with engine.connect() as connection:
         connection.execute(text(f"CREATE DATABASE {name}"))
         try:
@@ -35,7 +35,7 @@ def database(url: str) -> Iterator[str]:
 def deliver(broker: str, repository: Path, environment: dict[str, str]) -> int:
     """Publish the 1-cent credits, run the workers, and return the final balance."""
     account = uuid.uuid4()
-    engine = create_engine(environment["DATABASE_URL"])
+    engine = create_engine(environment["DATABASE_URL"], poolclass=NullPool)
     with engine.begin() as connection:
         connection.execute(text("INSERT INTO account VALUES (:id, 0)"), {"id": account.hex})
     command = [sys.executable, "-m", "orders_inbox", "run", f"credit={QUEUE}", "--broker", broker]

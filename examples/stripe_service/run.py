@@ -33,7 +33,11 @@ def main() -> None:
         build(Path(folder))
         os.environ["STRIPE_WEBHOOK_SECRET"] = SECRET
         sys.path.insert(0, folder)
-        asyncio.run(send_events())
+        # psycopg cannot use the default event loop of Windows.
+        needs_selector = os.name == "nt" and "+psycopg" in os.environ["DATABASE_URL"]
+        loop_factory = asyncio.SelectorEventLoop if needs_selector else None
+        with asyncio.Runner(loop_factory=loop_factory) as runner:
+            runner.run(send_events())
 
 
 def build(project: Path) -> None:

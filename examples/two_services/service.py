@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from sqlalchemy import Engine, create_engine, text
+from sqlalchemy import Engine, NullPool, create_engine, text
 
 HERE = Path(__file__).parent
 
@@ -76,10 +76,10 @@ def temporary_service(name: str, handler: str) -> Iterator[Service]:
 def temporary_database(prefix: str) -> Iterator[Engine]:
     """Create a database on the server at DATABASE_URL, and drop it afterwards."""
     name = f"{prefix}_example_{uuid.uuid4().hex[:8]}"
-    server = create_engine(os.environ["DATABASE_URL"], isolation_level="AUTOCOMMIT")
+    server = create_engine(os.environ["DATABASE_URL"], isolation_level="AUTOCOMMIT", poolclass=NullPool)
     with server.connect() as connection:
         connection.execute(text(f"CREATE DATABASE {name}"))
         try:
-            yield create_engine(server.url.set(database=name))
+            yield create_engine(server.url.set(database=name), poolclass=NullPool)
         finally:
             connection.execute(text(f"DROP DATABASE {name} WITH (FORCE)"))

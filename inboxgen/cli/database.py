@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import re
 from collections.abc import Callable
 from pathlib import Path
@@ -48,7 +49,11 @@ def with_connection(url_text: str, work: Callable[[sa.Connection], _T]) -> _T:
             import greenlet  # type: ignore[import-untyped, unused-ignore]  # noqa: F401
         except ImportError:
             raise DatabaseError(f"{url.drivername} needs greenlet. Install it, or use a synchronous driver.") from None
-        result: _T = asyncio.run(sa.util.greenlet_spawn(_connect_and_run, url, work))
+        # psycopg cannot use the default event loop of Windows.
+        needs_selector = os.name == "nt" and url.get_dialect().driver == "psycopg"
+        loop_factory = asyncio.SelectorEventLoop if needs_selector else None
+        with asyncio.Runner(loop_factory=loop_factory) as runner:
+            result: _T = runner.run(sa.util.greenlet_spawn(_connect_and_run, url, work))
         return result
     return _connect_and_run(url, work)
 

@@ -1,11 +1,18 @@
 """What differs from sync code by more than its keywords. See sync/flavor.py."""
 
+import asyncio
+import sys
 from collections.abc import Awaitable, Callable
+from typing import TypeVar
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Engine
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 
 IS_ASYNC = True
+_IS_WINDOWS = sys.platform == "win32"
+
+_T = TypeVar("_T")
+FindEngine = Callable[[], Awaitable[Engine | None]]
 
 
 def core_connection(connection: AsyncConnection) -> Connection:
@@ -22,3 +29,34 @@ def needs_rollback(session: AsyncSession) -> bool:
 async def run_like_a_handler(function: Callable[[], Awaitable[None]]) -> None:
     """Run `function` in this task, whose context the handlers' tasks inherit."""
     await function()
+
+
+def run_to_end(function: Callable[[], Awaitable[_T]], find_engine: FindEngine) -> _T:
+    """Run `function` on a new event loop that the engine's driver can use."""
+
+    async def call() -> _T:
+        return await function()
+
+    # The search may import the application, so keep its loop if possible.
+    with asyncio.Runner() as runner:
+        if not runner.run(needs_selector_loop(find_engine)):
+            return runner.run(call())
+    with asyncio.Runner(loop_factory=asyncio.SelectorEventLoop) as runner:
+        return runner.run(call())
+
+
+async def needs_selector_loop(find_engine: FindEngine) -> bool:
+    """Return whether this is psycopg on Windows, where it rejects the default loop.
+
+    Other drivers keep that loop, because only it can start subprocesses there.
+    """
+    if not _IS_WINDOWS:
+        return False
+    try:
+        engine = await find_engine()
+    except Exception as error:
+        # The application's context or session factory has tried to connect.
+        if "ProactorEventLoop" in str(error):
+            return True
+        raise
+    return engine is not None and engine.driver == "psycopg"

@@ -3,11 +3,15 @@
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextvars import Context
+from typing import TypeVar
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Engine
 from sqlalchemy.orm import Session
 
 IS_ASYNC = False
+
+_T = TypeVar("_T")
+FindEngine = Callable[[], Engine | None]
 
 
 def core_connection(connection: Connection) -> Connection:
@@ -24,3 +28,8 @@ def run_like_a_handler(function: Callable[[], None]) -> None:
     """Run `function` in another thread, without the contexts of this one."""
     with ThreadPoolExecutor(max_workers=1) as pool:
         pool.submit(lambda: Context().run(function)).result()
+
+
+def run_to_end(function: Callable[[], _T], _find_engine: FindEngine) -> _T:
+    """Call `function`, which needs no event loop."""
+    return function()

@@ -1,6 +1,5 @@
 """Parses the arguments of `python -m <package>`, and runs one of its commands."""
 
-import asyncio
 import sys
 from argparse import ArgumentParser, Namespace, RawDescriptionHelpFormatter
 from collections.abc import Mapping, Sequence
@@ -8,7 +7,7 @@ from contextlib import redirect_stdout
 from functools import partial
 from typing import Any
 
-from sqlalchemy import exc
+from sqlalchemy import Engine, exc
 
 from ...commands.command import OfflineCommand, TransactionCommand
 from ...commands.disabled import explain_disabled
@@ -23,6 +22,7 @@ from ...commands.results import (
     UsageError,
 )
 from ...errors import AtomicityError
+from ..flavor import run_to_end
 from ..maintenance import in_transaction
 from .command import SessionCommand
 from .connector import Connector
@@ -63,10 +63,14 @@ class CommandLine:
         if len(sys.argv) > 1 and sys.argv[1] in self.disabled:
             return explain_disabled(self._package, self.disabled)
         options = self._parse_arguments()
+        command = self.commands[options.command]
         try:
             # What the application's code prints must not become part of the JSON.
             with redirect_stdout(sys.stderr if options.json else sys.stdout):
-                result = asyncio.run(self.run(self.commands[options.command], options))
+                result = run_to_end(
+                    partial(self.run, command, options),
+                    partial(self._engine_of, command, options),
+                )
         except KeyboardInterrupt:
             self._print_error(INTERRUPTED)
             return EXIT_INTERRUPTED
@@ -127,6 +131,12 @@ class CommandLine:
         finally:
             if engine is not None:
                 await engine.dispose()
+
+    async def _engine_of(self, command: _Command, options: Namespace) -> Engine | None:
+        if isinstance(command, OfflineCommand):
+            return None
+        _, engine = await self.connector.connect(command, options)
+        return None if engine is None else engine.sync_engine
 
     def _parse_arguments(self) -> Namespace:
         """Parse `sys.argv`, allowing options between the positional arguments."""

@@ -1,12 +1,13 @@
 """How the relay calls `send` and the database, with asyncio."""
 
-import asyncio
 from collections.abc import Callable
 from inspect import isawaitable
 
+from sqlalchemy import Engine
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ...deliveries.cancellation import failing_if_cancelled_within
+from ..flavor import run_to_end
 
 
 async def complete(result: object) -> None:
@@ -16,6 +17,13 @@ async def complete(result: object) -> None:
             await result
 
 
-def use_database(function: Callable[[], None]) -> None:
+def use_database(engine: Engine, function: Callable[[], None]) -> None:
     """Call a function that uses an async driver, in a thread without an event loop."""
-    asyncio.run(AsyncSession().run_sync(lambda _session: function()))
+
+    async def call() -> None:
+        await AsyncSession().run_sync(lambda _session: function())
+
+    async def find_engine() -> Engine:
+        return engine
+
+    run_to_end(call, find_engine)

@@ -87,7 +87,8 @@ class Watchdog:
             if attempt is None or not self._is_due(attempt, health):
                 continue
             try:
-                flavor.use_database(partial(self._write, engine, attempt, health))
+                write = partial(self._write, engine, attempt, health)
+                flavor.use_database(engine, write)
             except Exception as error:
                 self._outage.record_failure(f"{describe(error)}; trying again")
                 ended.wait(_RECONNECT_SECONDS)

@@ -1,6 +1,5 @@
 """Checks that a `deduplicate_*` block accepts each message once."""
 
-import asyncio
 from collections.abc import Callable
 from typing import TypeVar
 
@@ -41,7 +40,7 @@ def race(
         async with trial.sessions() as retry, retry.begin():
             return await _claim(deduplicate(retry, trial.key))
 
-    expect(asyncio.run(deliver()), not first_commits)
+    expect(trial.run(deliver), not first_commits)
     expect(len(trial.stored_rows()), 1)
 
 
@@ -53,7 +52,7 @@ def claim_twice(trial: Trial[_K], deduplicate: Deduplicate[_K]) -> None:
             expect(await _claim(deduplicate(session, trial.key)), True)
             expect(await _claim(deduplicate(session, trial.key)), False)
 
-    asyncio.run(deliver())
+    trial.run(deliver)
     expect(len(trial.stored_rows()), 1)
 
 
@@ -70,7 +69,7 @@ def commit_after_failed_block(trial: Trial[_K], deduplicate: Deduplicate[_K]) ->
                 await commit_inside(session)
             await session.commit()
 
-    asyncio.run(deliver())
+    trial.run(deliver)
     trial.expect_rows()
 
 

@@ -3,7 +3,6 @@
 A handler's effect is another row in the inbox table, so that no other table is needed.
 """
 
-import asyncio
 import os
 import sys
 from collections.abc import Awaitable, Callable
@@ -122,7 +121,7 @@ def a_duplicate_requires_a_stored_marker(trial: Trial[Any]) -> None:
         connection.connection.commit()
 
     _deliver(trial, _add_effect)
-    engine = asyncio.run(engine_of(trial.inbox, trial.sessions))
+    engine = trial.run(lambda: engine_of(trial.inbox, trial.sessions))
     event.listen(engine, "begin", assign_transaction_id, once=True)
     event.listen(engine, "rollback", delete_marker, once=True)
     expect(_deliver(trial, _add_effect), "processed")
@@ -147,7 +146,7 @@ def _deliver(trial: Trial[Any], handler: _Handler, consumer: str = "marker") -> 
     marking: Marking[AsyncSession, None] = Marking(
         trial.inbox, trial.sessions, consumer, trial.key
     )
-    report = asyncio.run(marking.consume(trial.message, handle))
+    report = trial.run(lambda: marking.consume(trial.message, handle))
     return report.status
 
 

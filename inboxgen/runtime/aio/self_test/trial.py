@@ -1,7 +1,6 @@
 """A new message on a test database, and the rows that the checks leave for it."""
 
-import asyncio
-from collections.abc import Callable, Generator
+from collections.abc import Awaitable, Callable, Generator
 from contextlib import contextmanager
 from typing import Generic, TypeVar
 from uuid import UUID, uuid4
@@ -12,7 +11,8 @@ from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 from sqlalchemy.orm import Session
 
 from ...definition import InboxDefinition, Key
-from ..sessions import Factory, open_session
+from ..flavor import run_to_end
+from ..sessions import Factory, engine_of, open_session
 
 _K = TypeVar("_K", bound=Key)
 _T = TypeVar("_T")
@@ -95,7 +95,11 @@ class Trial(Generic[_K]):
             ):
                 return await session.run_sync(on_connection)
 
-        return asyncio.run(begin())
+        return self.run(begin)
+
+    def run(self, function: Callable[[], Awaitable[_T]]) -> _T:
+        """Run a function that uses the test database, and return its result."""
+        return run_to_end(function, lambda: engine_of(self.inbox, self.sessions))
 
 
 def expect(found: object, expected: object) -> None:

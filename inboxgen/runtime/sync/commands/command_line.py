@@ -8,7 +8,7 @@ from contextlib import redirect_stdout
 from functools import partial
 from typing import Any
 
-from sqlalchemy import exc
+from sqlalchemy import Engine, exc
 
 from ...commands.command import OfflineCommand, TransactionCommand
 from ...commands.disabled import explain_disabled
@@ -23,6 +23,7 @@ from ...commands.results import (
     UsageError,
 )
 from ...errors import AtomicityError
+from ..flavor import run_to_end
 from ..maintenance import in_transaction
 from .command import SessionCommand
 from .connector import Connector
@@ -63,10 +64,14 @@ class CommandLine:
         if len(sys.argv) > 1 and sys.argv[1] in self.disabled:
             return explain_disabled(self._package, self.disabled)
         options = self._parse_arguments()
+        command = self.commands[options.command]
         try:
             # What the application's code prints must not become part of the JSON.
             with redirect_stdout(sys.stderr if options.json else sys.stdout):
-                result = self.run(self.commands[options.command], options)
+                result = run_to_end(
+                    partial(self.run, command, options),
+                    partial(self._engine_of, command, options),
+                )
         except KeyboardInterrupt:
             self._print_error(INTERRUPTED)
             return EXIT_INTERRUPTED
@@ -127,6 +132,12 @@ class CommandLine:
         finally:
             if engine is not None:
                 engine.dispose()
+
+    def _engine_of(self, command: _Command, options: Namespace) -> Engine | None:
+        if isinstance(command, OfflineCommand):
+            return None
+        _, engine = self.connector.connect(command, options)
+        return None if engine is None else engine
 
     def _parse_arguments(self) -> Namespace:
         """Parse `sys.argv`, allowing options between the positional arguments."""

@@ -3,6 +3,8 @@
 from collections.abc import Callable
 from inspect import iscoroutine
 
+from sqlalchemy import Engine
+
 
 def complete(result: object) -> None:
     """Raise TypeError for a coroutine, which has not sent anything."""
@@ -13,6 +15,6 @@ def complete(result: object) -> None:
         )
 
 
-def use_database(function: Callable[[], None]) -> None:
+def use_database(_engine: Engine, function: Callable[[], None]) -> None:
     """Call the function. A sync driver needs no event loop."""
     function()

@@ -39,7 +39,7 @@ def race(
         with trial.sessions() as retry, retry.begin():
             return _claim(deduplicate(retry, trial.key))
 
-    expect(deliver(), not first_commits)
+    expect(trial.run(deliver), not first_commits)
     expect(len(trial.stored_rows()), 1)
 
 
@@ -51,7 +51,7 @@ def claim_twice(trial: Trial[_K], deduplicate: Deduplicate[_K]) -> None:
             expect(_claim(deduplicate(session, trial.key)), True)
             expect(_claim(deduplicate(session, trial.key)), False)
 
-    deliver()
+    trial.run(deliver)
     expect(len(trial.stored_rows()), 1)
 
 
@@ -68,7 +68,7 @@ def commit_after_failed_block(trial: Trial[_K], deduplicate: Deduplicate[_K]) ->
                 commit_inside(session)
             session.commit()
 
-    deliver()
+    trial.run(deliver)
     trial.expect_rows()
 
 

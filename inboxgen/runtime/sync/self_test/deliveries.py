@@ -122,7 +122,7 @@ def a_duplicate_requires_a_stored_marker(trial: Trial[Any]) -> None:
         connection.connection.commit()
 
     _deliver(trial, _add_effect)
-    engine = engine_of(trial.inbox, trial.sessions)
+    engine = trial.run(lambda: engine_of(trial.inbox, trial.sessions))
     event.listen(engine, "begin", assign_transaction_id, once=True)
     event.listen(engine, "rollback", delete_marker, once=True)
     expect(_deliver(trial, _add_effect), "processed")
@@ -147,7 +147,7 @@ def _deliver(trial: Trial[Any], handler: _Handler, consumer: str = "marker") -> 
     marking: Marking[Session, None] = Marking(
         trial.inbox, trial.sessions, consumer, trial.key
     )
-    report = marking.consume(trial.message, handle)
+    report = trial.run(lambda: marking.consume(trial.message, handle))
     return report.status
 
 

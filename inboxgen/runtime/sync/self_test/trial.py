@@ -12,7 +12,8 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
 from ...definition import InboxDefinition, Key
-from ..sessions import Factory, open_session
+from ..flavor import run_to_end
+from ..sessions import Factory, engine_of, open_session
 
 _K = TypeVar("_K", bound=Key)
 _T = TypeVar("_T")
@@ -95,7 +96,11 @@ class Trial(Generic[_K]):
             ):
                 return on_connection(session)
 
-        return begin()
+        return self.run(begin)
+
+    def run(self, function: Callable[[], _T]) -> _T:
+        """Run a function that uses the test database, and return its result."""
+        return run_to_end(function, lambda: engine_of(self.inbox, self.sessions))
 
 
 def expect(found: object, expected: object) -> None:

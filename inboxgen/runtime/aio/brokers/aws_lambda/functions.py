@@ -2,15 +2,15 @@
 
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing
-from logging import Logger
 from typing import Any
 
 from ....brokers.aws_lambda.events import Outages, Response, message_id, read_event
 from ....decoding.delivery import Delivery
+from ....definition import InboxDefinition
 from ....deliveries.decisions import Decision
 from ...deliveries.dispatcher import Dispatcher
 from ...deliveries.steps import AppSessions
-from ...sessions import Factory
+from ...sessions import Factory, engine_of
 from .flavor import as_handler
 
 
@@ -19,11 +19,11 @@ class Functions:
 
     def __init__(
         self,
-        log: Logger,
+        inbox: InboxDefinition,
         dispatcher: Dispatcher,
         check_wiring: Callable[[AppSessions, Sequence[str]], Awaitable[None]],
     ) -> None:
-        self._log = log
+        self._inbox = inbox
         self._dispatcher = dispatcher
         self._check_wiring = check_wiring
         self._outages = Outages()
@@ -60,7 +60,7 @@ class Functions:
                         break
                     is_last = delivery is deliveries[-1]
                     if not is_last and _ends_within(context, reserve_seconds):
-                        self._log.warning(
+                        self._inbox.log.warning(
                             "%s: out of time, returning the rest", consumer
                         )
                         break
@@ -71,7 +71,7 @@ class Functions:
                 "batchItemFailures": [{"itemIdentifier": id_} for id_ in unfinished]
             }
 
-        return as_handler(process_event)
+        return as_handler(process_event, lambda: engine_of(self._inbox, sessions))
 
     async def _decide(
         self,
