@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from functools import partial
@@ -16,6 +15,7 @@ from inboxgen.adoption.script import Clause, flatten
 from inboxgen.adoption.table import Table, UniqueKey
 from inboxgen.adoption.table_names import quoted, readings, spelling
 from inboxgen.model import MYSQL_DIALECTS, Dialect
+from inboxgen.runtime.shell import quote
 
 _DEFAULT_SCHEMAS = {Dialect.POSTGRESQL: "public", Dialect.MSSQL: "dbo", Dialect.SQLITE: "main"}
 _CREATE_TABLE = ("CREATE TABLE", "CREATE UNLOGGED TABLE", "CREATE OR REPLACE TABLE")
@@ -80,7 +80,7 @@ class Catalog:
         if name in choices:  # It needs quotes to differ from a table with a dot in its name.
             entry = matches[choices.index(name)]
             choices[choices.index(name)] = f"{quoted(entry.schema)}.{quoted(entry.table.name)}"
-        raise AdoptionError(f"{problem}. Pass --table with one of: {', '.join(map(shlex.quote, choices))}")
+        raise AdoptionError(f"{problem}. Pass --table with one of: {', '.join(map(quote, choices))}")
 
     def _apply(self, clause: Clause) -> None:
         if create := clause.accept(*_CREATE_TABLE):

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import shlex
 from typing import NamedTuple
 
 from inboxgen.adoption import AdoptionError
 from inboxgen.adoption.column_names import MESSAGE_ID, STATUS, holds_document, matching
 from inboxgen.adoption.table import Column, Table
+from inboxgen.runtime.shell import quote
 
 Key = tuple[Column, ...]
 
@@ -97,7 +97,7 @@ def _undecided(table: Table, candidates: list[Key], unique: list[Key]) -> Adopti
     choices = [column.name for column in table.columns if not _is_unfit(column)] or _names(tuple(table.columns))
     message = (
         f"cannot tell which column holds the message id{reasons}. "
-        f"Pass --key with one of: {', '.join(map(shlex.quote, choices))}. "
+        f"Pass --key with one of: {', '.join(map(quote, choices))}. "
         "Repeat it for a composite id."
     )
     if documents := [column.name for column in table.columns if holds_document(column)]:

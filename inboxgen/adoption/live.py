@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 import warnings
 from dataclasses import dataclass
 
@@ -22,6 +21,7 @@ from inboxgen.changes.existing_table import column_problems, table_problems, uni
 from inboxgen.dialects import DATABASES
 from inboxgen.dialects.fragments import spelled_out
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
+from inboxgen.runtime.shell import quote
 from inboxgen.spec.check import closest
 
 MAX_CONSUMERS = 200
@@ -81,7 +81,7 @@ def _find_table(inspector: sa.Inspector, text: str) -> tuple[str, str]:
     if len(found) == 1:
         return found[0]
     if found:
-        choices = ", ".join(shlex.quote(".".join(quoted(part) for part in parts if part)) for parts in found)
+        choices = ", ".join(quote(".".join(quoted(part) for part in parts if part)) for parts in found)
         raise AdoptionError(
             f"{text} can mean several tables. Pass --table with one of these, with its quotes: {choices}"
         )

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shlex
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -12,6 +11,7 @@ from inboxgen.adoption.column_names import best_match, matching
 from inboxgen.adoption.key import KeyGuess, guess_key
 from inboxgen.adoption.table import Column, Table
 from inboxgen.model import Dialect
+from inboxgen.runtime.shell import quote
 
 
 @dataclass(frozen=True)
@@ -117,4 +117,4 @@ def _named(table: Table, name: str) -> Column:
 
 
 def _names(columns: Sequence[Column]) -> str:
-    return ", ".join(shlex.quote(column.name) for column in columns)
+    return ", ".join(quote(column.name) for column in columns)

@@ -35,5 +35,6 @@ def overridable(check: Check, override: str, inbox: Inbox) -> Check:
 def how_to_override(override: str, inbox: Inbox) -> str:
     """Return the instruction that sets an override."""
     if inbox.migrations.enabled:
+        # This text is committed, so it must not depend on the system.
         return f"pass -x {override}={shlex.quote(inbox.table.name)} to Alembic"
     return f"set {override} to TRUE in this script"

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
-from shlex import quote
+from dataclasses import replace
 
 from inboxgen.diagnostics import Diagnostic, Location
+from inboxgen.diagnostics.fixes import Fix, Rerun, change_commands, format_fix
 from inboxgen.model import Inbox
+from inboxgen.runtime.shell import quote
+
+RERUN = Rerun("...")
+"""Repeats the rejected run. In a sequence of schema changes, each run has its own options, so it is plain text."""
 
 # The problem, the reason and the fix for each code. `with_spec` completes their commands.
 _MESSAGES = {
@@ -136,7 +141,7 @@ _MESSAGES = {
     "R624": (
         "the source of the key would change: {detail}",
         "if the values differ, processed messages are applied again, and new ones can be mistaken for duplicates",
-        "restore the old source, or read `inboxgen explain R624` and run `inboxgen new ... --accept-key-paths`",
+        "restore the old source, or read `inboxgen explain R624` and run `{accept_key_paths}`",
     ),
     "R625": (
         "`whole_body` would change its meaning in {detail}",
@@ -157,7 +162,7 @@ _MESSAGES = {
     "R631": (
         "{detail} is not possible with `table.{other}`",
         "the database can make this change only to an ordinary table",
-        "undo this edit, remove `{other}`, run `inboxgen new ...` and migrate; then make one change at a time",
+        "undo this edit, remove `{other}`, run `{new}` and migrate; then make one change at a time",
     ),
     "R632": (
         "a distributed table or its columns would be renamed or moved",
@@ -174,7 +179,7 @@ SEVERAL_COLUMNS = (
 )
 """The fix for R610 when the change cannot be a one-to-one rename."""
 
-ADOPT_FIRST = "remove `{option}`, run `inboxgen new ...` and migrate; then add `{option}` again"
+ADOPT_FIRST = "remove `{option}`, run `{new}` and migrate; then add `{option}` again"
 """The fix for R631 in the first spec."""
 
 # The fixes for R602 when the spec returns to the schema from before the unsettled change.
@@ -190,10 +195,16 @@ REVERT_WITHOUT_REVISION = (
 
 def rejection(code: str, inbox: Inbox, detail: str = "", other: str = "") -> Diagnostic:
     """Build the diagnostic `code`. `detail` describes the new value, and `other` the previous one."""
-    what, why, fix = (text.format(detail=detail, other=other) for text in _MESSAGES[code])
+    accept_key_paths = RERUN.adding("--accept-key-paths")
+    what, why, fix = (
+        format_fix(text, detail=detail, other=other, new=RERUN, accept_key_paths=accept_key_paths)
+        for text in _MESSAGES[code]
+    )
     return Diagnostic(Location(inbox.spec_path), code, what, why, fix)
 
 
 def with_spec(text: str, spec: str) -> str:
     """Complete each `inboxgen new ...` with the spec's path, which depends on the working directory."""
+    if isinstance(text, Fix):
+        return change_commands(text, lambda command: replace(command, spec=spec))
     return text.replace("inboxgen new ...", f"inboxgen new {quote(spec)}")

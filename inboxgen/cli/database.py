@@ -7,7 +7,6 @@ import os
 import re
 from collections.abc import Callable
 from pathlib import Path
-from shlex import quote
 from typing import TypeVar
 
 import click
@@ -16,6 +15,7 @@ from sqlalchemy import exc
 
 from inboxgen.dialects.drivers import DRIVERS
 from inboxgen.model import Dialect
+from inboxgen.runtime.shell import quote
 
 _T = TypeVar("_T")
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 import re
 from dataclasses import replace
 from pathlib import Path
-from shlex import quote
 
 import click
 
 from inboxgen.names import snake_case
+from inboxgen.runtime.shell import quote
 
 STARTER = Path(__file__).with_name("starter.yaml")
 STANDALONE_STARTER = STARTER.with_name("standalone_starter.yaml")

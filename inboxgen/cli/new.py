@@ -2,8 +2,14 @@
 
 from __future__ import annotations
 
+import os
+from collections.abc import Iterator
+from dataclasses import replace
+
 import click
 
+from inboxgen.diagnostics import RepositoryError
+from inboxgen.diagnostics.fixes import Option, change_commands
 from inboxgen.diagnostics.report import Exit
 
 
@@ -75,16 +81,14 @@ def new(
         raise click.UsageError("--amend cannot be combined with --squashed: a squashed revision cannot be amended.")
     if after and workspace.lock and workspace.lock.head and not (amend or squashed or workspace.lock.interrupted):
         raise click.UsageError(f"--after applies only to the first revision, and {spec} already has one. Omit --after.")
-    from inboxgen.cli.retry import keeping_options
     from inboxgen.cli.standalone_notes import standalone_note
     from inboxgen.cli.summary import dead_letters_note, format_changed_files, format_warnings, next_steps
-    from inboxgen.diagnostics import RepositoryError
     from inboxgen.pipeline.planning import prepare
     from inboxgen.repository.apply import apply
     from inboxgen.repository.plan import Options
 
     options = Options(force, accepted(accept, workspace))
-    with keeping_options(click.get_current_context()):
+    try:
         inbox, plan = prepare(
             workspace,
             init_alembic=init_alembic,
@@ -99,6 +103,8 @@ def new(
             raise RepositoryError(plan.rejections)
         if not dry_run:
             apply(plan)
+    except RepositoryError as error:
+        raise _with_given_options(error) from error
     print_result(format_changed_files(plan, has_color()))
     if configure:
         from inboxgen.cli.configure import configure_application
@@ -111,3 +117,26 @@ def new(
     if not dry_run:
         print_message(next_steps(inbox, plan))
     return Exit.DONE
+
+
+def _with_given_options(error: RepositoryError) -> RepositoryError:
+    """Keep this run's options in the commands that the diagnostics suggest."""
+    wrong_paths = {("--accept", found.location.path) for found in error.diagnostics if found.code == "R410"}
+    options = [option for option in _given_options() if option not in wrong_paths]
+    return RepositoryError(
+        replace(found, fix=change_commands(found.fix, lambda command: command.keeping(options)))
+        for found in error.diagnostics
+    )
+
+
+def _given_options() -> Iterator[Option]:
+    context = click.get_current_context()
+    for parameter in context.command.params:
+        value = context.params[str(parameter.name)]
+        if not isinstance(parameter, click.Option) or not value:
+            continue
+        name = parameter.opts[0]
+        if name == "--accept":
+            yield from ((name, os.path.normpath(path).replace(os.sep, "/")) for path in value)
+        else:
+            yield (name,) if parameter.is_flag else (name, value)

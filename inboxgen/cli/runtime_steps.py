@@ -8,13 +8,14 @@ from __future__ import annotations
 import json
 from importlib.metadata import distributions
 from pathlib import PurePosixPath
-from shlex import quote
 from urllib.parse import urlsplit
 
+from inboxgen.diagnostics.commands import as_lines
 from inboxgen.model import Inbox
 from inboxgen.names import REQUIRES_MODULE, RUNTIME_DISTRIBUTION, RUNTIME_PACKAGE
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.project import project_folders
+from inboxgen.runtime.shell import quote
 from inboxgen.runtime.version import exact_version
 from inboxgen.spec.paths import relative
 from inboxgen.targets.package.core import RUNTIME
@@ -64,15 +65,24 @@ def install_instructions() -> list[str]:
             f"With pip, also add this line to requirements.txt: {requirement}",
         ]
     # Installing the folder itself would record its path, which exists only on this machine.
-    source = quote(str(RUNTIME))
+    source = quote(RUNTIME.as_posix())
     path = f"{WHEEL_FOLDER}/{RUNTIME_PACKAGE}-{version}-py3-none-any.whl"
     wheel = f"./{path}"
     return [
-        f"with pip: pip wheel --no-deps --wheel-dir {WHEEL_FOLDER} {source} && pip install {wheel}",
-        f"with uv:  uv build --wheel --no-create-gitignore --out-dir {WHEEL_FOLDER} {source} && uv add {wheel} {pin}",
+        *_labelled("with pip: ", f"pip wheel --no-deps --wheel-dir {WHEEL_FOLDER} {source}", f"pip install {wheel}"),
+        *_labelled(
+            "with uv:  ",
+            f"uv build --wheel --no-create-gitignore --out-dir {WHEEL_FOLDER} {source}",
+            f"uv add {wheel} {pin}",
+        ),
         # pip-compile makes a plain path absolute, but keeps a `file:` URL relative.
         f"Commit the wheel. With pip, also add this line to requirements.txt: file:{path}",
     ]
+
+
+def _labelled(label: str, *commands: str) -> list[str]:
+    first, *others = as_lines(*commands)
+    return [label + first, *(" " * len(label) + line for line in others)]
 
 
 def _where_to_run(inbox: Inbox, plan: Plan) -> str:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from pathlib import PurePosixPath
-from shlex import quote
 
 from inboxgen.brokers import client_of
 from inboxgen.changes.rejections import with_spec
@@ -23,6 +22,7 @@ from inboxgen.repository.handlers import FOLDER, is_handler
 from inboxgen.repository.import_cycle import circular_import
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.revisions.command import command_for_file
+from inboxgen.runtime.shell import quote
 from inboxgen.targets.alembic import INI
 from inboxgen.targets.package.webhook import has_verify_module
 

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import re
-from shlex import quote
 
 from inboxgen.model import FileKind
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.revisions.config import TEMPLATE
 from inboxgen.repository.tree import read_file
+from inboxgen.runtime.shell import quote
 
 # The template is not rendered, because that would run the user's code.
 _FUNCTION = re.compile(r"^(?:async )?def (\w+)\(", re.MULTILINE)

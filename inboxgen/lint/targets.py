@@ -11,7 +11,6 @@ from dataclasses import dataclass, replace
 from fnmatch import fnmatchcase
 from functools import cached_property, reduce
 from pathlib import Path
-from shlex import quote
 
 from inboxgen.diagnostics import Diagnostic, Location
 from inboxgen.lint import claims, responses, results, rules, updates
@@ -21,6 +20,7 @@ from inboxgen.lint.tracer import Tracer
 from inboxgen.lint.values import GENERATED, Call, Caller, Class, Function, Instance, Manager, Site, Value
 from inboxgen.model import Api, Batch, Consumer, Dialect, Effect, Inbox, OnUnknown
 from inboxgen.repository.project import project_folders
+from inboxgen.runtime.shell import quote
 from inboxgen.spec.paths import display_path
 
 _BLOCK = re.compile(r".*inbox>?\.(consumers\.)?deduplicate_\w+")

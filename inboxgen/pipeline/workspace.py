@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
-from shlex import quote
 
 from inboxgen.diagnostics import Diagnostic, Location, RepositoryError, SpecError
 from inboxgen.repository.fingerprint import sha256

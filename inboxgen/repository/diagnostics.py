@@ -3,47 +3,49 @@
 from __future__ import annotations
 
 from posixpath import dirname
-from shlex import quote
 
 from inboxgen.diagnostics import Diagnostic, Location
+from inboxgen.diagnostics.commands import as_step, make_folder, move, move_program
+from inboxgen.diagnostics.fixes import Rerun, format_fix
+from inboxgen.runtime.shell import quote
 
 # The problem, the reason and the fix for each code.
 _REJECTIONS = {
     "R403": (
         "cannot write to this path: {detail}",
         "inboxgen replaces only regular files that it generated",
-        "move the conflicting file or directory, then run `inboxgen new {spec}`",
+        "move the conflicting file or directory, then run `{new}`",
     ),
     "R404": (
         "an immutable migration file is missing",
         "databases may have applied it, so it is never regenerated",
-        "{restore}; or, if its revision was squashed into another: `inboxgen new {spec} --squashed`",
+        "{restore}; or, if its revision was squashed into another: `{squashed}`",
     ),
     "R405": (
         "an immutable migration file was edited",
         "databases may have applied the original version",
-        "{restore}, or keep the edit: `inboxgen new {spec} --accept {path}`. To move an unapplied last "
-        "revision to a new `down_revision`, restore it and run `inboxgen new {spec} --amend`",
+        "{restore}, or keep the edit: `{accept}`. To move an unapplied last "
+        "revision to a new `down_revision`, restore it and run `{amend}`",
     ),
     "R406": (
         "the code or comments of a generated file were edited",
         "regenerating would overwrite the edit; move it to the spec or to a file that you own",
-        "{restore}, or discard the edit: `inboxgen new {spec} --force`",
+        "{restore}, or discard the edit: `{force}`",
     ),
     "R407": (
         "an existing file has the path of a generated file",
         "inboxgen never overwrites a file that it did not generate",
-        "move it or change `package:`, then run `inboxgen new {spec}`",
+        "move it or change `package:`, then run `{new}`",
     ),
     "R408": (
         "a file that the spec no longer generates was edited",
         "deleting the file would discard the edit",
-        "save your changes elsewhere, then run `inboxgen new {spec} --force` to delete the file",
+        "save your changes elsewhere, then run `{force}` to delete the file",
     ),
     "R409": (
         "the handler is still at its old path, {detail}",
         "a new stub would be called instead, and every message would fail",
-        "mkdir -p {folder} && mv {detail} {path}",
+        "{move_handler}",
     ),
     "R410": (
         "--accept does not apply to this path",
@@ -53,12 +55,12 @@ _REJECTIONS = {
     "R411": (
         "cannot write this file: {detail}",
         "the run is incomplete, and any files written so far are recorded as pending",
-        "fix the cause, then run `inboxgen new {spec}` to complete the run",
+        "fix the cause, then run `{new}` to complete the run",
     ),
     "R412": (
         "no Alembic environment was found in the spec's project",
         "the revision that creates the inbox must be added to an Alembic environment",
-        "`inboxgen new {spec} --init-alembic`, or set `migrations: none` to generate SQL scripts without revisions; "
+        "`{init_alembic}`, or set `migrations: none` to generate SQL scripts without revisions; "
         "if you have an env.py elsewhere, name its directory: `migrations: {{alembic: FOLDER}}`",
     ),
     "R414": (
@@ -66,7 +68,7 @@ _REJECTIONS = {
         "without {detail}, inboxgen would add a second revision that creates the same table",
         "`git restore {detail}` (if the deletion is staged or committed, add `--source=LAST_GOOD_COMMIT`); "
         "or, if no database has applied this revision, delete the inbox's revisions and their SQL scripts, "
-        "and run `inboxgen new {spec}`; for a separate inbox, change `inbox:`",
+        "and run `{new}`; for a separate inbox, change `inbox:`",
     ),
     "R415": (
         "{detail} records the same table in the same Alembic environment",
@@ -76,34 +78,33 @@ _REJECTIONS = {
     "R416": (
         "there is no revision to amend",
         "nothing has been generated from this spec yet",
-        "inboxgen new {spec}",
+        "{new}",
     ),
     "R417": (
         "cannot amend after an interrupted run",
         "--amend could replace an earlier revision that databases have applied",
-        "run `inboxgen new {spec}` to complete the run, then amend",
+        "run `{new}` to complete the run, then amend",
     ),
     "R418": (
         "this revision depends on the last generated revision, {detail}",
         "after --amend, it would refer to a revision that no longer exists",
-        "keep {detail}, and run `inboxgen new {spec}` to add a revision for the change",
+        "keep {detail}, and run `{new}` to add a revision for the change",
     ),
     "R419": (
         "the lock file does not record the schema before the last generated revision",
         "it keeps the previous schema for only one revision, which was removed or squashed",
-        "run `inboxgen new {spec}` to add a revision for the change",
+        "run `{new}` to add a revision for the change",
     ),
     "R420": (
         "the last generated revision was edited",
         "--amend would overwrite the edit",
-        "keep the edit and add a revision: `inboxgen new {spec} --accept {path}`; "
-        "or discard the edit: `inboxgen new {spec} --amend --force`",
+        "keep the edit and add a revision: `{accept}`; " "or discard the edit: `{forced_amend}`",
     ),
     "R421": (
         "this revision belongs to the inbox, but the lock file does not list it",
         "a merge added it or the lock file was reverted; databases that applied it have a different schema",
         "if no database has applied it, delete it and its SQL scripts; otherwise restore the matching spec and lock "
-        "file from version control, and run `inboxgen new {spec} --force`, which discards any edits to generated files",
+        "file from version control, and run `{force}`, which discards any edits to generated files",
     ),
     "R422": (
         "nothing was squashed: {detail}",
@@ -113,12 +114,12 @@ _REJECTIONS = {
     "R423": (
         "revisions were squashed before the contract migration of the last change",
         "the squashed revision may lack the old schema objects that --settled would drop",
-        "restore the revisions from version control, run `inboxgen new {spec} --settled`, then squash them",
+        "restore the revisions from version control, run `{settled}`, then squash them",
     ),
     "R424": (
         "this lock file is missing, and {detail} belongs to a spec that no longer exists",
         "both describe the same inbox or table; a lock file must be renamed together with its spec",
-        "run `git mv {detail} {path}` (`mv` if it is untracked), then `inboxgen new {spec}`; "
+        "run `git mv {detail} {path}` (`{mv}` if it is untracked), then `{new}`; "
         "for a separate inbox, change `inbox:` and `table:`",
     ),
     "R425": (
@@ -127,6 +128,9 @@ _REJECTIONS = {
         "move it out of the folder, or delete it",
     ),
 }
+
+# These codes reject the run's --amend or --squashed, and so the --after that depends on them.
+_WRONG_MODE_CODES = ("R417", "R418", "R419", "R420", "R423")
 
 _STALE = {
     "S301": "nothing has been generated from this spec yet",
@@ -145,10 +149,36 @@ CODES = (*_REJECTIONS, *_STALE, _SIGNATURE_MISMATCH, _MISSING_METADATA)
 
 def rejection(code: str, path: str, spec: str, detail: str = "") -> Diagnostic:
     """Build the R4xx diagnostic `code` for `path`. `detail` is the cause, or the other path involved."""
-    what, why, fix = _REJECTIONS[code]
-    quoted = {"path": quote(path), "spec": quote(spec), "detail": quote(detail)}
-    quoted |= {"folder": quote(dirname(path)), "restore": restore_step(path)}
-    return Diagnostic(Location(path), code, what.format(detail=detail), why.format(detail=detail), fix.format(**quoted))
+    what, why, template = _REJECTIONS[code]
+    new = Rerun(spec, omitted=_rejected_options(code, path))
+    fix = format_fix(
+        template,
+        path=quote(path),
+        spec=quote(spec),
+        detail=quote(detail),
+        restore=restore_step(path),
+        mv=move_program(),
+        move_handler=as_step(make_folder(dirname(path)), move(detail, path)),
+        new=new,
+        accept=new.adding("--accept", path),
+        amend=new.adding("--amend"),
+        force=new.adding("--force"),
+        forced_amend=new.adding("--amend").adding("--force"),
+        init_alembic=new.adding("--init-alembic"),
+        settled=new.adding("--settled"),
+        squashed=new.adding("--squashed"),
+    )
+    return Diagnostic(Location(path), code, what.format(detail=detail), why.format(detail=detail), fix)
+
+
+def _rejected_options(code: str, path: str) -> tuple[str, ...]:
+    """Return the options that would make the suggested command fail."""
+    if code in _WRONG_MODE_CODES:
+        return ("--amend", "--squashed", "--after")
+    # The lock file is written first. Once it records the amendment, a plain run completes it.
+    is_interrupted = code == "R411" and not path.endswith(".lock")
+    has_nothing_to_amend = code == "R416"
+    return ("--amend",) if is_interrupted or has_nothing_to_amend else ()
 
 
 def restore_step(path: str) -> str:

@@ -6,11 +6,11 @@ import re
 from collections.abc import Iterable, Iterator
 from dataclasses import asdict, dataclass, field
 from pathlib import PurePosixPath
-from shlex import quote
 
 from inboxgen.diagnostics import Diagnostic, Location, RepositoryError
 from inboxgen.repository.diagnostics import restore_step
 from inboxgen.repository.fingerprint import FINGERPRINT
+from inboxgen.runtime.shell import quote
 
 # Distinguishes this lock file from those of other tools. It is part of the format and must not be reworded.
 HEADER = "# inboxgen's record of what it wrote. Commit it with the spec; never edit it by hand."

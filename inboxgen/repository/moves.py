@@ -12,15 +12,17 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
-from shlex import quote
 
 from inboxgen.diagnostics import Diagnostic, Location, RepositoryError
+from inboxgen.diagnostics.commands import move_program
+from inboxgen.diagnostics.fixes import Fix, Rerun
 from inboxgen.model import FileKind, Inbox, Migrations
 from inboxgen.repository.fingerprint import same_code
 from inboxgen.repository.lock import Entry, Lock, path_of
 from inboxgen.repository.orphans import valid_locks
 from inboxgen.repository.revisions import AlembicEnvironment, find_environment
 from inboxgen.repository.tree import Repository, read_file, walk_repository
+from inboxgen.runtime.shell import quote
 from inboxgen.spec import from_normal_form
 from inboxgen.spec.paths import absolute, relative, repository_root, stays_inside
 
@@ -235,13 +237,13 @@ def _spec_has_moved(settings: Mapping[str, str], old_lock: str, root: Path, spec
     if old_lock:
         what = f"the spec has moved, and its lock file is still at {old_lock}"
         why = "that file records the same inbox, and has no spec next to it"
-        steps.append(f"run `git mv {quote(old_lock)} {quote(path_of(spec))}` (`mv` if it is untracked)")
+        steps.append(f"run `git mv {quote(old_lock)} {quote(path_of(spec))}` (`{move_program()}` if it is untracked)")
     if settings:
         lines = (
             f"migrations: {{{key}: {path}}}" if key == "alembic" else f"{key}: {path}" for key, path in settings.items()
         )
         steps.append(f"set `{'`, `'.join(lines)}` in the spec")
-    fix = ", then ".join((*steps, f"run `inboxgen new {quote(spec)}`"))
+    fix: str = Fix(", then ".join((*steps, "run `")), Rerun(spec), "`")
     if unusable := [path for path in settings.values() if not stays_inside(path, root)]:
         fix = f"move the spec back, or rename the directories in {unusable[0]} to use only letters, digits, `_` and `-`"
     return Diagnostic(Location(Path(spec).as_posix()), "R426", what, why, fix)

@@ -5,15 +5,16 @@ from __future__ import annotations
 import json
 from collections.abc import Collection
 from dataclasses import replace
-from shlex import join, quote
 
 from inboxgen.diagnostics import Diagnostic, Location, RepositoryError
+from inboxgen.diagnostics.fixes import Rerun, format_fix
 from inboxgen.model import FileKind, Inbox
 from inboxgen.repository.lock import Lock
 from inboxgen.repository.renames import recorded_revisions
 from inboxgen.repository.revisions import AlembicEnvironment
 from inboxgen.repository.revisions.databases import Databases
 from inboxgen.repository.tree import Presence, Repository
+from inboxgen.runtime.shell import quote
 from inboxgen.spec import from_normal_form, normal_form
 
 _NAME_IT = "name the one that your handlers write to in the spec"
@@ -79,15 +80,17 @@ def with_current_database(
     # Before the setting existed, a revision ran with several databases only after an edit.
     adapted = {*accepted, *(lock.accepted if before is None else ())}
     if unadapted := sorted(set(revisions) - adapted):
-        options = join(word for path in unadapted for word in ("--accept", repository.shown(path)))
-        amend = f"if no database has applied it: `inboxgen new {quote(spec)} --amend`; " if len(revisions) == 1 else ""
+        accept = Rerun(spec, tuple(("--accept", repository.shown(path)) for path in unadapted))
+        fix = "restore the setting; "
+        if len(revisions) == 1:
+            fix += "if no database has applied it: `{amend}`; "
+        fix += "or adapt `upgrade()` and `downgrade()` in each revision, then run `{accept}`"
         raise _error(
             inbox,
             "R518",
             f"`migrations.database` changed from {_quoted(before)} to {_quoted(after)} after the first revision",
             "the existing revisions were written for the old value, and no revision moves an inbox between databases",
-            f"restore the setting; {amend}or adapt `upgrade()` and `downgrade()` in each revision, then run "
-            f"`inboxgen new {quote(spec)} {options}`",
+            format_fix(fix, amend=Rerun(spec).adding("--amend"), accept=accept),
         )
     return replace(lock, spec=normal_form(replace(recorded, migrations=replace(recorded.migrations, database=after))))
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
-from shlex import quote
 from types import MappingProxyType
 
 from inboxgen.diagnostics import Diagnostic, Location
@@ -28,6 +27,7 @@ from inboxgen.repository.handlers import find_mismatch, is_handler, signatures
 from inboxgen.repository.lock import Entry, Lock, PendingRevision
 from inboxgen.repository.revisions import AlembicEnvironment
 from inboxgen.repository.tree import Found, Presence, Repository
+from inboxgen.runtime.shell import quote
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,11 +9,11 @@ from __future__ import annotations
 import re
 import unicodedata
 from dataclasses import dataclass, field
-from shlex import quote
 from typing import Any
 
 import yaml
 
+from inboxgen.runtime.shell import quote
 from inboxgen.spec.characters import describe
 from inboxgen.spec.report import Loc, Position, Report
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from pathlib import PurePosixPath
-from shlex import quote
 
 import sqlalchemy as sa
 from sqlalchemy import exc
@@ -14,6 +13,7 @@ from inboxgen.dialects.database import Database
 from inboxgen.model import Inbox
 from inboxgen.model.deployed import Deployed
 from inboxgen.runtime.commands.probe.texts import CONSEQUENCES, ESSENTIAL, WARNINGS
+from inboxgen.runtime.shell import quote
 from inboxgen.verification.drift import Difference, Drift, find_drift
 from inboxgen.verification.probing import run_probes
 

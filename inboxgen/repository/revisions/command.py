@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import Path
-from shlex import join, quote
 
+from inboxgen.diagnostics.commands import as_phrase, as_step, in_folder
 from inboxgen.repository.flask_alembic import extension_module
 from inboxgen.repository.metadata import ENV
 from inboxgen.repository.revisions.config import INI, SECTION, TOML, AlembicConfig
 from inboxgen.repository.revisions.databases import USES_FLASK_MIGRATE
 from inboxgen.repository.tree import Repository, read_file
+from inboxgen.runtime.shell import join
 from inboxgen.spec.paths import relative
 
 _FLASK = ("flask", "db")
@@ -30,16 +31,19 @@ class AlembicCommand:
     options: tuple[str, ...] = ()
     folder: str = "."
 
-    def line(self, subcommand: str, *arguments: str) -> str:
-        """Return the shell command."""
+    def _commands(self, subcommand: str, arguments: tuple[str, ...]) -> tuple[str, ...]:
         if self.program == _FLASK and arguments == ("head",):
             arguments = ()  # This is the default.
         command = join((*self.program, subcommand, *self.options, *arguments))
-        return command if self.folder == "." else f"(cd {quote(self.folder)} && {command})"
+        return in_folder(self.folder, command)
+
+    def line(self, subcommand: str, *arguments: str) -> str:
+        """Return the command as a whole instruction."""
+        return as_step(*self._commands(subcommand, arguments))
 
     def phrase(self, subcommand: str, *arguments: str) -> str:
         """Return the command as part of a sentence."""
-        command = f"`{self.line(subcommand, *arguments)}`"
+        command = as_phrase(*self._commands(subcommand, arguments))
         return command if self.program else f"{command} with your application's migration command"
 
 

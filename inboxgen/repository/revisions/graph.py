@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import PurePosixPath
-from shlex import quote
 
 from inboxgen.diagnostics import Diagnostic, Location, RepositoryError
+from inboxgen.diagnostics.fixes import Rerun, format_fix
 from inboxgen.repository.revisions.command import AlembicCommand
 from inboxgen.repository.revisions.databases import Databases
 
@@ -77,8 +77,11 @@ class AlembicEnvironment:
                 "R510",
                 f"Alembic has {len(heads)} heads{f' on branch {branch}' if branch else ''}: {', '.join(heads)}",
                 "inboxgen cannot choose the parent of the inbox's first revision",
-                f"choose one: `inboxgen new {quote(self.spec)} --after {quote(heads[0])}`; "
-                f"or merge them: {self.command.phrase('merge', *heads)}",
+                format_fix(
+                    "choose one: `{after}`; or merge them: {merge}",
+                    after=Rerun(self.spec).adding("--after", heads[0]),
+                    merge=self.command.phrase("merge", *heads),
+                ),
             )
         return heads[0] if heads else None
 
@@ -93,8 +96,10 @@ class AlembicEnvironment:
                 "R513",
                 f"generated revision {', '.join(missing)} was not found in any versions directory",
                 "the next revision must descend from it, and databases may have applied it",
-                "restore the file from version control; or, if your revisions were squashed into one: "
-                f"`inboxgen new {quote(self.spec)} --squashed`",
+                format_fix(
+                    "restore the file from version control; or, if your revisions were squashed into one: `{squashed}`",
+                    squashed=Rerun(self.spec).adding("--squashed"),
+                ),
             )
         heads = self.heads_above([last])
         if len(heads) > 1:
@@ -109,9 +114,11 @@ class AlembicEnvironment:
                 "R514",
                 f"the inbox's history has forked: {', '.join(forked)} is not an ancestor of {last}",
                 "two git branches each added a revision without the other's schema change",
-                "delete the revision that no database has applied and its SQL scripts; restore the lock file of the "
-                f"deployed branch; then run `inboxgen new {quote(self.spec)} --force`, which also discards any edits "
-                "to generated files",
+                format_fix(
+                    "delete the revision that no database has applied and its SQL scripts; restore the lock file of "
+                    "the deployed branch; then run `{force}`, which also discards any edits to generated files",
+                    force=Rerun(self.spec).adding("--force"),
+                ),
             )
         return heads[0]
 

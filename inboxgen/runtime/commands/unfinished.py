@@ -1,11 +1,11 @@
 """The `unfinished` command."""
 
-import shlex
 from argparse import ArgumentParser, Namespace
 from dataclasses import dataclass
 
 from sqlalchemy import Connection
 
+from ..shell import join
 from .command import TransactionCommand
 from .consumers import ConsumerNames
 from .keys import KeyArguments
@@ -94,7 +94,7 @@ code is 1 if more than --max messages alert.
         return CommandResult(data, "\n".join(lines), ok=alerts <= options.max)
 
     def _as_row(self, status: Status) -> dict[str, object]:
-        key = shlex.join(self.key.format(status.key).values()) if status.key else None
+        key = join(self.key.format(status.key).values()) if status.key else None
         row: dict[str, object] = {
             "consumer": status.consumer,
             "key": key,

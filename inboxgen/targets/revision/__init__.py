@@ -23,10 +23,11 @@ from inboxgen.changes import (
 from inboxgen.changes.added_names import avoiding_names_of
 from inboxgen.changes.creation import create_inbox, drop_inbox
 from inboxgen.changes.outbox import unsent_message_notes
-from inboxgen.changes.rejections import ADOPT_FIRST, REVERT_REVISION, REVERT_WITHOUT_REVISION, rejection
+from inboxgen.changes.rejections import ADOPT_FIRST, RERUN, REVERT_REVISION, REVERT_WITHOUT_REVISION, rejection
 from inboxgen.changes.stored_rows import kept_generation_warnings, reject_misread_rows, waiting_message_notes
 from inboxgen.changes.upgrade import adopt_and_upgrade, upgrade_schema
 from inboxgen.diagnostics import RepositoryError
+from inboxgen.diagnostics.fixes import format_fix
 from inboxgen.dialects.mssql.online import with_online_builds
 from inboxgen.model import Dialect, FileKind, Inbox, RenderedFile
 from inboxgen.model.upgrades import SCHEMA_UPGRADES
@@ -273,7 +274,7 @@ def _first_migration(inbox: Inbox) -> Migration:
     if inbox.table.was and inbox.table.hash_column:
         option = "partition" if inbox.table.partitioning else "distribute"
         diagnostic = rejection("R631", inbox, "adopting an existing table", option)
-        raise RepositoryError([replace(diagnostic, fix=ADOPT_FIRST.format(option=option))])
+        raise RepositoryError([replace(diagnostic, fix=format_fix(ADOPT_FIRST, option=option, new=RERUN))])
     return adopt_and_upgrade(inbox) if inbox.table.was else _create(inbox)
 
 

@@ -7,7 +7,6 @@ records: a record cannot be newer than its marker.
 """
 
 import os
-import shlex
 from contextlib import closing
 from dataclasses import dataclass
 from datetime import timedelta
@@ -17,6 +16,7 @@ from logging import Logger
 from confluent_kafka import KafkaException
 
 from ...deliveries.decisions import Unusable
+from ...shell import quote
 from ...worker.arguments import UNCHANGED_TOPIC_IDS
 from .checkpoints import Checkpoint
 from .configuration import client_config
@@ -180,7 +180,7 @@ def _possibly_recreated(group: Group, marker: LastMarker, evidence: str) -> Unus
         "If the topic is the same, keep the epoch and pass "
         f"--unchanged-topic-ids={topic.id} to reread it, or stop the group's workers "
         "and skip ahead with `kafka-consumer-groups.sh --bootstrap-server HOST "
-        f"--group {shlex.quote(group.name)} "
+        f"--group {quote(group.name)} "
         f"--reset-offsets --topic {topic.name}:{marker.partition} "
         f"--to-offset {marker.resume_offset} --execute`"
     )

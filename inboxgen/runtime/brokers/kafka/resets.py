@@ -1,9 +1,9 @@
 """Rejects committed offsets that only an operator can correct, and explains how."""
 
-import shlex
 from typing import NamedTuple
 
 from ...deliveries.decisions import Unusable
+from ...shell import quote
 from .checkpoints import TRUNCATED, Checkpoint
 
 
@@ -56,7 +56,7 @@ class Resets(NamedTuple):
         advice = (
             f"Stop the group's workers. To continue {position}, run "
             "`kafka-consumer-groups.sh --bootstrap-server HOST --reset-offsets "
-            f"--group {shlex.quote(self.group)} --topic {self.topic}:{numbers} "
+            f"--group {quote(self.group)} --topic {self.topic}:{numbers} "
             f"{option} --execute`. "
             f"To restart at the first record, use --to-earliest instead of {option}"
         )

@@ -5,9 +5,9 @@ Differences are only warnings, because the worker cannot see whether a policy is
 
 import json
 import re
-import shlex
 from typing import Any
 
+from ...shell import join
 from .queues import DEFAULT_LIMIT, UNLIMITED, Queue, source_arguments
 from .settings import RabbitSettings
 
@@ -136,4 +136,4 @@ def _policy(queue: str, arguments: dict[str, Any]) -> str:
     """Return the shell command that applies queue arguments as a policy."""
     definition = {name.removeprefix("x-"): value for name, value in arguments.items()}
     words = [f"inbox-{queue}", f"^{re.escape(queue)}$", json.dumps(definition)]
-    return f"rabbitmqctl set_policy -p VHOST --apply-to queues {shlex.join(words)}"
+    return f"rabbitmqctl set_policy -p VHOST --apply-to queues {join(words)}"

@@ -3,6 +3,7 @@
 import re
 from typing import NamedTuple
 
+from ...shell import quote
 from .tables import FormerKey
 from .texts import DESCRIPTIONS, TENANT
 
@@ -26,9 +27,11 @@ class Check(NamedTuple):
 
     def for_tenant(self, schema: str) -> "Check":
         """Return this check for the inbox in `schema`."""
+        # Generated files are the same on every system, so a command is quoted here.
+        fix = self.fix.replace(f"--schema '{TENANT}'", f"--schema {quote(schema)}")
         return self._replace(
             query=self.query.replace(TENANT, schema),
-            fix=self.fix.replace(TENANT, schema),
+            fix=fix.replace(TENANT, schema),
             only_if=self.only_if.replace(TENANT, schema),
             unique_keys=self.unique_keys.replace(TENANT, schema),
         )

@@ -1,6 +1,5 @@
 """Reads, describes and resolves the markers that track external effects."""
 
-import shlex
 from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, Literal
@@ -10,6 +9,7 @@ import sqlalchemy as sa
 from ...definition import InboxDefinition
 from ...features.external.policies import Policy, policy_of
 from ...queries import ago
+from ...shell import quote
 from ...text import printable
 from .markers import Markers
 from .state import KeyValues, MarkerRow
@@ -110,7 +110,7 @@ class Claims(Markers):
         if marker.state == "done":
             return super().describe(marker, now)
         if marker.state != "in progress":
-            consumer = shlex.quote(printable(marker.consumer))
+            consumer = quote(printable(marker.consumer))
             return (
                 f"{marker.state}, result unknown. If the effect happened, run "
                 f"`release KEY --consumer {consumer} --reason TEXT --done`. "
