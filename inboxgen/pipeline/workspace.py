@@ -53,6 +53,7 @@ def open_workspace(spec: str) -> Workspace:
 
 def _missing_spec(spec: str, lock: str) -> Diagnostic:
     from inboxgen.repository.diagnostics import restore_step
+    from inboxgen.runtime.shell import quote
 
     renamed = PurePosixPath(lock).with_stem("NEW").as_posix()
     return Diagnostic(

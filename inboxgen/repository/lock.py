@@ -8,9 +8,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import PurePosixPath
 
 from inboxgen.diagnostics import Diagnostic, Location, RepositoryError
-from inboxgen.repository.diagnostics import restore_step
 from inboxgen.repository.fingerprint import FINGERPRINT
-from inboxgen.runtime.shell import quote
 
 # Distinguishes this lock file from those of other tools. It is part of the format and must not be reworded.
 HEADER = "# inboxgen's record of what it wrote. Commit it with the spec; never edit it by hand."
@@ -269,6 +267,8 @@ def from_newer_version(path: str, unknown: Iterable[str]) -> Diagnostic:
 
 
 def _invalid(path: str, number: int, line: str, what: str) -> Diagnostic:
+    from inboxgen.repository.diagnostics import restore_step
+
     return Diagnostic(
         Location(path, number, 1),
         "R401",
@@ -283,6 +283,8 @@ def _conflicts(lines: list[str], path: str, spec: str) -> Iterator[Diagnostic]:
     marker_lines = [number for number, line in enumerate(lines, 1) if _CONFLICT.match(line)]
     if not marker_lines:
         return
+    from inboxgen.runtime.shell import quote
+
     ours, theirs = _files_by_side(lines)
     why = "two branches changed the generated files" + _describe_sides(ours, theirs)
     fix = (

@@ -21,11 +21,23 @@ from tests.databases.migrations.processes import call, command_lines
 _GIT_VARIABLES = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}
 
 
+def by_system(posix: str, windows: str) -> str:
+    """Return the text that is expected on this system."""
+    return windows if sys.platform == "win32" else posix
+
+
+QUOTE = by_system("'", '"')
+CHANGE_FOLDER = by_system("(cd", "pushd")
+
+
 def printed_command(text: str, start: str, containing: str = "") -> str:
     """Return the first command in `text` that begins with `start` and has `containing` in it.
 
     A command ends at a backtick or at the end of its line. Otherwise a user could not see where the prose resumes.
     """
+    if sys.platform == "win32":
+        # Join the steps of a sequence for cmd.exe. A user carries on if the folder already exists.
+        text = re.sub(r"(`mkdir [^`]*)`, then `", r"\1 & ", text).replace("`, then `", " && ")
     pattern = rf"(?:^ *|`|: |\d\. |\brun )({re.escape(start)}[^`\n]*)"
     commands = [command for command in re.findall(pattern, text, re.MULTILINE) if containing in command]
     assert commands, f"no command `{start} ... {containing}` in:\n{text}"

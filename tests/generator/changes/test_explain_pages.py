@@ -13,7 +13,7 @@ from inboxgen.diagnostics.explain import explain
 from inboxgen.model import Dialect
 from inboxgen.schema import create_statements
 from tests.generator.changes.repositories import Repository, count, execute, fill
-from tests.support.printed import printed_command
+from tests.support.printed import QUOTE, printed_command
 
 
 def snippets(code):
@@ -113,7 +113,7 @@ def test_command_resolves_the_error(code, command, repository):
     assert code in rejected.output
     option = command.split()[-1]
     assert printed_command(rejected.output, "inboxgen new", option) == command.strip().replace(
-        "orders.yaml", "'my shop/orders.yaml'"
+        "orders.yaml", f"{QUOTE}my shop/orders.yaml{QUOTE}"
     )
     if option == "--settled":
         assert "fix: undo this edit" in rejected.output

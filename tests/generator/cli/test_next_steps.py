@@ -9,7 +9,7 @@ import pytest
 
 from tests.generator.changes.cases import CASES, Case
 from tests.generator.changes.repositories import Answer, Repository
-from tests.support.printed import run_printed
+from tests.support.printed import QUOTE, run_printed
 
 CHANGES = [case for case in CASES.values() if case.revision]
 
@@ -79,7 +79,7 @@ def test_printed_upgrade_works_in_a_new_environment_and_with_two_heads(tmp_path,
     spec.write_text("inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n")
     output = repository.inboxgen("new", "my service/orders.yaml", "--init-alembic").output
     assert "set DATABASE_URL" in output
-    assert "run pytest 'my service/tests/test_orders_inbox.py' " in output
+    assert f"run pytest {QUOTE}my service/tests/test_orders_inbox.py{QUOTE} " in output
     assert "orders: create inbox" in run_printed(output, "alembic", cwd=tmp_path, env=variables)
 
     (spec.parent / "migrations/versions/own.py").write_text("revision = 'own'\ndown_revision = None\n")

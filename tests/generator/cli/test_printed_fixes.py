@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from tests.support.fake_product import rewrite
-from tests.support.printed import commit_all, printed_command, run_command, run_printed
+from tests.support.printed import QUOTE, commit_all, printed_command, run_command, run_printed
 
 FOLDER = Path("team's service")
 SPEC = f"{FOLDER}/my orders.yml"
-LOCK = "'my orders.lock'"
+LOCK = f"{QUOTE}my orders.lock{QUOTE}"
 MODELS = "orders_inbox/models.py"
 SCRIPT = "golden/orders/sqlite/0001_*"
 MOVE_PACKAGE = "echo 'package: shop/orders_inbox' >> 'my orders.yml'; rm -r orders_inbox/handlers"

@@ -5,6 +5,7 @@ import json
 import pytest
 
 from inboxgen.cli import runtime_steps
+from tests.support.printed import QUOTE, by_system
 
 COPY = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nmigrations: none\n"
 LIBRARY = COPY + "runtime: library\n"
@@ -74,7 +75,7 @@ def test_only_another_version_repeats_the_command(steps_for, tmp_path):
 )
 def test_git_url_has_the_commit_and_no_credentials(page_for, url, printed):
     page = page_for({"url": url, "subdirectory": "python", **GIT})
-    assert f"uv add 'inboxgen-runtime @ git+{printed}@abc123#subdirectory=python/inboxgen/runtime' " in page
+    assert f"uv add {QUOTE}inboxgen-runtime @ git+{printed}@abc123#subdirectory=python/inboxgen/runtime{QUOTE} " in page
 
 
 @pytest.mark.parametrize(
@@ -84,7 +85,7 @@ def test_git_url_has_the_commit_and_no_credentials(page_for, url, printed):
 )
 def test_other_origins_build_a_wheel(page_for, origin):
     page = page_for(origin)
-    assert "&& uv add ./vendor/inboxgen_runtime-" in page
+    assert by_system("&& ", "  ") + "uv add ./vendor/inboxgen_runtime-" in page
     assert "requirements.txt: file:vendor/inboxgen_runtime-" in page
 
 

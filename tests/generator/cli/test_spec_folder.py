@@ -11,6 +11,7 @@ from sqlalchemy import URL
 
 from tests.databases.alembic.projects import alembic, write, write_stock_environment
 from tests.generator.cli.conftest import Run
+from tests.support.printed import by_system
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 PACKAGE = "package: ../src/orders_inbox\n"
@@ -50,7 +51,8 @@ def test_spec_uses_the_environment_of_the_repository(
     assert inboxgen("check").out == "orders.yaml: up to date\n"
     (root / "specs/orders.yaml").write_text(SPEC + PACKAGE + "uniqueness: alternate-key\n")
     # The stock alembic.ini imports the application from the working directory.
-    assert " To migrate: (cd .. && alembic upgrade head)\n" in inboxgen("new", "orders.yaml").err
+    command = by_system("(cd .. && alembic upgrade head)", "`pushd ..`, then `alembic upgrade head`, then `popd`")
+    assert f" To migrate: {command}\n" in inboxgen("new", "orders.yaml").err
     completed = alembic(root, "upgrade head", "check")
     assert completed.status == 0, completed.stderr
     assert len(revisions(root)) == 2
@@ -62,7 +64,8 @@ def test_nearest_environment_is_used(root: Path, inboxgen: Run) -> None:
     write(root, {"shop/alembic.ini": "[alembic]\nscript_location = migrations\n", "shop/migrations/env.py": ""})
     made = inboxgen("new", "shop/specs/orders.yaml")
     assert (made.code, len(revisions(root / "shop")), revisions(root)) == (0, 1, [])
-    assert "(cd shop && alembic upgrade head)\n" in made.err
+    command = by_system("(cd shop && alembic upgrade head)", "`pushd shop`, then `alembic upgrade head`, then `popd`")
+    assert f"{command}\n" in made.err
 
 
 def test_sibling_environment_can_be_configured(root: Path, inboxgen: Run) -> None:

@@ -4,6 +4,7 @@ from dataclasses import dataclass
 
 from tests.databases.alembic.projects import write
 from tests.product.upgrades.trees import Tree
+from tests.support.printed import by_system
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 NEVER_IMPORTED = "raise SystemExit('imported')\n"
@@ -67,6 +68,8 @@ LAYOUTS = {
     "subproject": Layout(
         "backend/shop/db",
         {"backend/alembic.ini": "[alembic]\nscript_location = shop/db\n"},
-        ". (cd backend && alembic upgrade head)\n",
+        by_system(
+            ". (cd backend && alembic upgrade head)\n", ". `pushd backend`, then `alembic upgrade head`, then `popd`\n"
+        ),
     ),
 }

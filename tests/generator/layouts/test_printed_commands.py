@@ -5,7 +5,7 @@ import pytest
 from tests.databases.alembic.projects import write, write_stock_environment
 from tests.generator.layouts.applications import ENV, SPEC, repository
 from tests.product.upgrades.trees import Tree
-from tests.support.printed import run_printed
+from tests.support.printed import CHANGE_FOLDER, run_printed
 
 TEMPLATE = "revision = ${repr(up_revision)}\ndown_revision = ${repr(down_revision)}\n"
 FLASK = """from flask import Flask
@@ -55,5 +55,5 @@ def test_upgrade_from_a_subdirectory_can_import_the_package(tmp_path, sqlite_url
     write_stock_environment(tmp_path, "generic", sqlite_url)
     write(tmp_path, {".git": "", "specs/orders.yaml": f"{SPEC}package: ../orders_inbox\n"})
     tree = Tree(tmp_path / "specs")
-    output = run_printed(tree.generate(), "(cd", cwd=tree.root)
+    output = run_printed(tree.generate(), CHANGE_FOLDER, cwd=tree.root)
     assert "orders: create inbox" in output

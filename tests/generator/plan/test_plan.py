@@ -11,6 +11,7 @@ from inboxgen.repository.lock import parse_lock
 from inboxgen.repository.plan import Options
 from tests.generator.plan.conftest import Planner
 from tests.support.fake_product import rewrite
+from tests.support.printed import by_system
 
 MODELS = "orders_inbox/models.py"
 HANDLER = "orders_inbox/handlers/credit.py"
@@ -165,8 +166,9 @@ def test_package_rename_deletes_generated_files_and_asks_to_move_handlers(projec
         ("R409", "inboxes/orders/handlers/credit.py"),
         ("R409", "inboxes/orders/handlers/email.py"),
     ]
-    assert (
-        plan.rejections[0].fix == f"mkdir -p inboxes/orders/handlers && mv {HANDLER} inboxes/orders/handlers/credit.py"
+    assert plan.rejections[0].fix == by_system(
+        f"mkdir -p inboxes/orders/handlers && mv {HANDLER} inboxes/orders/handlers/credit.py",
+        rf'`mkdir "inboxes\orders\handlers"`, then `move "{Path(HANDLER)}" "inboxes\orders\handlers\credit.py"`',
     )
     (project / "inboxes" / "orders").mkdir(parents=True)
     (project / "orders_inbox" / "handlers").rename(project / "inboxes" / "orders" / "handlers")
@@ -181,7 +183,10 @@ def test_a_renamed_consumer_asks_for_its_handler(project: Path, planned: Planner
     rewrite(project / "orders.yaml", consumers="credits=credit email")
     (finding,) = planned().rejections
     assert finding.code == "R409"
-    assert finding.fix == f"mkdir -p orders_inbox/handlers && mv {HANDLER} orders_inbox/handlers/credits.py"
+    assert finding.fix == by_system(
+        f"mkdir -p orders_inbox/handlers && mv {HANDLER} orders_inbox/handlers/credits.py",
+        rf'`mkdir "orders_inbox\handlers"`, then `move "{Path(HANDLER)}" "orders_inbox\handlers\credits.py"`',
+    )
     (project / HANDLER).rename(project / "orders_inbox/handlers/credits.py")
     apply(planned())
     assert not planned().stale
