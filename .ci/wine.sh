@@ -30,6 +30,15 @@ install_windows_python() {
   ld -m i386pep --shared -e 0 -o "$WINEPREFIX/drive_c/windows/system32/bcryptprimitives.dll" "$WINEPREFIX/random.def"
 }
 
+# uv writes launchers for Linux, so provide the programs that the generator and the quickstart run.
+install_windows_programs() {
+  local name scripts=$WINEPREFIX/drive_c/py/Scripts
+  cp "$windows_packages/bin/ruff.exe" "$scripts"
+  for name in alembic inboxgen; do
+    printf '@python -m %s %%*\r\n' "$name" >"$scripts/$name.bat"
+  done
+}
+
 # Under Wine 8.0, Python's standard streams must be pipes.
 windows_python() {
   true | env -u TMPDIR -u INBOXGEN_TEST_SHARED_ROOT PYTHONPATH="Z:$PWD" wine 'C:\py\python.exe' "$@" 2>&1 | cat

@@ -39,12 +39,25 @@ class Terminal:
             file.write(text)
 
     def run(self, script):
+        if sys.platform == "win32":
+            self.output = "".join(map(self._run_in_cmd, script.splitlines()))
+        else:
+            self.output = self._output_of(["bash", "-euxc", script])
+            self.environment.update(EXPORT.findall(script))
+
+    def _run_in_cmd(self, line):
+        """Run a line in cmd.exe, where a reader types `set` instead of `export`."""
+        if variables := EXPORT.findall(line):
+            self.environment.update(variables)
+            return ""
+        return self._output_of(line, shell=True)
+
+    def _output_of(self, command, shell=False):
         result = subprocess.run(
-            ["bash", "-euxc", script], cwd=self.directory, env=self.environment, capture_output=True, text=True
+            command, shell=shell, cwd=self.directory, env=self.environment, capture_output=True, text=True
         )
         assert result.returncode == 0, result.stdout + result.stderr
-        self.environment.update(EXPORT.findall(script))
-        self.output = result.stdout
+        return result.stdout
 
     def start(self, command):
         """Start a long-running command, as in a second terminal."""

@@ -2,7 +2,6 @@
 
 import signal
 import sqlite3
-import sys
 from contextlib import closing, contextmanager
 
 import pytest
@@ -28,7 +27,6 @@ def terminal(tmp_path):
     return terminal
 
 
-@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: the steps run in bash")
 def test_duplicate_is_applied_once(terminal):
     assert query(terminal, "SELECT balance FROM account") == [(10,)]
     assert query(terminal, "SELECT consumer FROM inbox") == [("credit",)]
