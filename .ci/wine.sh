@@ -17,6 +17,9 @@ install_windows_python() {
   fi
   wineboot --init
   wine winecfg -v win10
+  # Each stat() would query the mount manager, which makes it several times slower.
+  wineserver --wait
+  WINEDLLOVERRIDES+=';mountmgr.sys='
 
   # Python 3.12 and later query WMI, which crashes Wine 8.0.
   micromamba create --yes --quiet --prefix "$home" --platform win-64 \
