@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.generator.changes.repositories import Repository
-from tests.support.printed import run_printed
+from tests.support.printed import by_system, run_printed
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit, email]\n"
 HANDLERS = "orders_inbox/handlers"
@@ -43,7 +43,8 @@ def test_renamed_consumer_asks_to_move_the_package(repository: Repository) -> No
     renamed = SPEC.replace("[credit, email]", "{credit: {}, letters: {stored_as: email}}")
     rejected = repository.new(renamed)
     assert rejected.code == 3
-    assert f" mv {HANDLERS}/email {HANDLERS}/letters\n" in rejected.output
+    old, new = Path(HANDLERS, "email"), Path(HANDLERS, "letters")
+    assert by_system(f" mv {old} {new}\n", f'`move "{old}" "{new}"`\n') in rejected.output
     run_printed(rejected.output, "mkdir", cwd=repository.root)
     assert repository.new(renamed).code == 0
     assert repository.inboxgen("check").code == 0

@@ -48,7 +48,7 @@ def test_template_is_compiled_once_per_generator_version(
 
 
 def _truncate(folder: Path) -> None:
-    for file in folder.glob("*/*"):
+    for file in folder.rglob("*.cache"):
         file.write_bytes(file.read_bytes()[:14])
 
 
