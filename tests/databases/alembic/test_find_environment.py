@@ -111,7 +111,7 @@ def test_revision_identifiers_are_read_in_every_syntax(tmp_path: Path, source: s
             ("migrations", ["a", "b", "c"]),
         ),
         (
-            {"alembic.ini": INI + "version_path_separator = :\nversion_locations = %(here)s/a:%(here)s/b\n"},
+            {"alembic.ini": INI + "version_path_separator = ;\nversion_locations = %(here)s/a;%(here)s/b\n"},
             "",
             ("migrations", ["a", "b"]),
         ),
@@ -162,7 +162,7 @@ def test_recursive_version_folders(tmp_path: Path) -> None:
 
 
 def test_overlapping_version_folders_are_read_once(tmp_path: Path) -> None:
-    ini = INI + "path_separator = :\nrecursive_version_locations = true\nversion_locations = %(here)s/a:%(here)s/a/b\n"
+    ini = INI + "path_separator = :\nrecursive_version_locations = true\nversion_locations = a:a/b\n"
     assert found(tmp_path, {"alembic.ini": ini, "a/b/a.py": version("aaaa")}).heads == ("aaaa",)
 
 

@@ -6,9 +6,7 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tempfile
-import time
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
@@ -16,20 +14,12 @@ import pytest
 from sqlalchemy import URL, exc
 
 from tests.conftest import missing
+from tests.databases.topology.waiting import wait_until
 from tests.support.servers import autocommit_engine
 
-TIMEOUT = 120
 # The servers do not run as root.
-USER = "nobody" if sys.platform != "win32" and os.geteuid() == 0 else None
+USER = "nobody" if os.geteuid() == 0 else None
 _PORTS = iter(random.SystemRandom().sample(range(20000, 25000), 500))
-
-
-def wait_until(condition):
-    deadline = time.monotonic() + TIMEOUT
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.05)
-    return result
 
 
 def free_port():

@@ -14,7 +14,8 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.databases.topology.private_servers import TIMEOUT, MariaDB, PostgreSQL, Server, postgresql_server
+from tests.databases.topology.private_servers import MariaDB, PostgreSQL, Server, postgresql_server
+from tests.databases.topology.waiting import TIMEOUT
 from tests.databases.topology.workload import CONSUMERS, create_tables, effects
 from tests.runtime.relay.table import row
 from tests.support.generated import generated

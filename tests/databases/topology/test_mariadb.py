@@ -7,7 +7,8 @@ from contextlib import ExitStack
 import pytest
 from sqlalchemy import exc
 
-from tests.databases.topology.private_servers import MariaDB, free_port, wait_until
+from tests.databases.topology.private_servers import MariaDB, free_port
+from tests.databases.topology.waiting import wait_until
 from tests.databases.topology.workload import CONSUMERS, create_tables, effects
 from tests.support.servers import NO_GALERA
 

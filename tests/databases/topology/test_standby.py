@@ -15,7 +15,8 @@ from sqlalchemy import NullPool, select, text
 from sqlalchemy.exc import OperationalError
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
-from tests.databases.topology.private_servers import TIMEOUT, PostgreSQL, postgresql_server, wait_until
+from tests.databases.topology.private_servers import PostgreSQL, postgresql_server
+from tests.databases.topology.waiting import TIMEOUT, wait_until
 from tests.databases.topology.workload import CONSUMERS, TRANSACTIONAL, create_tables, effects
 from tests.support.generated import ASYNC, generated
 

@@ -14,7 +14,8 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.brokers.transport.fault_proxy import FaultProxy
 from tests.databases.scaling import citus
-from tests.databases.topology.private_servers import PgBouncer, postgresql_server, wait_until
+from tests.databases.topology.private_servers import PgBouncer, postgresql_server
+from tests.databases.topology.waiting import wait_until
 from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.guards.async_delivery import AsyncDeliverer
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, apply, rolled_back

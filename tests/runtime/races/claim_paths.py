@@ -15,7 +15,7 @@ from sqlalchemy import NullPool, create_engine, text
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.databases.topology.private_servers import TIMEOUT, wait_until
+from tests.databases.topology.waiting import TIMEOUT, wait_until
 from tests.runtime.batches.shop import SPEC, apply
 from tests.runtime.races import shop
 from tests.support.generated import generated
