@@ -140,7 +140,9 @@ def test_unmerged_files_are_regenerated(tmp_path: Path, monkeypatch: pytest.Monk
     generate((SPECS / "orders.yaml").read_bytes(), "orders.yaml", tmp_path)
     before = text_files(tmp_path)
     for path in ("orders_inbox/consumers.py", "golden/orders/postgresql/schema.sql"):
-        (tmp_path / path).write_text(f"<<<<<<< HEAD\n{before[path]}=======\nanother\n>>>>>>> theirs\n")
+        (tmp_path / path).write_text(
+            f"<<<<<<< HEAD\n{before[path]}=======\nanother\n>>>>>>> theirs\n", encoding="utf-8", newline=""
+        )
     monkeypatch.chdir(tmp_path)
     assert run(["check", "orders.yaml"]) == 1
     assert run(["new", "orders.yaml"]) == 0

@@ -1,12 +1,14 @@
 """The limits on a spec's size."""
 
 import json
+import sys
 
 import pytest
 
 from inboxgen import spec
 from tests.generator.spec.specs import SMALLEST, findings, load_text
 
+DEEPEST = 20 if sys.platform == "win32" else 50
 ROUTED = {"producer": "cloudevents", "broker": {"kind": "rabbitmq", "client": "pika"}}
 
 
@@ -54,19 +56,19 @@ def test_entries_are_limited_in_total(tmp_path):
 
 
 def test_deepest_message_can_be_stored_and_read(tmp_path):
-    inbox = load_text(tmp_path, text(messages=nested(50), consumers={"credit": {"handles": "N0"}}))
+    inbox = load_text(tmp_path, text(messages=nested(DEEPEST), consumers={"credit": {"handles": "N0"}}))
     assert spec.from_normal_form(spec.normal_form(inbox)) == inbox
 
 
-@pytest.mark.parametrize("levels", [51, 600])
+@pytest.mark.parametrize("levels", [DEEPEST + 1, 600])
 @pytest.mark.parametrize("order", [list, reversed])
 def test_deeper_messages_are_rejected(tmp_path, levels, order):
     source = text(messages=dict(order(nested(levels).items())))
-    assert "the limit of 50 levels" in rejection(tmp_path, source)
+    assert f"the limit of {DEEPEST} levels" in rejection(tmp_path, source)
 
 
 def test_fields_count_for_each_field_that_uses_them(tmp_path):
-    source = text(messages=nested(40, fields=2))
+    source = text(messages=nested(DEEPEST, fields=2))
     assert rejection(tmp_path, source) == "E399: with `N0`, the spec exceeds the limit of 100,000 message fields"
 
 
