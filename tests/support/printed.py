@@ -36,8 +36,8 @@ def printed_command(text: str, start: str, containing: str = "") -> str:
     A command ends at a backtick or at the end of its line. Otherwise a user could not see where the prose resumes.
     """
     if sys.platform == "win32":
-        # Join the steps of a sequence for cmd.exe. A user carries on if the folder already exists.
-        text = re.sub(r"(`mkdir [^`]*)`, then `", r"\1 & ", text).replace("`, then `", " && ")
+        # Join the steps of a sequence for cmd.exe. A user carries on if the folder exists, so reset the status.
+        text = re.sub(r"(`mkdir [^`]*)`, then `", r"\1 & cmd /c exit 0 & ", text).replace("`, then `", " && ")
     pattern = rf"(?:^ *|`|: |\d\. |\brun )({re.escape(start)}[^`\n]*)"
     commands = [command for command in re.findall(pattern, text, re.MULTILINE) if containing in command]
     assert commands, f"no command `{start} ... {containing}` in:\n{text}"
