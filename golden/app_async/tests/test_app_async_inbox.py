@@ -9,7 +9,6 @@ that returns a message, named like `credit_message`.
 It can use this module's `sessions` fixture.
 """
 
-import asyncio
 import os
 import sys
 from collections.abc import Iterator
@@ -103,10 +102,10 @@ def test_your_handler_applies_a_message_once(
         fix = f"Add a fixture {name}_message to conftest.py that returns a message."
         raise pytest.fail.Exception(fix, pytrace=False) from None
     # The test's engine replaces those of your sessions, so check their `binds` first.
-    asyncio.run(check_binds(INBOX, app_sessions))
+    trial.run(lambda: check_binds(INBOX, app_sessions))
     consume = getattr(consumers, f"consume_{name}")
     for outcome in (Outcome.PROCESSED, Outcome.DUPLICATE):
-        handled = asyncio.run(consume(trial.sessions, trial.key, content))
+        handled = trial.run(lambda: consume(trial.sessions, trial.key, content))
         assert handled.outcome is outcome
 
 

@@ -103,7 +103,7 @@ def test_your_handler_applies_a_message_once(
     consume = getattr(consumers, f"consume_{name}")
     on_redelivery = Outcome.PROCESSED if name in NATURAL else Outcome.DUPLICATE
     for outcome in (Outcome.PROCESSED, on_redelivery):
-        handled = consume(trial.sessions, trial.key, content)
+        handled = trial.run(lambda: consume(trial.sessions, trial.key, content))
         assert handled.outcome is outcome
 
 

@@ -100,7 +100,7 @@ def test_your_handler_applies_a_message_once(
         raise pytest.fail.Exception(fix, pytrace=False) from None
     consume = getattr(consumers, f"consume_{name}")
     for outcome in (Outcome.PROCESSED, Outcome.DUPLICATE):
-        handled = consume(trial.sessions, trial.key, content)
+        handled = trial.run(lambda: consume(trial.sessions, trial.key, content))
         assert handled.outcome is outcome
 
 

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import io
 import os
+import sys
 from logging.config import fileConfig
 
 from alembic import context
@@ -40,6 +42,9 @@ def database_url() -> URL:
 
 def run_offline() -> None:
     """Print the SQL instead of executing it: `alembic upgrade head --sql`."""
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        # Windows would write a redirected script in its code page.
+        sys.stdout.reconfigure(encoding="utf-8")
     context.configure(
         url=database_url(),
         target_metadata=target_metadata,

@@ -17,7 +17,7 @@ from .deliveries import DISPATCHER
 from .runtime import INBOX, Sessions
 from .wiring import check_wiring
 
-_FUNCTIONS = Functions(INBOX.log, DISPATCHER, check_wiring)
+_FUNCTIONS = Functions(INBOX, DISPATCHER, check_wiring)
 
 
 def sqs_handler(

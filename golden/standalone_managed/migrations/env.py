@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import io
 import os
+import sys
 from logging.config import fileConfig
 
 from alembic import context
@@ -42,6 +44,9 @@ def database_url() -> URL:
 
 def run_offline() -> None:
     """Print the SQL instead of executing it: `alembic upgrade head --sql`."""
+    if isinstance(sys.stdout, io.TextIOWrapper):
+        # Windows would write a redirected script in its code page.
+        sys.stdout.reconfigure(encoding="utf-8")
     context.configure(
         url=database_url(),
         target_metadata=target_metadata,
@@ -78,7 +83,11 @@ def run_online() -> None:
     """Connect to the database and run the migrations."""
     url = database_url()
     if url.get_dialect().is_async:
-        asyncio.run(run_async(url))
+        # psycopg cannot use the default event loop of Windows.
+        needs_selector = os.name == "nt" and url.get_dialect().driver == "psycopg"
+        loop_factory = asyncio.SelectorEventLoop if needs_selector else None
+        with asyncio.Runner(loop_factory=loop_factory) as runner:
+            runner.run(run_async(url))
         return
     engine = create_engine(url, poolclass=NullPool)
     with engine.connect() as connection:
