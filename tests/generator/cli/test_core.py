@@ -131,7 +131,7 @@ def test_an_edit_is_detected(inboxgen):
     module.write_text(module.read_text() + "EDITED = True\n")
     answer = inboxgen("check")
     assert answer.code == 3
-    assert f"{module}" in answer.out
+    assert module.as_posix() in answer.out
     assert "R406" in answer.out
 
 
