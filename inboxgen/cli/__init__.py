@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import gc
 import os
 import sys
@@ -63,16 +64,22 @@ def run(arguments: list[str]) -> int:
     except (KeyboardInterrupt, click.Abort):
         return Exit.INTERRUPTED
     except (BrokenPipeError, SystemExit):  # click converts a broken pipe to SystemExit.
-        # Discard buffered output, or the interpreter reports another broken pipe when it exits.
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
-        return Exit.BROKEN_PIPE
+        return _end_after_broken_pipe()
     except OSError as error:  # For example a missing directory, denied permission or a full disk.
+        if os.name == "nt" and error.errno == errno.EINVAL and not error.filename:
+            return _end_after_broken_pipe()  # click writes --help and --version without `print_result`.
         where = f"{error.filename}: " if error.filename else ""
         print_message(f"inboxgen: {where}{error.strerror or error}\n")
         return Exit.REJECTED
     except Exception as error:
         print_message(_report_internal_error(error))
         return Exit.BUG
+
+
+def _end_after_broken_pipe() -> int:
+    """Discard buffered output, or the interpreter reports another broken pipe when it exits."""
+    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+    return Exit.BROKEN_PIPE
 
 
 def _report_internal_error(error: Exception) -> str:
