@@ -12,7 +12,7 @@ from inboxgen.spec import shape
 from inboxgen.spec.report import Loc, Report
 
 MAX_FIELDS = 100_000
-MAX_LEVELS = 20 if sys.platform == "win32" else 50  # On Windows, pydantic cannot serialize as many levels.
+MAX_LEVELS = 24 if sys.platform == "win32" else 50  # On Windows, pydantic cannot serialize as many levels.
 MAX_UNION_MEMBERS = 500
 """Each member nests a union's syntax tree one level deeper, and Python's recursion limit is 1,000."""
 

@@ -8,7 +8,7 @@ import pytest
 from inboxgen import spec
 from tests.generator.spec.specs import SMALLEST, findings, load_text
 
-DEEPEST = 20 if sys.platform == "win32" else 50
+DEEPEST = 24 if sys.platform == "win32" else 50
 ROUTED = {"producer": "cloudevents", "broker": {"kind": "rabbitmq", "client": "pika"}}
 
 
