@@ -42,9 +42,10 @@ def database_url() -> URL:
 
 def run_offline() -> None:
     """Print the SQL instead of executing it: `alembic upgrade head --sql`."""
-    if isinstance(sys.stdout, io.TextIOWrapper):
+    stdout = sys.stdout
+    if isinstance(stdout, io.TextIOWrapper):
         # Windows would write a redirected script in its code page.
-        sys.stdout.reconfigure(encoding="utf-8")
+        stdout.reconfigure(encoding="utf-8")
     context.configure(
         url=database_url(),
         target_metadata=target_metadata,

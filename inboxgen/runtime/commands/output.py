@@ -18,8 +18,9 @@ def escape_unencodable_output() -> None:
 
     Windows uses a code page for a file or pipe. This also covers what handlers print.
     """
-    if isinstance(sys.stdout, io.TextIOWrapper):
-        sys.stdout.reconfigure(errors="backslashreplace")
+    stdout = sys.stdout
+    if isinstance(stdout, io.TextIOWrapper):
+        stdout.reconfigure(errors="backslashreplace")
 
 
 def print_result(result: CommandResult, *, as_json: bool) -> None:
