@@ -73,6 +73,23 @@ def test_full_durable_is_reported_only_if_failures_block_others(source, limit, w
     assert bool(asyncio.run(fill_and_check())) == is_reported
 
 
+def test_denied_check_for_a_full_durable_is_skipped(source):
+    source.create_durable()
+    durables = import_module("inboxgen.runtime.brokers.nats.durables")
+    durable = durables.Durable(source.name, source.durable()["name"], 3600, None, None, True, 1)
+
+    async def check():
+        connection = durables.Connection()
+        await connection.open(source.url, {})
+        try:
+            return await durables.find_full(connection, durable, held=1)
+        finally:
+            await connection.close()
+
+    with source.denying("$JS.API.CONSUMER.INFO.>"):
+        assert asyncio.run(check()) is None
+
+
 def test_account_that_requires_max_bytes(service):
     limits = {"max_bytes": 1 << 20, "discard": "new"}
     with moved(service, limits, account={"max_bytes_required": True}) as source:
