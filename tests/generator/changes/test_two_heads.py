@@ -22,7 +22,7 @@ def rebased(tmp_path):
 
 
 def head(repository):
-    return parse_lock((repository.root / "orders.lock").read_text(), "orders.lock").head
+    return parse_lock((repository.root / "orders.lock").read_text(encoding="utf-8"), "orders.lock").head
 
 
 def test_the_warning_lasts_until_the_revision_is_amended(rebased):

@@ -77,7 +77,7 @@ def test_upgrade_downgrade_and_upgrade_again(
 
 
 def record(repository: Repository) -> Lock:
-    return parse_lock((repository.root / "orders.lock").read_text(), "orders.lock")
+    return parse_lock((repository.root / "orders.lock").read_text(encoding="utf-8"), "orders.lock")
 
 
 def is_frozen(path: str) -> bool:

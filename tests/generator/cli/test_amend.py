@@ -28,7 +28,7 @@ def repository(tmp_path: Path) -> Repository:
 
 
 def lock(repository: Repository) -> Lock:
-    return parse_lock((repository.root / "orders.lock").read_text(), "orders.lock")
+    return parse_lock((repository.root / "orders.lock").read_text(encoding="utf-8"), "orders.lock")
 
 
 def environment(repository: Repository) -> AlembicEnvironment:

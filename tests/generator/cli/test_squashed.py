@@ -29,7 +29,7 @@ def repository(tmp_path: Path) -> Repository:
 
 
 def head(repository: Repository) -> str:
-    return parse_lock((repository.root / "orders.lock").read_text(), "orders.lock").head
+    return parse_lock((repository.root / "orders.lock").read_text(encoding="utf-8"), "orders.lock").head
 
 
 def clear(repository: Repository) -> None:

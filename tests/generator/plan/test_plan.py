@@ -42,7 +42,7 @@ def test_first_run_writes_everything_and_second_run_nothing(project: Path, plann
 
 def test_the_lock_file_names_each_file_with_its_owner(project: Path, planned: Planner) -> None:
     apply(planned())
-    lock = parse_lock((project / "orders.lock").read_text(), "orders.lock")
+    lock = parse_lock((project / "orders.lock").read_text(encoding="utf-8"), "orders.lock")
     kinds = {entry.path: entry.kind for entry in lock.entries}
     assert kinds[MODELS] == "derived"
     assert kinds[HANDLER] == "yours"

@@ -14,7 +14,7 @@ ROWS = re.findall(ROW, read_page("reference/releases.md"), re.MULTILINE)
 
 @pytest.mark.parametrize("release", sorted(path.name for path in RELEASED.iterdir()))
 def test_the_page_identifies_released_lock_files(release):
-    locks = [path.read_text() for path in (RELEASED / release).glob("*/orders.lock")]
+    locks = [path.read_text(encoding="utf-8") for path in (RELEASED / release).glob("*/orders.lock")]
     matches = {commit for commit, start in ROWS for lock in locks if f"\n{start}" in lock}
     assert matches == {release}
 

@@ -59,7 +59,7 @@ class Tree(Repository):
 
     @property
     def lock(self):
-        return parse_lock((self.root / "orders.lock").read_text(), "orders.lock")
+        return parse_lock((self.root / "orders.lock").read_text(encoding="utf-8"), "orders.lock")
 
     def generate(self, *arguments, spec=None):
         """Run `inboxgen new`, and return its output."""
