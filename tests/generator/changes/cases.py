@@ -1,4 +1,4 @@
-"""The tested spec changes. Each is a directory of numbered specs in `examples/changes`."""
+"""The tested spec changes. Each is a directory of numbered specs in `tests/fixtures/changes`."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-ROOT = Path(__file__).parents[3] / "examples" / "changes"
+ROOT = Path(__file__).parents[2] / "fixtures" / "changes"
 ENGINES = ("sqlite", "postgresql", "mariadb", "mysql")
 
 

@@ -12,7 +12,7 @@ from inboxgen.model import Inbox
 
 ROOT = Path(__file__).parents[3]
 EXAMPLES = sorted((ROOT / "examples").glob("*.yaml"))
-INVALID = sorted((ROOT / "examples" / "invalid").glob("*.yaml"))
+INVALID = sorted((ROOT / "tests" / "fixtures" / "invalid").glob("*.yaml"))
 SMALLEST = {"inbox": "orders", "dialects": ["postgresql", "sqlite"], "consumers": ["credit", "email"]}
 
 

@@ -24,7 +24,7 @@ KAFKA = {"kind": "kafka", "time_to_live": "7d", "dead_letter_replay": "0d", "pub
 
 
 def test_all_errors_are_reported_in_one_run(tmp_path: Path) -> None:
-    text = (ROOT / "examples/invalid/everything_at_once.yaml").read_text()
+    text = (ROOT / "tests/fixtures/invalid/everything_at_once.yaml").read_text()
     assert sorted({finding.code for finding in findings(tmp_path, text)}) == [
         "E203", "E205", "E209", "E301", "E309", "E315", "E322", "E324",
     ]  # fmt: skip
