@@ -9,8 +9,8 @@ import pytest
 from sqlalchemy.orm import sessionmaker
 
 from tests.brokers.contract.adapter import Message
+from tests.brokers.contract.kafka_offsets import an_hour_ago, reset_as_advised
 from tests.brokers.contract.service import message
-from tests.brokers.contract.test_kafka_start import reset_as_advised
 from tests.brokers.transport.servers import server_url
 
 pytestmark = pytest.mark.adapters("kafka")
@@ -24,10 +24,6 @@ def keyed_service(request, deploy):
 
 def without_id(name, headers=()):
     return message(name, headers=headers)._replace(id=None)
-
-
-def an_hour_ago():
-    return int(1000 * (time.time() - 3600))
 
 
 def next_epoch(service):

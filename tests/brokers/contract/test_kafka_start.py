@@ -2,17 +2,14 @@
 
 import json
 import re
-import shlex
 from contextlib import closing
-from importlib import import_module
 
 import pytest
 
+from tests.brokers.contract.kafka_offsets import confluent_kafka, kafka, offsets, reset_as_advised
 from tests.brokers.contract.service import message
 from tests.brokers.transport.servers import kafka_settings
 
-confluent_kafka = pytest.importorskip("confluent_kafka")
-kafka = import_module("tests.brokers.contract.adapters.kafka")
 pytestmark = pytest.mark.adapters("kafka")
 PROTOCOLS = {"classic": {}, "consumer-protocol": {"group.protocol": "consumer"}}
 LATEST = {"auto.offset.reset": "latest", "topic.metadata.refresh.interval.ms": 500}
@@ -26,30 +23,6 @@ def protocol(request):
 
 def url_with(source, settings):
     return kafka.url_of(source.worker_settings | settings)
-
-
-def offsets(source):
-    return [entry.offset for entry in source.committed()]
-
-
-def reset_as_advised(source, log, option):
-    """Do what the printed kafka-consumer-groups.sh command does: commit offsets without metadata."""
-    words = shlex.split(re.search("`(kafka-consumer-groups.sh .*?)`", log)[1])
-    topic, numbers = words[words.index("--topic") + 1].split(":")
-    assert option in log
-    positions = []
-    for number in map(int, numbers.split(",")):
-        targets = {
-            "--to-earliest": 0,
-            "--to-current": offsets(source)[number],
-            "--to-latest": source.end(topic, number),
-        }
-        if option == "--to-offset":
-            targets[option] = int(words[words.index(option) + 1])
-        positions.append(confluent_kafka.TopicPartition(topic, number, targets[option]))
-    request = confluent_kafka.ConsumerGroupTopicPartitions(words[words.index("--group") + 1], positions)
-    (result,) = kafka.results(source.admin.alter_consumer_group_offsets([request]))
-    assert not any(entry.error for entry in result.topic_partitions)
 
 
 @pytest.mark.parametrize("key", ["header", "offset"])

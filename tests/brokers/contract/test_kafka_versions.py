@@ -9,9 +9,9 @@ import pytest
 from tests.brokers.contract.adapter import Message
 from tests.brokers.contract.adapters.kafka import Topic
 from tests.brokers.contract.handlers import FOLDER_VARIABLE
+from tests.brokers.contract.kafka_offsets import an_hour_ago
 from tests.brokers.contract.packages import package_for
 from tests.brokers.contract.service import message
-from tests.brokers.contract.test_kafka_offsets import an_hour_ago
 from tests.brokers.transport.servers import kafka_settings
 from tests.runtime.operations.command_line import caller
 

@@ -12,24 +12,11 @@ from unittest import mock
 import pytest
 
 from tests.brokers.contract.adapter import Message
+from tests.brokers.contract.nats_startup import start_filtered, startup_error
 from tests.brokers.contract.service import message
 from tests.brokers.transport.nats import private_server
 
 pytestmark = pytest.mark.adapters("nats")
-
-
-def start_filtered(service, suffixes, *options):
-    name = service.source.name
-    subjects = ",".join(f"{name}.{suffix}" for suffix in suffixes)
-    with mock.patch.object(service.source, "name", f"{name}/{subjects}"):
-        return service.start(*options)
-
-
-def startup_error(worker):
-    assert worker.wait() == 3
-    (line,) = worker.log().splitlines()
-    assert "secret" not in line
-    return line
 
 
 def test_subject_filter_and_origin_of_a_dead_letter(service):

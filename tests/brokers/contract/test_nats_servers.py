@@ -6,8 +6,8 @@ from importlib import import_module
 
 import pytest
 
+from tests.brokers.contract.nats_startup import start_filtered, startup_error
 from tests.brokers.contract.service import message
-from tests.brokers.contract.test_nats import start_filtered, startup_error
 from tests.brokers.transport.nats import PlainClient, private_server
 
 pytestmark = pytest.mark.adapters("nats")

@@ -5,8 +5,6 @@ from contextlib import ExitStack, closing
 import pytest
 
 from tests.brokers.contract.service import message
-from tests.brokers.contract.test_tls import kind as kind
-from tests.brokers.contract.test_tls import tls as tls
 from tests.brokers.transport.rabbitmq_node import private_node
 from tests.brokers.transport.workers import ForkServer
 from tests.support.other_versions import installed

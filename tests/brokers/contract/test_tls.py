@@ -4,12 +4,6 @@ Each listener has a certificate for `localhost` from a private certificate autho
 """
 
 import re
-import socket
-import ssl
-from contextlib import closing, contextmanager
-from pathlib import Path
-from typing import NamedTuple
-from urllib.parse import urlsplit
 from uuid import uuid4
 
 import pytest
@@ -18,13 +12,13 @@ from inboxgen.runtime.brokers.tls import CONTEXT_SETTINGS
 from tests.brokers.contract.adapter import Message
 from tests.brokers.contract.publishing import Sender, open_publisher, outgoing
 from tests.brokers.contract.service import message
+from tests.brokers.contract.tls import (
+    DOCUMENTED_FOLDER,
+    PAGES,
+)
 from tests.brokers.transport.certificates import certificates
-from tests.brokers.transport.nats import PlainClient, private_server
-from tests.brokers.transport.servers import kafka_certificates, server_url
 
-PAGES = Path(__file__).parents[3] / "docs" / "brokers"
 REFERENCE = PAGES.parent / "reference" / "brokers.md"
-DOCUMENTED_FOLDER = "/etc/tls"
 ADAPTERS = ("rabbitmq*", "kafka", "nats", "redis")
 # By broker: what an error must name for the certificate authority, and for the client certificate.
 SETTINGS = {
@@ -33,108 +27,6 @@ SETTINGS = {
     "kafka": ("ssl.ca.location", "ssl.certificate.location"),
     "redis": ("ssl_ca_certs", "ssl_certfile"),
 }
-
-
-class Listener(NamedTuple):
-    port: int
-    certificates: Path
-    credentials: str = ""
-
-
-@contextmanager
-def rabbitmq_listener(service):
-    yield Listener(service.source.node.tls_port, certificates(), "guest:guest")
-
-
-@contextmanager
-def kafka_listener(_service):
-    yield Listener(urlsplit(server_url("kafka_tls")).port, kafka_certificates())
-
-
-@contextmanager
-def nats_listener(service):
-    """NATS has one port for all clients, so move the service to another server."""
-    folder = certificates()
-    files = {"ca_file": "ca.pem", "cert_file": "server.pem", "key_file": "server.key"}
-    tls = {setting: str(folder / name) for setting, name in files.items()} | {"verify": True, "timeout": 60}
-    context = ssl.create_default_context(cafile=folder / "ca.pem")
-    context.load_cert_chain(folder / "client.pem", folder / "client.key")
-    with private_server(tls=tls) as server, closing(PlainClient(server.port, context)) as client:
-        service.source = type(service.source)(server, client)
-        yield Listener(server.port, folder, "worker:secret")
-
-
-@contextmanager
-def redis_listener(service):
-    from redis import Redis
-
-    folder = certificates()
-    files = {"tls-ca-cert-file": "ca.pem", "tls-cert-file": "server.pem", "tls-key-file": "server.key"}
-    with socket.create_server(("127.0.0.1", 0)) as unused:
-        port = unused.getsockname()[1]
-    with Redis.from_url(service.source.url) as client:
-        for setting, name in files.items():
-            client.config_set(setting, str(folder / name))
-        client.config_set("tls-port", port)
-        yield Listener(port, folder, f"{service.source.name}:password")
-        client.config_set("tls-port", 0)
-
-
-LISTENERS = {"rabbitmq": rabbitmq_listener, "kafka": kafka_listener, "nats": nats_listener, "redis": redis_listener}
-
-
-class Deployment:
-    """A service with the URL and the `connection.py` from the section "TLS" of its broker's page."""
-
-    def __init__(self, service, listener, url, module, folder):
-        self.service = service
-        self._folder = str(listener.certificates)
-        self._module_file = folder / "connection.py"
-        url = url.replace("user:password", listener.credentials)
-        url = re.sub(r"host:\d+", f"localhost:{listener.port}", url).replace("/vhost", "/%2F")
-        self.url = url
-        self.module = module
-
-    def omit(self, text):
-        """Remove the URL's parameters, and the module's lines, that contain `text`."""
-        address, _, query = self.url.partition("?")
-        query = "&".join(parameter for parameter in query.split("&") if text not in parameter)
-        self.url = f"{address}?{query}".rstrip("?")
-        self.module = "\n".join(line for line in self.module.splitlines() if text not in line)
-
-    def configure(self):
-        """Write the module for the service's next processes, and return the broker's URL."""
-        self.service.environment["CONTRACT_CONNECTION_SETTINGS"] = "{}"
-        if self.module:
-            self._module_file.write_text(self.module.replace(DOCUMENTED_FOLDER, self._folder))
-            self.service.environment["CONTRACT_CONNECTION_MODULE"] = str(self._module_file)
-        return self.url.replace(DOCUMENTED_FOLDER, self._folder)
-
-    def start(self):
-        return self.service.start(broker_url=self.configure())
-
-    def startup_error(self):
-        """Start a worker that must fail, and return its last line."""
-        worker = self.start()
-        assert worker.wait() == 3
-        assert "Traceback" not in worker.log()
-        return worker.log().splitlines()[-1]
-
-
-@pytest.fixture
-def kind(adapter):
-    return adapter.broker["kind"]
-
-
-@pytest.fixture
-def tls(adapter, kind, deploy, tmp_path):
-    section = (PAGES / f"{kind}.md").read_text().split("\n## TLS\n")[1].split("\n## ")[0]
-    url = re.search(r"BROKER_URL='(.+)'", section)[1]
-    modules = re.findall(r"```python\n(.+?)```", section, re.DOTALL) or [""]
-    module = modules[0 if adapter.api == "sync" else -1]
-    service = deploy(connection=bool(module))
-    with LISTENERS[kind](service) as listener:
-        yield Deployment(service, listener, url, module, tmp_path)
 
 
 @pytest.mark.adapters(*ADAPTERS)

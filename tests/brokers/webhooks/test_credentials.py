@@ -14,7 +14,7 @@ from urllib.parse import quote
 import pytest
 
 from inboxgen.runtime.letters.headers import stored_headers
-from tests.brokers.webhooks.test_presets import import_verify
+from tests.brokers.webhooks.verification import import_verify
 from tests.runtime.decoding.support import KAFKA, Package
 from tests.runtime.operations.command_line import caller
 

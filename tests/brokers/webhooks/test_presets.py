@@ -4,7 +4,6 @@ import base64
 import gzip
 import hmac
 import json
-import sys
 import time
 from datetime import UTC, datetime
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -14,7 +13,8 @@ import pytest
 from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-SECRET = "whsec_" + base64.b64encode(b"only for these tests.").decode()
+from tests.brokers.webhooks.verification import SECRET, import_verify
+
 OTHER_SECRET = "whsec_" + base64.b64encode(b"some other sender.").decode()
 BEARER = {"authorization": f"Bearer {SECRET}"}
 # The library and the environment variables that each verify.py needs.
@@ -32,11 +32,6 @@ NEEDS = {
 ON_FLASK = ("shopify", "svix", "cloudevents")
 # An event in the format of every preset that signs the body.
 EVENT = '{"id": "e", "event_id": "e", "type": "t", "event": {"type": "t"}, "data": {"object": {"name": "Zoë"}}}'
-
-
-def import_verify(site):
-    sys.modules.pop(f"{site.package.name}.verify", None)
-    return site.package.verify.verify
 
 
 @pytest.fixture

@@ -5,7 +5,7 @@ import hmac
 
 import pytest
 
-from tests.brokers.webhooks.test_presets import SECRET, import_verify
+from tests.brokers.webhooks.verification import SECRET, import_verify
 
 # The spec of the neighboring tests, so that its package is generated only once.
 SHOPIFY = "producer: shopify\ndead_letters: true\nlimits: {items: 3, decompressed: 1KiB}\n"

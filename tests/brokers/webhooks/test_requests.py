@@ -5,17 +5,16 @@ import os
 
 import pytest
 
+from tests.brokers.webhooks.specs import ID, KEY, REQUESTS_SPEC
+
 fastapi = pytest.importorskip("fastapi")
 flask = pytest.importorskip("flask")
 
-KEY = "key: {message_id: string(100)}\n"
-SPEC = KEY + "dead_letters: true\nlimits: {body: 1KiB}"
-ID = {"message-id": "m"}
 FORM = ID | {"content-type": "application/x-www-form-urlencoded"}
 
 
 def test_only_true_admits_a_request(deploy, framework, caplog):
-    site = deploy(SPEC, framework)
+    site = deploy(REQUESTS_SPEC, framework)
     for verdict in (False, None, 1, "private", {"ok": True}):
         assert site.mount(verify=lambda request, verdict=verdict: verdict).post({}, ID) == 401
     assert "verify returned str, not True" in caplog.text
@@ -28,7 +27,7 @@ def test_only_true_admits_a_request(deploy, framework, caplog):
 
 def test_verify_can_respond(deploy, framework):
     module = flask if "flask" in framework else fastapi
-    site = deploy(SPEC, framework).mount(verify=lambda request: module.Response("challenge", 202))
+    site = deploy(REQUESTS_SPEC, framework).mount(verify=lambda request: module.Response("challenge", 202))
     response = site.request({}, ID)
     assert (response.status_code, response.text) == (202, "challenge")
     assert site.is_untouched()
@@ -41,7 +40,7 @@ def test_async_verify_can_read_the_form(deploy, framework):
     async def verify(request):
         return (await request.form())["signed"] == "yes"
 
-    site = deploy(SPEC, framework)
+    site = deploy(REQUESTS_SPEC, framework)
     for function in (verify, lambda request: verify(request)):
         site.mount(verify=function)
         assert [site.post(body, FORM) for body in (b"signed=no", b"signed=yes")] == [401, 204]
@@ -55,13 +54,13 @@ def test_dependency_guards_the_route_and_cannot_consume_the_body(deploy):
         if "signed" not in await request.form():
             raise fastapi.HTTPException(403)
 
-    site = deploy(SPEC).mount(include={"dependencies": [fastapi.Depends(check)]})
+    site = deploy(REQUESTS_SPEC).mount(include={"dependencies": [fastapi.Depends(check)]})
     assert [site.post(body, FORM) for body in (b"a=1", b"a" * 1025, b"signed=1")] == [403, 413, 204]
     assert [letter["body"] for letter in site.letters()] == [b"signed=1"]
 
 
 def test_flask_hook_cannot_consume_the_body(deploy):
-    site = deploy(SPEC, "flask-sync").mount()
+    site = deploy(REQUESTS_SPEC, "flask-sync").mount()
     seen = []
     site.app.before_request(lambda: seen.append(flask.request.form["a"]))
     assert site.post(b"a=1", FORM) == 204
@@ -69,7 +68,7 @@ def test_flask_hook_cannot_consume_the_body(deploy):
 
 
 def test_body_limit_is_exact(deploy, framework):
-    site = deploy(SPEC, framework).mount()
+    site = deploy(REQUESTS_SPEC, framework).mount()
     assert site.post(b"{}".ljust(1025), ID) == 413
     assert site.is_untouched()
     assert site.post(b"{}".ljust(1024), ID) == 204
@@ -91,13 +90,13 @@ def test_responses_without_dead_letters(deploy):
 
 def test_openapi_has_a_tag_distinct_names_and_the_real_status(deploy):
     options = {"generate_unique_id_function": lambda route: f"{route.tags[0]}-{route.name}"}
-    paths = deploy(SPEC).mount(include=options).app.openapi()["paths"]
+    paths = deploy(REQUESTS_SPEC).mount(include=options).app.openapi()["paths"]
     assert [path["post"]["operationId"] for path in paths.values()] == ["orders-credit", "orders-email"]
     assert set(paths["/credit"]["post"]["responses"]) == {"204", "401", "413", "503"}
 
 
 def test_forked_process_gets_its_own_pool(deploy, framework):
-    engine = deploy(SPEC, framework).mount().sessions.kw["bind"]
+    engine = deploy(REQUESTS_SPEC, framework).mount().sessions.kw["bind"]
     pool = engine.pool
     if not (child := os.fork()):
         os._exit(engine.pool is pool)
@@ -106,7 +105,7 @@ def test_forked_process_gets_its_own_pool(deploy, framework):
 
 
 def test_platform_without_fork(deploy, monkeypatch):
-    site = deploy(SPEC)
+    site = deploy(REQUESTS_SPEC)
     with monkeypatch.context() as patch:
         patch.delattr(os, "register_at_fork")
         site.mount()
@@ -120,7 +119,7 @@ def test_former_path_is_served_only_with_verify(deploy):
 
 
 def test_dead_letter_holds_no_secret(deploy, framework):
-    site = deploy(SPEC, framework).mount()
+    site = deploy(REQUESTS_SPEC, framework).mount()
     secrets = dict.fromkeys(("signature", "authorization", "cookie"), "private")
     site.post(b"{", ID | secrets | {"X-Event": "push"}, path="/credit?access_token=private")
     (letter,) = site.letters()
@@ -130,10 +129,10 @@ def test_dead_letter_holds_no_secret(deploy, framework):
 
 
 def test_key_is_recovered_after_the_spec_is_fixed(deploy):
-    site = deploy(SPEC).mount()
+    site = deploy(REQUESTS_SPEC).mount()
     site.post({}, {"event-id": "a"})
     site.post({"event_id": "b"})
-    fixed = deploy(SPEC.replace("message_id", "event_id")).package
+    fixed = deploy(REQUESTS_SPEC.replace("message_id", "event_id")).package
     stored = [
         fixed.decoding.Delivery(row["body"], fixed.core("letters.headers").stored_headers(row))
         for row in site.letters()
@@ -146,7 +145,7 @@ def test_key_is_recovered_after_the_spec_is_fixed(deploy):
 
 @pytest.mark.parametrize(("id_from", "applied"), [("header", 2), ("body", 1)])
 def test_ids_that_differ_wait_for_id_from(deploy, caplog, id_from, applied):
-    site = deploy(SPEC).mount()
+    site = deploy(REQUESTS_SPEC).mount()
     events = [({"message_id": "endpoint_9"}, {"message-id": name}) for name in "aba"]
     assert [site.post(*event) for event in events] == [503] * 3
     assert [record.levelname for record in caplog.records if "id_from" in record.message] == ["ERROR"] * 3
@@ -157,7 +156,7 @@ def test_ids_that_differ_wait_for_id_from(deploy, caplog, id_from, applied):
 
 
 def test_id_from_has_no_fallback(deploy):
-    site = deploy(SPEC)
+    site = deploy(REQUESTS_SPEC)
     site.mount(id_from="header").post({"message_id": "a"})
     site.mount(id_from="body").post({}, ID)
     assert not site.received
@@ -176,16 +175,16 @@ def test_id_from_by_column_and_equal_ids_in_other_spellings(deploy):
 @pytest.mark.parametrize(("id_from", "error"), [("query", "got 'query'"), ({"id": "body"}, "Use message_id")])
 def test_invalid_id_from_is_rejected(deploy, id_from, error):
     with pytest.raises(ValueError, match=error):
-        deploy(SPEC).mount(id_from=id_from)
+        deploy(REQUESTS_SPEC).mount(id_from=id_from)
 
 
 def test_verify_must_be_a_function(deploy):
     with pytest.raises(TypeError, match="verify must be a function"):
-        deploy(SPEC).mount(verify=False)
+        deploy(REQUESTS_SPEC).mount(verify=False)
 
 
 def test_success_status_replaces_only_204(deploy, framework):
-    site = deploy(SPEC, framework).mount(success_status=200)
+    site = deploy(REQUESTS_SPEC, framework).mount(success_status=200)
     applied, duplicate, dead_letter, failed = ({}, ID), ({}, ID), (b"{", {}), ({"fail": True}, {"message-id": "f"})
     assert [site.post(*event) for event in (applied, duplicate, dead_letter, failed)] == [200, 200, 200, 503]
     assert site.received == [{}]
@@ -203,11 +202,11 @@ def test_success_status_without_dead_letters_and_in_openapi(deploy):
 @pytest.mark.parametrize("status", ["200", 200.0, True, None, 302, 500])
 def test_invalid_success_status_is_rejected(deploy, status):
     with pytest.raises(ValueError, match=f"success_status must be 200, 201, 202 or 204, got {status!r}"):
-        deploy(SPEC).mount(success_status=status)
+        deploy(REQUESTS_SPEC).mount(success_status=status)
 
 
 def test_get_reaches_only_on_get(deploy, framework, caplog):
-    site = deploy(SPEC, framework)
+    site = deploy(REQUESTS_SPEC, framework)
     verified = []
 
     def verify(request):
@@ -229,4 +228,4 @@ def test_get_reaches_only_on_get(deploy, framework, caplog):
 
 def test_on_get_must_be_a_function(deploy):
     with pytest.raises(TypeError, match="on_get must be a function"):
-        deploy(SPEC).mount(on_get="token")
+        deploy(REQUESTS_SPEC).mount(on_get="token")

@@ -7,8 +7,7 @@ import pytest
 from sqlalchemy import MetaData, StaticPool, Table, create_engine
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
-from tests.brokers.webhooks import test_wiring
-from tests.brokers.webhooks.test_requests import ID, SPEC
+from tests.brokers.webhooks.specs import ID, REQUESTS_SPEC, WIRING_SPEC
 
 
 def logged(caplog, level):
@@ -24,7 +23,7 @@ def connect_to(site, port):
 
 @pytest.mark.parametrize("model", ["Marker", "DeadLetter"])
 def test_missing_table_is_logged_and_the_routes_recover(deploy, framework, tmp_path, caplog, model):
-    site = deploy(SPEC, framework).mount().start()
+    site = deploy(REQUESTS_SPEC, framework).mount().start()
     assert not caplog.records
     table = getattr(site.package.models, model).__table__
     engine = create_engine(f"sqlite:///{tmp_path}/inbox.db")
@@ -42,7 +41,7 @@ def test_missing_table_is_logged_and_the_routes_recover(deploy, framework, tmp_p
 
 
 def test_refused_connection_is_logged(deploy, framework, caplog):
-    site = deploy(SPEC, framework)
+    site = deploy(REQUESTS_SPEC, framework)
     with socket.socket() as not_listening:
         not_listening.bind(("127.0.0.1", 0))
         connect_to(site, not_listening.getsockname()[1])
@@ -52,7 +51,7 @@ def test_refused_connection_is_logged(deploy, framework, caplog):
 
 
 def test_silent_database_does_not_hang_the_startup(deploy, framework, monkeypatch, caplog):
-    site = deploy(test_wiring.SPEC, framework)
+    site = deploy(WIRING_SPEC, framework)
     flavor = "aio" if framework == "fastapi-async" else "sync"
     monkeypatch.setattr(site.package.core(f"{flavor}.webhook.tables"), "_TIMEOUT_SECONDS", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as silent:
@@ -62,7 +61,7 @@ def test_silent_database_does_not_hang_the_startup(deploy, framework, monkeypatc
 
 
 def test_check_leaves_no_connection_for_forked_workers(deploy, tmp_path):
-    site = deploy(SPEC, "flask-sync")
+    site = deploy(REQUESTS_SPEC, "flask-sync")
     opened = []
 
     class Recorded(sqlite3.Connection):
@@ -78,7 +77,7 @@ def test_check_leaves_no_connection_for_forked_workers(deploy, tmp_path):
 
 
 def test_in_memory_database_survives(deploy):
-    site = deploy(SPEC, "flask-sync")
+    site = deploy(REQUESTS_SPEC, "flask-sync")
     engine = create_engine("sqlite://", poolclass=StaticPool, connect_args={"check_same_thread": False})
     site.package.models.Marker.metadata.create_all(engine)
     site.sessions.configure(bind=engine)
@@ -87,7 +86,7 @@ def test_in_memory_database_survives(deploy):
 
 
 def test_flask_sessions_can_be_bound_after_the_registration(deploy, caplog):
-    site = deploy(SPEC, "flask-sync")
+    site = deploy(REQUESTS_SPEC, "flask-sync")
     engine = site.sessions.kw.pop("bind")
     site.mount()
     assert not caplog.records
@@ -96,7 +95,7 @@ def test_flask_sessions_can_be_bound_after_the_registration(deploy, caplog):
 
 
 def test_binds_without_the_marker_are_logged(deploy, framework, caplog):
-    site = deploy(SPEC, framework)
+    site = deploy(REQUESTS_SPEC, framework)
     site.sessions.configure(binds={Table("orders", MetaData()): site.sessions.kw.pop("bind")})
     site.mount().start()
     (error,) = logged(caplog, "ERROR")

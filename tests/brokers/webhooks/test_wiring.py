@@ -3,7 +3,8 @@
 import pytest
 from sqlalchemy import event
 
-SPEC = "key: {message_id: string(100)}\ndead_letters: {max_failures: 1}\napp: {}"
+from tests.brokers.webhooks.specs import WIRING_SPEC
+
 ID = {"message-id": "m"}
 
 
@@ -12,7 +13,7 @@ def implement_email(site, monkeypatch):
 
 
 def test_event_waits_for_an_unwritten_handler(deploy, framework, monkeypatch, caplog):
-    site = deploy(SPEC, framework).mount()
+    site = deploy(WIRING_SPEC, framework).mount()
     assert site.post({}, ID, path="/email") == 503
     assert "still the generated skeleton" in caplog.text
     assert site.is_untouched()
@@ -24,7 +25,7 @@ def test_event_waits_for_an_unwritten_handler(deploy, framework, monkeypatch, ca
 
 @pytest.mark.parametrize("framework", ["fastapi-async", "fastapi-sync"])
 def test_mistake_stops_fastapi_but_an_outage_does_not(deploy, framework, monkeypatch, caplog):
-    site = deploy(SPEC, framework).mount()
+    site = deploy(WIRING_SPEC, framework).mount()
     with pytest.raises(site.package.core("errors").AtomicityError, match="skeleton"):
         site.start()
     implement_email(site, monkeypatch)

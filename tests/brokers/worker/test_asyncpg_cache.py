@@ -11,11 +11,10 @@ from sqlalchemy import Integer, bindparam, text
 from sqlalchemy.ext.asyncio import async_sessionmaker
 
 from tests.benchmarks.round_trips import counting
-from tests.brokers.worker.test_prepared_statements import SPEC, admin
+from tests.brokers.worker.specs import POSTGRESQL_SPEC
 from tests.runtime.operations.command_line import command_engine
 from tests.support.generated import generated
 
-__all__ = ["admin"]  # a fixture
 CONNECTIONS = 2
 INSERT = "INSERT INTO accounts (id) VALUES (:id)"
 TYPED_ID = bindparam("id", type_=Integer)
@@ -25,7 +24,7 @@ PRICE = Decimal("19.99")
 
 @pytest.fixture
 def package():
-    return generated(f"{SPEC}api: async\n")
+    return generated(f"{POSTGRESQL_SPEC}api: async\n")
 
 
 @pytest.fixture

@@ -9,24 +9,15 @@ import pytest
 from sqlalchemy import make_url, select
 from sqlalchemy.orm import sessionmaker
 
+from tests.brokers.worker.specs import DELIVERIES_SPEC
 from tests.runtime.operations.command_line import command_engine
 from tests.runtime.races import shop
 from tests.runtime.races.databases import database
 from tests.support.generated import generated
 
-SPEC = """
-inbox: orders
-dialects: [postgresql, sqlite]
-key: {message_id: string(100)}
-consumers: {credit: {batch: each}}
-broker: {kind: azure-service-bus, client: azure-servicebus}
-retention: 30d
-dead_letters: {max_failures: 3}
-"""
-
 
 def module(name):
-    return import_module(f"{generated(SPEC).__name__}.{name}")
+    return import_module(f"{generated(DELIVERIES_SPEC).__name__}.{name}")
 
 
 @pytest.fixture
@@ -35,7 +26,7 @@ def engine(tmp_path, monkeypatch):
         session.execute(shop.credit("m"))
 
     monkeypatch.setattr(module("handlers.credit"), "handle", credit)
-    with database("sqlite", generated(SPEC), tmp_path, "wal") as engine:
+    with database("sqlite", generated(DELIVERIES_SPEC), tmp_path, "wal") as engine:
         yield engine
 
 
@@ -72,7 +63,7 @@ def test_an_old_record_needs_a_marker_or_a_backfill(engine):
     assert deliver(29, "known") == (1, 0)
     assert deliver(31, "known", "unknown") == (1, 1)
     assert "--backfill" in letters(engine)[0]["error"]
-    assert letters(engine)[0]["error_class"] == f"{generated(SPEC).__name__}.old_records.OlderThanRetention"
+    assert letters(engine)[0]["error_class"] == f"{generated(DELIVERIES_SPEC).__name__}.old_records.OlderThanRetention"
     assert deliver(31, "known", "backfilled", backfill=True) == (2, 1)
 
 
@@ -88,7 +79,7 @@ def test_an_old_record_needs_a_marker_or_a_backfill(engine):
 def test_the_workers_engine_has_a_pool_and_a_lock_timeout(postgresql_url, driver, query, expected):
     pytest.importorskip(driver)
     url = make_url(postgresql_url).set(drivername=f"postgresql+{driver}").update_query_dict(query)
-    engine = command_engine(generated(SPEC), url.render_as_string(hide_password=False), concurrency=40)
+    engine = command_engine(generated(DELIVERIES_SPEC), url.render_as_string(hide_password=False), concurrency=40)
     for _ in range(2):  # the setting must survive the pool's rollback
         with engine.connect() as connection:
             assert connection.exec_driver_sql("SHOW lock_timeout").scalar() == expected

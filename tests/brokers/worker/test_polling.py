@@ -2,9 +2,7 @@
 
 import pytest
 
-from tests.brokers.worker.test_run_command import BROKER, engine, package, run, worker
-
-__all__ = ["engine", "package", "run", "worker"]  # fixtures
+from tests.brokers.worker.harness import BROKER
 
 
 def test_a_poll_between_handlers_drops_revoked_messages(worker):

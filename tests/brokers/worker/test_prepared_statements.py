@@ -10,30 +10,16 @@ from sqlalchemy.engine.interfaces import CacheStats
 from sqlalchemy.ext.asyncio import async_sessionmaker
 from sqlalchemy.orm import sessionmaker
 
+from tests.brokers.worker.specs import POSTGRESQL_SPEC
 from tests.runtime.operations.command_line import command_engine
 from tests.support.generated import generated
-from tests.support.servers import autocommit_engine
-
-SPEC = """
-inbox: orders
-dialects: [postgresql]
-consumers: [credit]
-broker: {kind: kafka, client: confluent-kafka}
-"""
-
-
-@pytest.fixture
-def admin(postgresql_url):
-    with autocommit_engine(postgresql_url.set(drivername="postgresql+psycopg")).connect() as connection:
-        generated(f"{SPEC}api: sync\n").Marker.metadata.create_all(connection)
-        yield connection
 
 
 @pytest.fixture(params=["sync", "async"])
 def deliver(request, admin, monkeypatch):
     """Yield a function that delivers a new message to a handler, and returns the worker's decision."""
     is_async = request.param == "async"
-    package = generated(f"{SPEC}api: {request.param}\n").__name__
+    package = generated(f"{POSTGRESQL_SPEC}api: {request.param}\n").__name__
     deliveries = import_module(f"{package}.deliveries")
     engine = command_engine(import_module(package), admin.engine.url, concurrency=1)
     sessions = async_sessionmaker(engine) if is_async else sessionmaker(engine)
@@ -83,7 +69,7 @@ def test_a_changed_result_type_does_not_count_against_the_message(admin, deliver
 
 
 def test_the_claim_is_compiled_once(admin):
-    claim = generated(f"{SPEC}api: sync\n").runtime.INBOX.backends["postgresql"].claim
+    claim = generated(f"{POSTGRESQL_SPEC}api: sync\n").runtime.INBOX.backends["postgresql"].claim
     admin.execute(claim, {"message_id": uuid4(), "consumer": "credit"})
     second = admin.execute(claim, {"message_id": uuid4(), "consumer": "credit"})
     assert second.context.cache_hit is CacheStats.CACHE_HIT

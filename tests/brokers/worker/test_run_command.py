@@ -6,58 +6,14 @@ import subprocess
 import sys
 import time
 from dataclasses import replace
-from functools import partial
 from runpy import run_path
 
 import pytest
 import yaml
 
 from tests.brokers.transport.workers import wait_until
-from tests.brokers.worker.test_loop import QUICK, SPEC, Harness
+from tests.brokers.worker.harness import BROKER
 from tests.product.docs.pages import snippets
-from tests.runtime.operations.command_line import caller, command_line_of
-from tests.runtime.races.databases import database
-from tests.support.generated import generated
-
-BROKER = ("--broker", "http://127.0.0.1")  # The receivers read a list, and never connect.
-
-
-@pytest.fixture
-def package():
-    return generated(SPEC, changes=QUICK)
-
-
-@pytest.fixture
-def engine(package, tmp_path):
-    with database("sqlite", package, tmp_path, "wal") as engine:
-        yield engine
-
-
-@pytest.fixture
-def worker(package, engine):
-    return Harness(package, engine)
-
-
-@pytest.fixture
-def run(package, engine, worker, monkeypatch, capsys):
-    """Provide a function that calls `run`, without changing this process's signal handlers or logging."""
-    module = worker.module("_core.sync.commands.run")
-    monkeypatch.setattr(module.tasks, "stop_on_signal", lambda: worker.stop)
-    monkeypatch.setattr(module, "configure_logging", lambda *_: None)
-    monkeypatch.setattr(module, "forward_client_errors", lambda *_: None)
-    monkeypatch.setattr(module, "_RECONNECT_SECONDS", 0)
-    monkeypatch.delenv("BROKER_URL", raising=False)
-
-    def import_list_serve():
-        supervise = worker.module("_core.sync.worker.supervisor").supervise
-        return partial(supervise, worker.definition, worker.receiver_class(holds=False))
-
-    def run(*arguments, import_serve=import_list_serve):
-        commands = command_line_of(package).commands
-        monkeypatch.setitem(commands, "run", replace(commands["run"], import_serve=import_serve))
-        return caller(monkeypatch, capsys)(package, engine.url, "run", *arguments)
-
-    return run
 
 
 @pytest.mark.parametrize(

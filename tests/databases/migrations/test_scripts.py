@@ -5,16 +5,17 @@ psql continues after an error. mysql stops, and so does sqlite3 after `.bail on`
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from itertools import pairwise
 
 import pytest
 
 from inboxgen.model import MYSQL_DIALECTS
 from tests.databases.migrations.cases import CASES, CHANGED, ENGINES
-from tests.databases.migrations.clients import FAILURE, broken, run_script
+from tests.databases.migrations.clients import FAILURE, run_script
 from tests.databases.migrations.databases import Database
-from tests.databases.migrations.offline import SESSION_STATEMENT, first_sql, offline_sql, printed, rest_sql, statements
+from tests.databases.migrations.failing_scripts import failures
+from tests.databases.migrations.offline import first_sql, offline_sql, printed, rest_sql, statements
 from tests.databases.migrations.repositories import repository
 from tests.databases.migrations.states import State, add_markers, state_of, version_of
 from tests.databases.migrations.upgrade import run_alembic
@@ -26,15 +27,6 @@ ON_SERVERS = {
     **dict.fromkeys(MYSQL_DIALECTS, ("remove_key_column", "rename_columns", "narrow_key")),
 }
 FILES = [(name, engine) for name, engine in CHANGED if name in ON_SERVERS.get(engine, CASES)]
-
-
-def failures(script: str) -> Iterator[tuple[int, str]]:
-    """Yield the number of each step, with the script in which that step fails."""
-    parts = list(statements(script))
-    for number, sql in enumerate(parts):
-        # On MySQL, a step is three statements, and the client stops in the same state at each of them.
-        if not SESSION_STATEMENT.match(sql) and not sql.startswith(("SET @step", "PREPARE")):
-            yield number, broken(script, parts, number)
 
 
 def committed_states(where: Database, script: str) -> list[State]:

@@ -5,10 +5,10 @@ import pytest
 from inboxgen.dialects.drivers import DRIVERS
 from inboxgen.dialects.ownership import NAME_IS_TAKEN
 from inboxgen.model import MYSQL_DIALECTS, Dialect
+from tests.generator.changes.adopted_table import INSTANT, SPEC, create, generate
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import execute, fill
-from tests.generator.changes.test_adoption import INSTANT, SPEC, create, generate
-from tests.generator.changes.test_upgrade import up
+from tests.generator.changes.upgrading import up
 
 # With these names, the refusals are longer than MySQL's errors.
 TABLE = "messages_that_the_order_service_has_processed_already"

@@ -8,12 +8,9 @@ from typing import NamedTuple
 import pytest
 
 from tests.databases.probe.conftest import Probed
+from tests.databases.probe.damage import DROP_FAMILY, EVERY, FAMILY, KEY, NO_CASE, SWALLOW, insert
 from tests.runtime.operations.command_line import Call
 from tests.support.printed import printed_command
-
-KEY = "ix_inbox_message_id_consumer"
-FAMILY = ("mariadb", "mysql")
-EVERY = ("postgresql", *FAMILY, "sqlite")
 
 
 class Damage(NamedTuple):
@@ -26,16 +23,9 @@ class Damage(NamedTuple):
     engines: tuple[str, ...] = ("postgresql",)
 
 
-def insert(columns: str, values: str) -> str:
-    return f"INSERT INTO inbox (message_id, consumer, received_at{columns}) VALUES ({values})"
-
-
 OLD = "'old', 'credit', '2020-01-01 00:00:00'"
 TWICE = insert("", "'a', 'credit', '2040-01-01 00:00:00'")
 DROP = f"DROP INDEX {KEY}"
-DROP_FAMILY = f"DROP INDEX {KEY} ON inbox"
-SWALLOW = "CREATE OR REPLACE FUNCTION swallow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'"
-NO_CASE = "CREATE COLLATION no_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false)"
 DAMAGES = (
     Damage("key", (DROP,), "but has none", engines=("postgresql", "sqlite")),
     Damage("key", (DROP_FAMILY,), "but has none", engines=FAMILY),

@@ -16,7 +16,7 @@ from sqlalchemy import URL, func, select
 from sqlalchemy.orm import sessionmaker
 
 from tests.databases.probe.conftest import Probed
-from tests.databases.probe.test_faults import DROP_FAMILY, EVERY, KEY, SWALLOW
+from tests.databases.probe.damage import DROP_FAMILY, EVERY, KEY, SWALLOW
 from tests.runtime.content.shop import ASYNC_DRIVERS
 from tests.runtime.external.harness import ASYNC_SPEC
 from tests.support.generated import environment, generated

@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy import Engine, create_engine, event
 
 from tests.databases.probe.conftest import Probed, sql_of
-from tests.databases.probe.test_faults import FAMILY, insert
+from tests.databases.probe.damage import FAMILY, insert
 from tests.runtime.guards.roles import grants, run_printed_grants
 
 InboxFactory = Callable[[str], Probed]

@@ -12,7 +12,7 @@ from inboxgen.model import Dialect
 from inboxgen.model.deployed import Deployed
 from inboxgen.verification.diagnostics import verify_database
 from tests.databases.probe.conftest import WAITING, is_healthy, probed
-from tests.databases.probe.test_faults import EVERY, FAMILY, KEY, NO_CASE, SWALLOW
+from tests.databases.probe.damage import EVERY, FAMILY, KEY, NO_CASE, SWALLOW
 from tests.databases.scaling.service import inbox_of
 from tests.support.generated import generated
 

@@ -26,6 +26,7 @@ PROCEDURES = {
     " BEGIN CATCH PRINT 'x' END CATCH",
 }
 REFUSED = (0, 0)
+NOCOUNT_SETTINGS = ["", "SET NOCOUNT ON"]
 
 
 @dataclass(frozen=True)
@@ -124,3 +125,25 @@ class Bench:
         except Exception as error:
             status, error_text = type(error).__name__, str(error)
         return DeliveryResult(status, self.count(message), error_text)
+
+
+# Handlers that break the transaction after applying their effect.
+BREAKS_TRANSACTION = {
+    "BEGIN TRANSACTION": sent("BEGIN TRANSACTION"),
+    "BEGIN TRANSACTION unseen": raw("BEGIN TRANSACTION"),
+    "a named one": raw("BEGIN TRAN x"),
+    "BEGIN and work": raw("BEGIN TRAN INSERT INTO orders (number) VALUES ('a')"),
+    "procedure that begins": sent("EXEC begins"),
+    "IMPLICIT_TRANSACTIONS": sent("SET IMPLICIT_TRANSACTIONS ON"),
+    "ROLLBACK in a CATCH": sent("BEGIN TRY SELECT 1/0 END TRY BEGIN CATCH ROLLBACK TRAN END CATCH"),
+    "ROLLBACK before the next line": sent("BEGIN TRY SELECT 1/0 END TRY\nBEGIN CATCH\nROLLBACK TRAN\nEND CATCH"),
+    "ROLLBACK in a CATCH unseen": raw("BEGIN TRY SELECT 1/0 END TRY BEGIN CATCH ROLLBACK TRAN END CATCH"),
+    "ROLLBACK unseen": raw("ROLLBACK"),
+    "procedure that rolls back": sent("EXEC rolls_back"),
+    "procedure that begins anew": sent("EXEC begins_anew"),
+    "doomed and swallowed": sent("EXEC swallows"),
+    "half of a batch": sent(
+        "INSERT INTO orders (number) VALUES ('b'); INSERT INTO orders (number) VALUES ('c'), ('c');"
+        " INSERT INTO orders (number) VALUES ('d')"
+    ),
+}

@@ -7,8 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.databases.sql_server.deliveries import SPEC, Bench, Handler, apply, raw, sent
-from tests.databases.sql_server.test_rejected_claims import SETTINGS
+from tests.databases.sql_server.deliveries import NOCOUNT_SETTINGS, SPEC, Bench, Handler, apply, raw, sent
 from tests.support.features import run_batch
 from tests.support.generated import Change, generated
 
@@ -36,7 +35,7 @@ def left(bench: Bench, messages: list[str]) -> Counter[tuple[int, int]]:
     return Counter(bench.count(message) for message in messages)
 
 
-@pytest.mark.parametrize("setting", SETTINGS)
+@pytest.mark.parametrize("setting", NOCOUNT_SETTINGS)
 def test_batch_of_new_and_processed_messages(bench: Bench, setting: str) -> None:
     sessions, messages = bench.sessions(setting), [bench.message() for _ in range(9)]
     assert deliver(bench, sessions, messages[:4]) == ["PROCESSED"] * 4
@@ -44,7 +43,7 @@ def test_batch_of_new_and_processed_messages(bench: Bench, setting: str) -> None
     assert left(bench, messages) == {(1, 1): 9}
 
 
-@pytest.mark.parametrize("setting", SETTINGS)
+@pytest.mark.parametrize("setting", NOCOUNT_SETTINGS)
 def test_ignored_duplicates_are_not_claimed(bench: Bench, setting: str) -> None:
     bench.database.configure(ignore_dup_key=True)
     test_batch_of_new_and_processed_messages(bench, setting)

@@ -12,6 +12,7 @@ from sqlalchemy import event
 from sqlalchemy.orm import Session
 
 from tests.databases.sql_server.deliveries import (
+    BREAKS_TRANSACTION,
     DUPLICATE,
     NEW,
     REFUSED,
@@ -24,26 +25,6 @@ from tests.databases.sql_server.deliveries import (
     swallow_an_error,
 )
 
-# Handlers that break the transaction after applying their effect.
-BREAKS_TRANSACTION = {
-    "BEGIN TRANSACTION": sent("BEGIN TRANSACTION"),
-    "BEGIN TRANSACTION unseen": raw("BEGIN TRANSACTION"),
-    "a named one": raw("BEGIN TRAN x"),
-    "BEGIN and work": raw("BEGIN TRAN INSERT INTO orders (number) VALUES ('a')"),
-    "procedure that begins": sent("EXEC begins"),
-    "IMPLICIT_TRANSACTIONS": sent("SET IMPLICIT_TRANSACTIONS ON"),
-    "ROLLBACK in a CATCH": sent("BEGIN TRY SELECT 1/0 END TRY BEGIN CATCH ROLLBACK TRAN END CATCH"),
-    "ROLLBACK before the next line": sent("BEGIN TRY SELECT 1/0 END TRY\nBEGIN CATCH\nROLLBACK TRAN\nEND CATCH"),
-    "ROLLBACK in a CATCH unseen": raw("BEGIN TRY SELECT 1/0 END TRY BEGIN CATCH ROLLBACK TRAN END CATCH"),
-    "ROLLBACK unseen": raw("ROLLBACK"),
-    "procedure that rolls back": sent("EXEC rolls_back"),
-    "procedure that begins anew": sent("EXEC begins_anew"),
-    "doomed and swallowed": sent("EXEC swallows"),
-    "half of a batch": sent(
-        "INSERT INTO orders (number) VALUES ('b'); INSERT INTO orders (number) VALUES ('c'), ('c');"
-        " INSERT INTO orders (number) VALUES ('d')"
-    ),
-}
 KEEPS_TRANSACTION = {
     "SET NOCOUNT ON": sent("SET NOCOUNT ON; INSERT INTO orders (number) VALUES ('e')"),
     "SET XACT_ABORT ON": sent("SET XACT_ABORT ON"),

@@ -15,9 +15,9 @@ from inboxgen.dialects.checks import all_probes
 from inboxgen.model import Dialect
 from inboxgen.targets.rendering.formatting import LINE_LENGTH
 from tests.databases.migrations.tsql import Server, faults
+from tests.generator.changes.adopted_table import WITH_OPTIONS
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.repositories import Repository
-from tests.generator.changes.test_adoption_options import WITH_OPTIONS
 from tests.generator.changes.trees import change_tree
 from tests.support.stop_reason import stop_reason
 

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import pytest
 
-from tests.databases.sql_server.deliveries import DUPLICATE, NEW, REFUSED, Bench, DeliveryResult
+from tests.databases.sql_server.deliveries import DUPLICATE, NEW, NOCOUNT_SETTINGS, REFUSED, Bench, DeliveryResult
 
-SETTINGS = ["", "SET NOCOUNT ON"]
 DISCARDED = DeliveryResult("RefusedWithoutMarker", REFUSED)
 
 
-@pytest.mark.parametrize("setting", SETTINGS)
+@pytest.mark.parametrize("setting", NOCOUNT_SETTINGS)
 def test_ignore_dup_key_still_reports_duplicates(scripted: Bench, setting: str) -> None:
     """With IGNORE_DUP_KEY, the second row is discarded without an error."""
     scripted.database.configure(ignore_dup_key=True)
@@ -19,7 +18,7 @@ def test_ignore_dup_key_still_reports_duplicates(scripted: Bench, setting: str) 
     assert [scripted.deliver(sessions, message) for _ in range(3)] == [NEW, DUPLICATE, DUPLICATE]
 
 
-@pytest.mark.parametrize("setting", SETTINGS)
+@pytest.mark.parametrize("setting", NOCOUNT_SETTINGS)
 def test_instead_of_trigger_does_not_make_a_duplicate_look_new(scripted: Bench, setting: str) -> None:
     """The connection's last identity belongs to the earlier marker of the same message."""
     sessions = scripted.sessions(setting)
@@ -31,14 +30,14 @@ def test_instead_of_trigger_does_not_make_a_duplicate_look_new(scripted: Bench, 
     assert scripted.deliver(sessions, first) == DUPLICATE
 
 
-@pytest.mark.parametrize("setting", SETTINGS)
+@pytest.mark.parametrize("setting", NOCOUNT_SETTINGS)
 def test_trigger_that_deletes_the_marker_is_detected(scripted: Bench, setting: str) -> None:
     scripted.database.query("CREATE TRIGGER t AFTER INSERT ON inbox BEGIN DELETE FROM inbox; END")
     message = scripted.message()
     assert scripted.deliver(scripted.sessions(setting), message) == DeliveryResult("AtomicityError", REFUSED)
 
 
-@pytest.mark.parametrize("setting", SETTINGS)
+@pytest.mark.parametrize("setting", NOCOUNT_SETTINGS)
 def test_harmless_trigger_is_accepted(scripted: Bench, setting: str) -> None:
     scripted.database.query("CREATE TRIGGER t AFTER INSERT ON inbox BEGIN INSERT INTO orders VALUES (NULL, 1); END")
     sessions = scripted.sessions(setting)

@@ -2,8 +2,9 @@
 
 import pytest
 
-from tests.databases.sql_server import test_async, test_deliveries
+from tests.databases.sql_server import async_deliveries, test_deliveries
 from tests.databases.sql_server.deliveries import (
+    BREAKS_TRANSACTION,
     DUPLICATE,
     NEW,
     REFUSED,
@@ -47,10 +48,10 @@ test_handler_continues_after_an_error_inside_a_savepoint = reused(
 
 
 @pytest.mark.reduced_matrix
-@pytest.mark.parametrize("way", test_deliveries.BREAKS_TRANSACTION)
+@pytest.mark.parametrize("way", BREAKS_TRANSACTION)
 def test_breaking_atomicity_is_rejected_if_it_is_visible(bench, driver, way):
     if way in (UNDETECTED if driver == "pymssql" else UNDETECTED_WITH_ODBC):
-        handler = test_deliveries.BREAKS_TRANSACTION[way]
+        handler = BREAKS_TRANSACTION[way]
         assert bench.deliver(bench.sessions(), bench.message(), handler).status == "PROCESSED"
     else:
         test_deliveries.test_breaking_atomicity_is_rejected(bench, way)
@@ -67,6 +68,11 @@ def test_a_commit_a_rollback_and_a_caught_error_are_rejected(bench):
 
 def test_async_deliveries(new_bench):
     pytest.importorskip("aioodbc")
-    handlers = (test_async.handler("COMMIT"), test_async.begin_unseen, test_async.handler(), test_async.handler())
-    results = test_async.deliveries(new_bench("pyodbc"), *handlers, spec=f"{SPEC}api: async\nruntime: none\n")
+    handlers = (
+        async_deliveries.handler("COMMIT"),
+        async_deliveries.begin_unseen,
+        async_deliveries.handler(),
+        async_deliveries.handler(),
+    )
+    results = async_deliveries.deliveries(new_bench("pyodbc"), *handlers, spec=f"{SPEC}api: async\nruntime: none\n")
     assert results == [*[DeliveryResult("AtomicityError", REFUSED)] * 2, NEW, DUPLICATE]

@@ -11,7 +11,7 @@ from inboxgen.targets.sql.purge import purge_scripts
 from tests.databases.migrations.cases import OUTBOX_CASES
 from tests.databases.migrations.repositories import repository
 from tests.generator.changes.trees import ALL_TREES, named_tree
-from tests.runtime.operations.test_purge_former_keys import extended_inbox
+from tests.runtime.operations.specs import extended_inbox
 from tests.support.trees import inbox
 
 

@@ -3,9 +3,9 @@
 import pytest
 import yaml
 
+from tests.generator.changes.adopted_table import INSTANT, create
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import execute
-from tests.generator.changes.test_adoption import INSTANT, create
 
 TABLE = "processed_messages"
 FITTING = """CREATE TABLE t (id bigserial PRIMARY KEY, message_id uuid NOT NULL, consumer text NOT NULL,

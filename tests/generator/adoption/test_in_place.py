@@ -5,10 +5,10 @@ from uuid import uuid4
 import pytest
 
 from tests.generator.adoption.inboxes import sessions_for, url_text
+from tests.generator.changes.adopted_table import SPEC, create, insert, rejected
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import Repository, execute
-from tests.generator.changes.test_adoption import SPEC, create, insert, rejected
-from tests.generator.changes.test_upgrade import SILENT, up
+from tests.generator.changes.upgrading import SILENT, up
 from tests.support.generated import generated
 
 TABLE = "processed_messages"

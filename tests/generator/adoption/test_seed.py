@@ -1,7 +1,7 @@
 """The generated `seed` command, and the cutover that it supports."""
 
 import re
-from uuid import UUID, uuid4
+from uuid import uuid4
 
 import pytest
 from sqlalchemy import event, text
@@ -14,37 +14,11 @@ from inboxgen.targets.package.operations.purge import BATCH
 from inboxgen.targets.sql.purge import purge_scripts
 from inboxgen.targets.sql.seed import seed_scripts
 from tests.generator.adoption.inboxes import install, is_new, sessions_for
+from tests.generator.adoption.seed_table import CREATE, INSERT, SEED, SPEC, WITHOUT_SEED, row, uuid
+from tests.generator.changes.adoption_clients import run_in_client
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import Repository, count, execute
-from tests.generator.changes.test_adopted_rows import run_in_client
 from tests.generator.spec.specs import load_text
-
-WITHOUT_SEED = """\
-inbox: orders
-dialects: [postgresql, sqlite, mysql, mariadb]
-consumers: [credit, email]
-retention: 30d
-"""
-SEED = """\
-seed:
-  table: handled
-  page_by: [handler, id]
-  key: {message_id: event_id}
-  consumer: handler
-  time: finished_at
-  processed: status LIKE 'done%' OR status = ' :ok'
-"""
-SPEC = WITHOUT_SEED + SEED
-CREATE = "CREATE TABLE handled (id INT, handler VARCHAR(20), event_id VARCHAR(60), status TEXT, finished_at TEXT)"
-INSERT = text("INSERT INTO handled VALUES (:id, :handler, :event_id, :status, :time)")
-
-
-def uuid(number):
-    return UUID(int=(0xABCDEF << 100) + number)
-
-
-def row(number, **values):
-    return {"id": number, "handler": "credit", "event_id": str(uuid(number)), "status": "done", "time": None} | values
 
 
 def prepare(url, rows, spec=SPEC):

@@ -9,7 +9,7 @@ from inboxgen.runtime.commands.seed import report
 from inboxgen.runtime.commands.seed.seeder import Seeded
 from inboxgen.runtime.commands.seed.values import to_bytes, to_string, to_uuid
 from tests.generator.adoption.inboxes import install, is_new, sessions_for
-from tests.generator.adoption.test_seed import CREATE, INSERT, SPEC, row, uuid
+from tests.generator.adoption.seed_table import CREATE, INSERT, SPEC, row, uuid
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import execute
 

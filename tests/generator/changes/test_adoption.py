@@ -2,96 +2,36 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from pathlib import Path
-from typing import Any
 
 import pytest
-from sqlalchemy import URL, create_engine, inspect
+from sqlalchemy import URL
 
+from tests.generator.changes.adopted_table import (
+    IDENTITY,
+    INSTANT,
+    KEY,
+    ROWS,
+    SPEC,
+    create,
+    generate,
+    insert,
+    rejected,
+    unique_keys,
+    with_mysql,
+)
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import Repository, count, execute, value
-from tests.generator.changes.test_upgrade import SILENT, up
+from tests.generator.changes.upgrading import SILENT, up
 
-SPEC = """\
-inbox: orders
-dialects: [postgresql, sqlite, mysql, mariadb]
-key: {message_id: string(100)}
-table: {name: processed_messages, was: processed_messages}
-names: {consumer: handler, received_at: created_at, processed_at: done_at}
-consumers: [credit, email]
-"""
-KEY = "ix_processed_messages_message_id_handler"
 OTHER_KEY = f"Index {KEY} is not the spec's key. Change `names.dedup_key`"
-COLLATED = {
-    "sqlite": "",
-    "postgresql": 'COLLATE "C"',
-    "mariadb": "CHARACTER SET utf8mb4 COLLATE utf8mb4_nopad_bin",
-    "mysql": "CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin",
-}
-IDENTITY = {
-    "sqlite": "INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT",
-    "postgresql": "BIGSERIAL PRIMARY KEY",
-    "mariadb": "BIGINT NOT NULL AUTO_INCREMENT PRIMARY KEY",
-    "mysql": "BIGINT NOT NULL AUTO_INCREMENT PRIMARY KEY",
-}
-INSTANT = {
-    "sqlite": "DATETIME",
-    "postgresql": "TIMESTAMP WITH TIME ZONE",
-    "mariadb": "DATETIME(6)",
-    "mysql": "DATETIME(6)",
-}
-
-
-def with_mysql(cases: Iterable[tuple[Any, ...]]) -> list[tuple[Any, ...]]:
-    """Return the cases, with those for MariaDB repeated for MySQL."""
-    return [again for case in cases for again in (case, ("mysql", *case[1:])) if again is case or case[0] == "mariadb"]
-
-
-ROWS = (("m1", "credit"), ("m1", "email"), ("m2", "credit"), ("M2", "credit"))
-
-
-def column(engine: str, length: int) -> str:
-    return f"VARCHAR({length}) {COLLATED[engine]} NOT NULL"
-
-
-def create(engine: str, *, key: str = "", more: str = "") -> str:
-    return (
-        f"CREATE TABLE processed_messages (id {IDENTITY[engine]}, message_id {key or column(engine, 100)},"
-        f" handler {column(engine, 200)}, created_at {INSTANT[engine]} NOT NULL, done_at {INSTANT[engine]}{more})"
-    )
-
-
-def insert(url: URL, *rows: tuple[str, str]) -> None:
-    values = ", ".join(f"('{key}', '{handler}', '2020-01-01 00:00:00', '2020-01-01 00:00:00')" for key, handler in rows)
-    execute(url, f"INSERT INTO processed_messages (message_id, handler, created_at, done_at) VALUES {values}")
-
-
-def generate(folder: Path, spec: str = SPEC) -> Repository:
-    repository = Repository(folder)
-    made = repository.new(spec, "--init-alembic")
-    assert made.code == 0, made.output
-    return repository
 
 
 @pytest.fixture(scope="module")
 def repository(tmp_path_factory: pytest.TempPathFactory) -> Repository:
     """Provide a repository that tests must not change."""
     return generate(tmp_path_factory.mktemp("adoption"))
-
-
-def rejected(repository: Repository, url: URL, options: str = "") -> str:
-    """Return the reason why the adoption stopped."""
-    return repository.alembic(url, f"{options} upgrade head").error
-
-
-def unique_keys(url: URL) -> set[str | None]:
-    engine = create_engine(url)
-    inspector = inspect(engine)
-    found = {index["name"] for index in inspector.get_indexes("processed_messages") if index["unique"]}
-    engine.dispose()
-    return found
 
 
 def test_table_without_duplicates_is_adopted(repository: Repository, url: URL) -> None:

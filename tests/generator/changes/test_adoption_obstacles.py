@@ -14,10 +14,7 @@ from sqlalchemy.pool import NullPool
 
 from inboxgen.model import MYSQL_DIALECTS, Dialect
 from inboxgen.targets.sql.statements import runtime_statements
-from tests.generator.changes.adoption_clients import run_in_client, sql_file
-from tests.generator.changes.databases import DRIVERS, url_of
-from tests.generator.changes.repositories import Repository, execute
-from tests.generator.changes.test_adoption import (
+from tests.generator.changes.adopted_table import (
     IDENTITY,
     KEY,
     SPEC,
@@ -27,7 +24,10 @@ from tests.generator.changes.test_adoption import (
     unique_keys,
     with_mysql,
 )
-from tests.generator.changes.test_upgrade import SILENT, up
+from tests.generator.changes.adoption_clients import run_in_client, sql_file
+from tests.generator.changes.databases import DRIVERS, url_of
+from tests.generator.changes.repositories import Repository, execute
+from tests.generator.changes.upgrading import SILENT, up
 
 T = "processed_messages"
 UNIQUE = "The unique key {} would reject valid claims. Drop it"

@@ -7,21 +7,11 @@ from sqlalchemy import NullPool, create_engine
 
 from inboxgen.model import Dialect
 from inboxgen.verification.drift import find_drift
+from tests.generator.changes.adopted_table import KEY, ROWS, WITH_OPTIONS, create, generate, insert, unique_keys
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
 from tests.generator.changes.databases import except_on
 from tests.generator.changes.repositories import Repository, count, execute
-from tests.generator.changes.test_adoption import KEY, ROWS, SPEC, create, generate, insert, unique_keys
-from tests.generator.changes.test_upgrade import up
-
-WITH_OPTIONS = SPEC.partition("consumers:")[0] + """\
-broker: {kind: none}
-dead_letters: {max_failures: 5}
-messages: {Credit: {account: int, version: int}, Receipt: {number: int}}
-consumers:
-  credit: {handles: Credit, fingerprint: all, result: Receipt}
-  search: {handles: Credit, ignore_older: {entity: account, version: version, carries: state}}
-  email: {effect: external, lease: 1m}
-"""
+from tests.generator.changes.upgrading import up
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ import pytest
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import Repository, count, execute
-from tests.generator.changes.test_upgrade import up
+from tests.generator.changes.upgrading import up
 
 CASE = CASES["remove_options"]
 LETTER = """

@@ -8,7 +8,7 @@ import pytest
 
 from tests.generator.changes.databases import DRIVERS, url_of
 from tests.generator.changes.repositories import Repository, count, fill
-from tests.generator.changes.test_upgrade import SILENT, assert_fresh, up
+from tests.generator.changes.upgrading import SILENT, assert_fresh, up
 from tests.support.trees import LATER, SPECS
 
 FIRST, SECOND, THIRD = ((SPECS / f"{name}.yaml").read_text() for name in ("orders", *LATER))

@@ -13,7 +13,7 @@ from sqlalchemy.pool import NullPool
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import Repository, execute, fill
-from tests.generator.changes.test_upgrade import up
+from tests.generator.changes.upgrading import up
 
 CHANGE = "add_key_column"
 MARKER = "INSERT INTO inbox (message_id, consumer, received_at) VALUES ('late', 'credit', '2020-01-01')"

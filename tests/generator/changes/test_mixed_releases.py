@@ -13,7 +13,7 @@ from tests.databases.migrations.processes import call
 from tests.generator.changes.cases import CASES, ENGINES, Case
 from tests.generator.changes.instance import deliver
 from tests.generator.changes.repositories import Repository, count
-from tests.generator.changes.test_upgrade import up
+from tests.generator.changes.upgrading import up
 from tests.support.matrix import FULL_MATRIX
 
 

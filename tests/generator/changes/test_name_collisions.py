@@ -16,7 +16,7 @@ from inboxgen.schema import create_statements
 from tests.generator.changes.cases import CASES, ENGINES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import Repository, fill
-from tests.generator.changes.test_rerun import revision, run
+from tests.generator.changes.revision_steps import revision, run
 
 CHANGES = ["index_to_alternate_key", "rename_dedup_key", "add_key_column", "remove_key_column", "rename_table"]
 

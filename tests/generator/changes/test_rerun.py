@@ -8,9 +8,7 @@ from pathlib import Path
 from types import ModuleType
 
 import pytest
-from alembic.migration import MigrationContext
-from alembic.operations import Operations
-from sqlalchemy import Connection, Engine, create_engine, event, inspect
+from sqlalchemy import Connection, Engine, create_engine, inspect
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.pool import NullPool
 
@@ -18,7 +16,8 @@ from inboxgen.schema import create_statements
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import Repository, fill
-from tests.generator.changes.test_upgrade import prepare
+from tests.generator.changes.revision_steps import revision, run
+from tests.generator.changes.upgrading import prepare
 
 PAIRS = [
     (name, engine) for name, case in CASES.items() if case.revision and name != "add_dialect" for engine in case.engines
@@ -43,33 +42,6 @@ REPRESENTATIVE = (
     "transaction_to_external-mariadb",
     "transaction_to_external-postgresql",
 )
-FAILURE = "SELECT nothing FROM no_such_table"
-
-
-def revision(path: Path) -> ModuleType:
-    module = ModuleType("revision")
-    exec(compile(path.read_text(), str(path), "exec"), module.__dict__)
-    return module
-
-
-def run(module: ModuleType, direction: str, engine: Engine, fails_at: int | None = None) -> int:
-    """Run one direction and return its number of statements. With `fails_at`, that statement fails instead."""
-    executed = []
-
-    def count_or_fail(connection, cursor, statement, parameters, context, many):
-        executed.append(statement)
-        return (FAILURE if len(executed) - 1 == fails_at else statement), parameters
-
-    with engine.connect() as connection:
-        event.listen(connection, "before_cursor_execute", count_or_fail, retval=True)
-        context = MigrationContext.configure(connection)
-        # Mirror Alembic's run_migrations on databases without transactional DDL.
-        alone = not context.impl.transactional_ddl
-        with context.begin_transaction(_per_migration=alone), Operations.context(context):
-            getattr(module, direction)()
-            if len(executed) == fails_at:  # in place of Alembic's update of its version
-                connection.exec_driver_sql(FAILURE)
-    return len(executed)
 
 
 def shape(bind: Engine | Connection) -> object:

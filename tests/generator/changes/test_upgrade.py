@@ -2,26 +2,22 @@
 
 from __future__ import annotations
 
-import sqlite3
-from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
-from sqlalchemy import URL, create_engine, inspect, text
 
 from inboxgen.model import Dialect
 from inboxgen.repository.lock import Lock, parse_lock
 from inboxgen.spec import from_normal_form
 from inboxgen.targets.alembic import init_files
-from tests.generator.changes.cases import CASES, Case
+from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import ROWS, Repository, count, execute, fill
+from tests.generator.changes.repositories import ROWS, Repository, count, fill
+from tests.generator.changes.upgrading import ROUND, SILENT, assert_fresh, prepare, up
 
 PAIRS = [(name, engine) for name, case in CASES.items() for engine in case.engines]
 WITH_DDL = [name for name, case in CASES.items() if case.revision or case.settled]
-ROUND = ("upgrade head", "check", "downgrade -1", "upgrade head", "check")
-SILENT = "No new upgrade operations detected."
 
 
 # The other changes run up and down on MySQL in tests/databases/migrations/test_algorithms.py.
@@ -82,31 +78,3 @@ def record(repository: Repository) -> Lock:
 
 def is_frozen(path: str) -> bool:
     return path.startswith("migrations/versions") or "/0" in path
-
-
-def prepare(case: Case, url: URL) -> None:
-    if case.name == "move_to_schema":
-        execute(url, "CREATE SCHEMA messaging")
-
-
-def up(repository: Repository, url: URL, *commands: str) -> str:
-    completed = repository.alembic(url, *commands)
-    assert completed.status == 0, completed.stderr
-    return completed.stdout + completed.stderr
-
-
-def assert_fresh(repository: Repository, url: URL, fresh: Path) -> None:
-    """Assert that the SQLite schema is identical to that of a new repository."""
-    if url.get_backend_name() != "sqlite":
-        return
-    with closing(sqlite3.connect(fresh)) as made:
-        made.executescript((repository.root / "golden/orders/sqlite/schema.sql").read_text())
-    engines = [create_engine(url), create_engine(URL.create("sqlite", database=str(fresh)))]
-    query = text("SELECT name, sql FROM sqlite_master WHERE tbl_name <> 'alembic_version' ORDER BY name")
-    found = [dict(engine.connect().execute(query).all()) for engine in engines]
-    for engine in engines:
-        engine.dispose()
-    assert {name: " ".join(str(sql).split()) for name, sql in found[0].items()} == {
-        name: " ".join(str(sql).split()) for name, sql in found[1].items()
-    }
-    assert inspect(create_engine(url)).has_table(repository.inbox().table.name)

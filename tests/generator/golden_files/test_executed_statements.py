@@ -15,26 +15,15 @@ from sqlalchemy.orm import sessionmaker
 from sqlalchemy.schema import CreateIndex, CreateTable, SetTableComment
 
 from inboxgen.model import MYSQL_DIALECTS, Dialect
+from tests.generator.golden_files.normalized_sql import normal
 from tests.support.features import core_module, if_newer, run_batch
 from tests.support.library import runtime_module
-from tests.support.scripts import body, without_defaults
+from tests.support.scripts import body
 from tests.support.sequences import cache_sequences
 from tests.support.sql_reader import split
 from tests.support.trees import RUNNABLE, inbox, package, tree
 
 CASES = [(example, dialect) for example in RUNNABLE for dialect in inbox(example).dialects]
-# The first form is an item of a list on MySQL, which BinaryText renders at execution.
-_PARAMETER = re.compile(r"(?<=UNHEX\()'[0-9a-f]*'|%\([^)]*\)s|%s|\?|(?<!:):\w[\w\"]*")
-_CAST = re.compile(r"::\w+")
-# Only migrations need named default constraints, so the models do not name them.
-_NAMED_DEFAULT = re.compile(r"CONSTRAINT \S+ (?=DEFAULT)")
-# The models let SQLAlchemy quote key names, which it does only when necessary.
-_NEEDLESS_QUOTES = re.compile(r"[\"`\[]([a-z_][a-z0-9_]*)[\"`\]]")
-
-
-def normal(sql: str) -> str:
-    plain = _CAST.sub("", _NAMED_DEFAULT.sub("", without_defaults(sql)))
-    return " ".join(_NEEDLESS_QUOTES.sub(r"\1", _PARAMETER.sub("?", plain)).split())
 
 
 def golden(example: str, dialect: str, name: str) -> list[str]:

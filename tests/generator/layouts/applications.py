@@ -1,6 +1,9 @@
 """Minimal applications, one for each way of laying out Alembic."""
 
 from dataclasses import dataclass
+from pathlib import Path
+
+import alembic
 
 from tests.databases.alembic.projects import write
 from tests.product.upgrades.trees import Tree
@@ -11,6 +14,9 @@ NEVER_IMPORTED = "raise SystemExit('imported')\n"
 ENV = f"from alembic import context\n{NEVER_IMPORTED}"
 REVISION = "revision = 'first'\ndown_revision = None\n"
 SECTIONS = "[alembic]\n[main]\nscript_location = shop:db/main\n"
+MULTIDB_TEMPLATE = Path(alembic.__file__).parent / "templates/multidb"
+MULTIDB_ENV = (MULTIDB_TEMPLATE / "env.py").read_text()
+MULTIDB_MAKO = (MULTIDB_TEMPLATE / "script.py.mako").read_text()
 
 
 @dataclass(frozen=True)

@@ -1,20 +1,14 @@
 """Alembic runs each revision once per database, so the spec names the inbox's."""
 
-from pathlib import Path
-
-import alembic
 import pytest
 
 from inboxgen.repository.configure import add_metadata
 from inboxgen.repository.wrapper import SECTION_NAME, wrapped
 from tests.databases.alembic.projects import write
-from tests.generator.layouts.applications import ENV, SPEC, repository
+from tests.generator.layouts.applications import ENV, MULTIDB_ENV, MULTIDB_MAKO, SPEC, repository
 from tests.product.upgrades.trees import ALL_TABLES, Tree
 from tests.support.printed import run_printed
 
-TEMPLATE = Path(alembic.__file__).parent / "templates/multidb"
-MULTIDB_ENV = (TEMPLATE / "env.py").read_text()
-MULTIDB_MAKO = (TEMPLATE / "script.py.mako").read_text()
 MULTIDB = {"alembic.ini": "[alembic]\nscript_location = db\ndatabases = accounts, billing\n", "db/env.py": MULTIDB_ENV}
 FLASK_ENV = f"{ENV}current_app.extensions['migrate']\ncontext.run_migrations(engine_name=name)\n"
 EXTENSION = "from flask_alembic import Alembic\nalembic = Alembic(metadatas={})\n"

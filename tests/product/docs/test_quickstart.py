@@ -1,8 +1,7 @@
 """Run the code blocks of the quickstart and the testing page, in order, in an empty directory."""
 
-import signal
 import sqlite3
-from contextlib import closing, contextmanager
+from contextlib import closing
 
 import pytest
 from sqlalchemy import NullPool, create_engine
@@ -10,6 +9,7 @@ from sqlalchemy import NullPool, create_engine
 from tests.brokers.transport.conftest import target as target
 from tests.brokers.transport.workers import wait_until
 from tests.product.docs.pages import blocks, read_page
+from tests.product.docs.running_worker import worker
 from tests.product.docs.terminal import Terminal
 
 # The installation needs a package index, so the steps run in the tests' own environment.
@@ -82,30 +82,6 @@ def follow_until(terminal, steps, command):
             return block.text
         terminal.follow(block)
     raise AssertionError(f"no remaining step contains {command!r}")
-
-
-@contextmanager
-def worker(terminal, command, queue):
-    """Start the worker, wait until it consumes, and stop it with Ctrl+C afterwards."""
-    process = terminal.start(command)
-    try:
-        wait_until(lambda: process.poll() is not None or has_consumer(queue), "a running worker")
-        assert process.poll() is None
-        yield
-        process.send_signal(signal.SIGINT)
-        assert process.wait(timeout=60) == 0
-    finally:
-        process.kill()
-        process.wait()
-
-
-def has_consumer(queue):
-    errors = pytest.importorskip("pika.exceptions")
-    try:
-        with closing(queue.connection.channel()) as channel:
-            return channel.queue_declare(queue.name, passive=True).method.consumer_count > 0
-    except errors.ChannelClosedByBroker:  # The queue does not exist yet.
-        return False
 
 
 def query(terminal, statement):

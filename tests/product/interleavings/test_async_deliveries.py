@@ -3,10 +3,10 @@
 import pytest
 
 from tests.product.interleavings.conftest import level_id
+from tests.product.interleavings.delivery_scenarios import DELIVERIES, deliveries
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Violation
 from tests.product.interleavings.shop import AsyncShop
-from tests.product.interleavings.test_deliveries import DELIVERIES, deliveries
 from tests.runtime.races.conftest import LEVELS
 from tests.support.generated import Change
 

@@ -12,8 +12,8 @@ from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import count
 from tests.product.upgrades.trees import Tree
 from tests.runtime.external.harness import ExternalInbox, Ledger
-from tests.runtime.external.test_claims import failing
-from tests.runtime.external.test_stored_keys import PER_TENANT, RELEASED_KEY
+from tests.runtime.external.open_claims import failing
+from tests.runtime.external.stored_keys import PER_TENANT, RELEASED_KEY
 from tests.runtime.operations.command_line import caller
 
 pytestmark = pytest.mark.slow

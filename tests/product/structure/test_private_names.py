@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.product.structure.test_runtime import MODULES
+from tests.product.structure.runtime_modules import MODULES
 
 PRIVATE = re.compile(r"_(?!\w*__$)\w+")
 NAMED_TUPLE_MEMBERS = {"_asdict", "_fields", "_make", "_replace"}

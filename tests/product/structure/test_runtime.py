@@ -2,13 +2,8 @@
 
 import ast
 
-from inboxgen.targets.package.core import RUNTIME
+from tests.product.structure.runtime_modules import MODULES
 from tests.support import derive_sync
-
-MODULES = {
-    path.relative_to(RUNTIME).as_posix(): ast.parse(path.read_text(encoding="utf-8"))
-    for path in sorted(RUNTIME.rglob("*.py"))
-}
 
 
 def imports(name):

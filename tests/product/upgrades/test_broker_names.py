@@ -3,16 +3,12 @@
 `broker_trees/` has the specs, lock files and immutable files that release 0.2 generated.
 """
 
-import shutil
-from pathlib import Path
 from unittest import mock
 
 import pytest
 
 from inboxgen import targets
-from tests.product.upgrades.trees import Tree
-
-BROKER_TREES = Path(__file__).parent / "broker_trees"
+from tests.product.upgrades.trees import BROKER_TREES, Tree, released_broker_tree
 
 
 @pytest.fixture(autouse=True)
@@ -25,10 +21,6 @@ def render():
 def rendered_names(render):
     inbox = render.call_args.args[0]
     return [inbox.broker_name(consumer) for consumer in inbox.consumers]
-
-
-def released_tree(broker, tmp_path):
-    return Tree(shutil.copytree(BROKER_TREES / broker, tmp_path / "tree"))
 
 
 def renamed(spec):
@@ -46,7 +38,7 @@ def renamed(spec):
     ],
 )
 def test_released_consumers_keep_their_names(tmp_path, render, broker, kept, added):
-    tree = released_tree(broker, tmp_path)
+    tree = released_broker_tree(broker, tmp_path)
     assert "changes from" not in tree.generate(spec=renamed(tree.spec))
     assert rendered_names(render) == kept
     later = tree.spec.replace("email:", "mail:") + "  shipping: {stored_as: erp}\n"
@@ -73,7 +65,7 @@ def test_a_new_tree_uses_the_stored_names(tmp_path, render, broker, names):
 
 
 def test_a_kept_name_survives_amending_and_removing_the_consumer(tmp_path, render):
-    tree = released_tree("nats", tmp_path)
+    tree = released_broker_tree("nats", tmp_path)
     spec = tree.spec
     tree.generate("--amend", spec=spec.replace("  credit: {}\n", ""))
     tree.generate("--amend", spec=spec)
@@ -81,13 +73,13 @@ def test_a_kept_name_survives_amending_and_removing_the_consumer(tmp_path, rende
 
 
 def test_a_kept_name_does_not_move_to_another_broker(tmp_path, render):
-    tree = released_tree("nats", tmp_path)
+    tree = released_broker_tree("nats", tmp_path)
     tree.generate(spec=tree.spec.replace("nats", "redis"))
     assert rendered_names(render) == ["orders-credit", "orders-Shop.Mailer"]
 
 
 def test_a_changed_name_is_reported(tmp_path, render):
-    tree = released_tree("redis", tmp_path)
+    tree = released_broker_tree("redis", tmp_path)
     spec = tree.spec
     output = tree.generate(spec=spec.replace("credit: {}", "credit: {broker_name: billing}"))
     assert "Redis consumer group of credit changes from 'credit' to 'billing'" in output
@@ -96,7 +88,7 @@ def test_a_changed_name_is_reported(tmp_path, render):
 
 
 def test_a_new_consumer_cannot_take_a_kept_name(tmp_path):
-    tree = released_tree("kafka", tmp_path)
+    tree = released_broker_tree("kafka", tmp_path)
     lock = tree.lock
     answer = tree.new(tree.spec + "  newsletter: {stored_as: email}\n")
     assert answer.code == 3

@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from tests.product.upgrades.test_broker_names import released_tree
+from tests.product.upgrades.trees import released_broker_tree
 
 DELIVER_TWICE = """
 import logging
@@ -30,7 +30,7 @@ for _ in range(2):
 
 
 def test_an_old_record_is_processed_once_with_a_warning(tmp_path):
-    tree = released_tree("kafka", tmp_path)
+    tree = released_broker_tree("kafka", tmp_path)
     tree.generate(spec=tree.spec + "retention: 30d\n")
     result = subprocess.run(
         [sys.executable, "-c", DELIVER_TWICE], cwd=tree.root, capture_output=True, text=True, check=False

@@ -1,6 +1,7 @@
 """Working copies of the trees that released versions generated."""
 
 import shutil
+from pathlib import Path
 
 from inboxgen.repository.lock import parse_lock
 from tests.generator.changes.repositories import SPEC, Repository
@@ -30,6 +31,7 @@ WEBHOOK_OWN_DECODER_0_5 = "19fa489a0/webhook_own_decoder"
 OUTBOX_0_5 = "19fa489a0/outbox"
 LIBRARY_0_5 = "19fa489a0/library"
 RUNTIME_0_5 = RELEASED / "19fa489a0/runtime"
+BROKER_TREES = Path(__file__).parent / "broker_trees"
 
 
 def released_tree(name):
@@ -76,3 +78,7 @@ class Tree(Repository):
         """List the slugs of the revisions that have SQL for PostgreSQL, oldest first."""
         scripts = sorted(self.root.glob("golden/orders/postgresql/0*.sql"))
         return [path.stem.split("_", 2)[2] for path in scripts if not path.stem.endswith(".down")]
+
+
+def released_broker_tree(broker, tmp_path):
+    return Tree(shutil.copytree(BROKER_TREES / broker, tmp_path / "tree"))

@@ -9,14 +9,14 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.product.docs.pages import snippets
-from tests.runtime.applications import flask_shop, test_celery_startup
+from tests.runtime.applications import flask_shop
+from tests.runtime.applications.binds import FIX
 from tests.runtime.applications.conftest import module
+from tests.runtime.applications.specs import CELERY_SPEC
 from tests.runtime.caller.application import SPEC as CALLER
 from tests.runtime.caller.application import Base, Entry
 from tests.runtime.operations.conftest import caller
 from tests.support.generated import ASYNC, generated
-
-FIX = r"`binds` have no engine for the table inbox\. Import Marker from \S+\.models, and add `Marker: engine`"
 
 
 @pytest.fixture
@@ -96,7 +96,7 @@ def test_a_block_names_the_fix(unbound):
 
 def test_celery_stops_for_binds_but_not_for_a_factory_that_is_configured_later(unbound):
     celery = pytest.importorskip("celery")
-    transport = module(generated(test_celery_startup.SPEC), "transport")
+    transport = module(generated(CELERY_SPEC), "transport")
     app, later_app = (celery.Celery(broker="memory://", set_as_current=False) for _ in range(2))
     later = sessionmaker()
     transport.add_tasks(app, unbound)

@@ -7,8 +7,8 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
+from tests.runtime.applications.binds import FIX
 from tests.runtime.applications.conftest import module
-from tests.runtime.applications.test_binds import FIX
 from tests.runtime.caller.application import Base
 from tests.support.generated import generated
 

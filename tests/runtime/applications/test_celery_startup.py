@@ -5,23 +5,15 @@ from sqlalchemy import NullPool, create_engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.applications.conftest import module
+from tests.runtime.applications.specs import CELERY_SPEC
 from tests.support.generated import generated
-
-SPEC = """\
-inbox: tasks
-dialects: [sqlite]
-consumers: [credit]
-app: {}
-broker: {kind: celery, client: celery}
-dead_letters: true
-"""
 
 
 @pytest.mark.parametrize("is_proxy", [False, True], ids=["app", "current_app"])
 def test_worker_starts_only_once_the_handler_is_written(is_proxy, tmp_path, monkeypatch):
     celery = pytest.importorskip("celery")
     app, other_app = (celery.Celery(broker="memory://", set_as_current=False) for _ in range(2))
-    package = generated(SPEC)
+    package = generated(CELERY_SPEC)
     sessions = sessionmaker(create_engine(f"sqlite:///{tmp_path}/db", poolclass=NullPool))
     module(package, "transport").add_tasks(celery.local.Proxy(lambda: app) if is_proxy else app, sessions)
     with pytest.raises(SystemExit, match="still the generated skeleton"):

@@ -15,24 +15,10 @@ from inboxgen.spec import load
 from inboxgen.targets.sql.statements import runtime_statements
 from tests.benchmarks.round_trips import counting
 from tests.runtime.batches.shop import SPEC, Shop
+from tests.runtime.batches.specs import EVERY_TYPE
 from tests.support.generated import generated
 from tests.support.sequences import cache_sequences
 
-EVERY_TYPE = """
-inbox: orders
-dialects: [postgresql]
-key:
-  name: string(40)
-  number: bigint
-  raw: bytes(8)
-  token: uuid
-  long_name: digest
-messages:
-  Credit: {amount: int}
-consumers:
-  credit: {handles: Credit, batch: each}
-  checked: {handles: Credit, fingerprint: [amount], batch: each}
-"""
 DRIVERS = ["psycopg", "psycopg2", "pg8000", "asyncpg"]
 # For a batch of new messages: BEGIN, the first claim, the other claims, a savepoint and COMMIT. asyncpg and pg8000 also
 # need a check before the commit, and pg8000 takes three round trips for a statement with parameters. psycopg sends the

@@ -8,10 +8,11 @@ import pytest
 from sqlalchemy import create_engine, event, text
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.runtime.batches.shop import Handler, Shop, apply, apply_batch
+from tests.runtime.batches.handlers import only, roll_back_between_raw_writes
+from tests.runtime.batches.shop import Shop, apply, apply_batch
 from tests.runtime.guards import handlers
+from tests.runtime.guards.failing_commits import KILL
 from tests.runtime.guards.raw_driver import execute_raw
-from tests.runtime.guards.test_commit_fails import KILL
 
 FAULTY_HANDLERS = {
     "commits": handlers.commit,
@@ -21,15 +22,6 @@ FAULTY_HANDLERS = {
     "swallows an error": handlers.swallow,
     "swallows an error, and goes on": handlers.swallow_and_continue,
 }
-
-
-def only(faulty: Handler, number: int = 4) -> Handler:
-    """Return a handler that misbehaves for one message only."""
-
-    def handle(session: Session, message: str) -> None:
-        (faulty if message.endswith(f" {number}") else apply)(session, message)
-
-    return handle
 
 
 @pytest.mark.parametrize("way", FAULTY_HANDLERS)
@@ -73,12 +65,6 @@ def test_write_after_a_driver_level_rollback_fails_only_its_message(any_shop: Sh
         == results
     )
     assert any_shop.processed_exactly([*messages[:4], *messages[5:]])
-
-
-def roll_back_between_raw_writes(session: Session, message: str) -> None:
-    execute_raw(session, f"INSERT INTO credits (message) VALUES ('{message}')")
-    if message.endswith(" 4"):
-        execute_raw(session, "ROLLBACK")
 
 
 def test_psycopg2_does_not_autocommit_the_raw_writes_of_later_handlers(shop_on: Callable[..., Shop]) -> None:

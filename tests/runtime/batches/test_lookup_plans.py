@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy.dialects import postgresql
 
 from tests.runtime.batches.shop import SPEC
-from tests.runtime.batches.test_arrays import EVERY_TYPE
+from tests.runtime.batches.specs import EVERY_TYPE
 
 # The values of a key column for row n.
 VALUES = {

@@ -8,8 +8,8 @@ import pytest
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.batches.contention import deliver_in_opposite_orders, short_timeout, uncommitted_marker
+from tests.runtime.batches.handlers import only, roll_back_between_raw_writes
 from tests.runtime.batches.shop import SPEC, Shop, apply
-from tests.runtime.batches.test_handlers import only, roll_back_between_raw_writes
 from tests.runtime.guards.handlers import sending
 from tests.support.generated import Change, generated
 

@@ -4,28 +4,11 @@ from importlib import import_module
 
 import pytest
 import sqlalchemy as sa
-from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, sessionmaker
+from sqlalchemy.orm import Session, sessionmaker
 
+from tests.runtime.batches.invoices import Base, Invoice
+from tests.runtime.batches.specs import SQLITE_SPEC
 from tests.support.generated import generated
-
-SPEC = """
-inbox: orders
-dialects: [sqlite]
-key: {message_id: string(100)}
-consumers:
-  each: {batch: each}
-  whole: {batch: whole}
-"""
-
-
-class Base(DeclarativeBase):
-    pass
-
-
-class Invoice(Base):
-    __tablename__ = "invoice"
-    id: Mapped[int] = mapped_column(primary_key=True)
-    is_paid: Mapped[bool] = mapped_column(default=False)
 
 
 @pytest.fixture
@@ -42,7 +25,7 @@ def other():
 @pytest.fixture
 def deliver(tmp_path, monkeypatch):
     """Return a function that delivers messages a, b and c, and returns the ids that were rejected."""
-    package = generated(SPEC)
+    package = generated(SQLITE_SPEC)
     engine = sa.create_engine(f"sqlite:///{tmp_path}/inbox.db")
     package.Marker.metadata.create_all(engine)
 
@@ -103,7 +86,7 @@ def test_a_later_handler_does_not_hide_a_write_by_closing_the_session(deliver, o
 @pytest.mark.parametrize("flush", ["never", "in the handler", "before the retry"])
 @pytest.mark.parametrize("first_attempt_raises", [False, True])
 def test_a_pending_write_counts_against_its_own_redelivery_only(other, first_attempt_raises, flush):
-    package = generated(SPEC)
+    package = generated(SQLITE_SPEC)
     engine = sa.create_engine("sqlite://")
     package.Marker.metadata.create_all(engine)
     invoice = other.get(Invoice, 1)

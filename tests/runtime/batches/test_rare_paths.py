@@ -6,8 +6,8 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy.orm import Session, sessionmaker
 
+from tests.runtime.batches.invoices import Base, Invoice
 from tests.runtime.batches.shop import apply, apply_batch
-from tests.runtime.batches.test_other_sessions import Base, Invoice
 
 
 @pytest.mark.parametrize("on", ["sqlite"])

@@ -7,7 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from tests.runtime.batches.shop import Shop
-from tests.runtime.guards.test_rejected_claims import TABLE_FAULTS
+from tests.runtime.guards.table_faults import TABLE_FAULTS
 
 # One of each kind of fault that is tested with single messages.
 SOME = (

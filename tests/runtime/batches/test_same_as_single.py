@@ -6,23 +6,11 @@ from typing import NamedTuple
 
 import pytest
 from sqlalchemy import delete, insert, select, update
-from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column, sessionmaker
+from sqlalchemy.orm import sessionmaker
 
+from tests.runtime.batches.accounts import Account, accounts, reset
 from tests.runtime.batches.shop import SPEC
 from tests.support.generated import generated
-
-
-class Base(DeclarativeBase):
-    pass
-
-
-class Account(Base):
-    __tablename__ = "accounts"
-    id: Mapped[int] = mapped_column(primary_key=True, autoincrement=False)
-    balance: Mapped[int]
-
-
-accounts = Account.__table__
 
 
 class Message(NamedTuple):
@@ -64,15 +52,6 @@ def change_loaded_account(session, message):
         account.balance += message.amount
     if message.operation == "fail":
         raise LookupError
-
-
-def reset(shop):
-    with shop.engine.begin() as connection:
-        Base.metadata.create_all(connection)
-        connection.execute(delete(accounts))
-        connection.execute(insert(accounts), [{"id": number, "balance": 0} for number in range(3)])
-        marker = shop.package.Marker
-        connection.execute(delete(marker).where(marker.message_id.startswith(shop.batch)))
 
 
 def rows(shop):

@@ -8,9 +8,9 @@ import pytest
 from sqlalchemy import event, select
 from sqlalchemy.orm import sessionmaker
 
+from tests.runtime.batches.accounts import Account, reset
+from tests.runtime.batches.handlers import only
 from tests.runtime.batches.shop import apply
-from tests.runtime.batches.test_handlers import only
-from tests.runtime.batches.test_same_as_single import Account, reset
 
 SPEC = """
 inbox: orders

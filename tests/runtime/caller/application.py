@@ -13,6 +13,7 @@ from sqlalchemy.util import await_only, greenlet_spawn
 from tests.support.generated import SYNC, generated
 
 SPEC = SYNC + "transaction: caller\nretention: 30d\n"
+RACE_TIMEOUT = 60
 
 
 def with_one_dialect(spec, dialect):

@@ -9,10 +9,9 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from tests.runtime.caller.application import Rejected, Setting
+from tests.runtime.caller.application import RACE_TIMEOUT, Rejected, Setting
 from tests.runtime.caller.conftest import drivers_of, on
 
-TIMEOUT = 60
 LEVELS = ("READ UNCOMMITTED", "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")
 CASES = [(driver, level) for driver in drivers_of("postgresql", "mariadb", "mysql") for level in LEVELS]
 CASES += [(driver, level) for driver in drivers_of("sqlite") for level in ("READ UNCOMMITTED", "SERIALIZABLE")]
@@ -51,7 +50,7 @@ def wait_for_blocked_claim(app):
         query = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'"
     else:
         query = "SELECT 1 FROM information_schema.processlist WHERE db = DATABASE() AND LEFT(info, 6) = 'INSERT'"
-    deadline = time.monotonic() + TIMEOUT
+    deadline = time.monotonic() + RACE_TIMEOUT
     while time.monotonic() < deadline:
         with app.observer.connect() as connection:
             if connection.scalar(sa.text(query)):
@@ -78,7 +77,7 @@ def test_second_delivery_waits_for_the_first(app, level, ending):
     with ThreadPoolExecutor() as pool, app.session(isolation_level=level) as first:
         assert app.deliver(first, "first")
         second = pool.submit(app.run, second_delivery)
-        assert is_claiming.wait(TIMEOUT)
+        assert is_claiming.wait(RACE_TIMEOUT)
         if app.database != "sqlite":
             wait_for_blocked_claim(app)
         getattr(first, ending)()
@@ -109,7 +108,7 @@ def test_marker_that_is_newer_than_the_snapshot(app, level):
     ["statement", "flush", "swallowed", "claim", "inner savepoint", "outer savepoint", "swallowed before a savepoint"],
 )
 def test_deadlock_is_raised_and_prevents_the_commit(app, where):
-    both_hold_a_lock = Barrier(2, timeout=TIMEOUT)
+    both_hold_a_lock = Barrier(2, timeout=RACE_TIMEOUT)
 
     def savepoint(session, position):
         return session.begin_nested() if where == f"{position} savepoint" else nullcontext()

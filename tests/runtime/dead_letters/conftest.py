@@ -11,6 +11,7 @@ from sqlalchemy import Engine
 
 from tests.conftest import missing
 from tests.runtime.dead_letters.harness import ASYNC_DRIVERS, SPEC, Harness
+from tests.runtime.dead_letters.item_service import ITEMS_SPEC, Service
 from tests.runtime.dead_letters.letter_table import LetterTable
 from tests.runtime.operations.command_line import Call, caller
 from tests.runtime.races.databases import database
@@ -68,3 +69,22 @@ def letter_table(harness: Harness, call: Call) -> Iterator[LetterTable]:
     table.clear()
     yield table
     table.clear()
+
+
+@pytest.fixture
+def start(on, tmp_path, call):
+    """Start services that share one database."""
+    engines = []
+    with ExitStack() as stack:
+
+        def start(spec=ITEMS_SPEC, **options):
+            if not engines:
+                engines.append(stack.enter_context(database(on, generated(spec, **options), tmp_path, "wal")))
+            return Service(spec, engines[0], call, **options)
+
+        yield start
+
+
+@pytest.fixture(params=["sqlite"])
+def on(request):
+    return request.param

@@ -10,7 +10,8 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import update
 
-from tests.runtime.dead_letters.harness import Harness, fail
+from tests.runtime.dead_letters.harness import Harness
+from tests.runtime.dead_letters.letter_states import kill
 from tests.runtime.operations.command_line import Call, CommandResult
 
 Number = namedtuple("Number", "text")
@@ -20,13 +21,6 @@ Number = namedtuple("Number", "text")
 def letters(harness: Harness, call: Call) -> Callable[..., CommandResult]:
     """Provide the `dead-letters` command for this message's database."""
     return lambda *arguments: call(harness.package, harness.async_url or harness.engine.url, "dead-letters", *arguments)
-
-
-def kill(harness: Harness, consumer: str = "credit") -> str:
-    """Fail the message until it is dead-lettered, and return the dead letter's id."""
-    while harness.deliver(consumer, fail) != "dead":
-        pass
-    return str(harness.letters[0].id)
 
 
 def test_body_is_shown_only_on_request(harness: Harness, letters: Callable[..., CommandResult]) -> None:

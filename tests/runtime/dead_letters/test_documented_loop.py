@@ -5,7 +5,7 @@ import re
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.dead_letters.harness import HEADERS, fail
-from tests.runtime.dead_letters.test_command import kill
+from tests.runtime.dead_letters.letter_states import kill
 from tests.support.generated import ROOT
 
 PAGE = ROOT / "inboxgen/diagnostics/explanations/dead-letters.md"

@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 import sqlalchemy as sa
 
+from tests.runtime.dead_letters.letter_states import kill
 from tests.runtime.dead_letters.letter_table import each_database, sqlite_only
-from tests.runtime.dead_letters.test_command import kill
 
 
 @pytest.fixture

@@ -4,23 +4,9 @@ from base64 import b64encode
 
 import pytest
 
+from tests.runtime.dead_letters.identity_specs import SPECS
 from tests.support.generated import generated
 
-BASE = """
-inbox: orders
-dialects: [sqlite]
-key: {event_id: string(100)}
-consumers: {credit: {stored_as: first}}
-dead_letters: {max_failures: 3}
-"""
-WEBHOOK = BASE + "broker: {kind: webhook, client: flask}\n"
-EACH = WEBHOOK + "producer: {each: body.events, key: {event_id: body.id}, type: header.kind}\n"
-SPECS = {
-    "plain": BASE,
-    "counter": WEBHOOK + "producer: stripe\n",
-    "each": EACH,
-    "own decoder": EACH + "decoder: own\n",
-}
 BODY = b'{"id": "a", "pending_webhooks": 2}'
 HEADERS = {"kind": b"paid", "x-shop": "s", "x-request-id": "7", "x-inbox-attempts": 3, "Authorization": "confidential"}
 CASES = [

@@ -2,137 +2,17 @@
 
 import json
 import logging
-from contextlib import ExitStack
 from datetime import UTC, datetime
 
 import pytest
-from sqlalchemy import select, update
+from sqlalchemy import update
 from sqlalchemy.exc import TimeoutError as PoolTimeout
-from sqlalchemy.orm import Session
 
-from tests.runtime.dead_letters.harness import ASYNC_DRIVERS, Harness
-from tests.runtime.decoding.support import Package
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
-from tests.support.generated import generated
+from tests.runtime.dead_letters.item_service import CLOUDEVENTS, ITEMS_SPEC, NO_TABLE, OWN_DECODER, Crash
 
-NO_TABLE = """
-inbox: orders
-dialects: [postgresql, sqlite, mysql, mariadb]
-key: {message_id: string(100)}
-producer: {each: body.events, key: {message_id: body.id}, type: body.type}
-broker: {kind: kafka, client: confluent-kafka, lock_duration: 5m}
-retention: 30d
-telemetry: true
-messages:
-  Paid:
-    id: string
-    data: json?
-    shop: {type: "string?", from: header.X-Shop-Token}
-    topic: {type: "string?", from: property.topic}
-    customer: {type: "string?", from: key}
-  Refunded: {id: string}
-consumers:
-  single: {handles: {paid: Paid, refunded: Refunded}, ignore: ["customer.*"], fingerprint: [id], stored_as: first}
-  bulk: {handles: {paid: Paid, refunded: Refunded}, ignore: ["customer.*"], batch: each}
-  mail: {handles: {paid: Paid, refunded: Refunded}, ignore: ["customer.*"], effect: external, lease: 1m}
-"""
-SPEC = NO_TABLE + "dead_letters: {max_failures: 3}\n"
-OWN_DECODER = SPEC + "decoder: own\napi: async\n"
 CONSUMERS = ("single", "bulk", "mail")
-both_decoders = pytest.mark.parametrize("spec", [SPEC, OWN_DECODER], ids=["json", "own"])
+both_decoders = pytest.mark.parametrize("spec", [ITEMS_SPEC, OWN_DECODER], ids=["json", "own"])
 on_servers = pytest.mark.parametrize("on", ["sqlite", "postgresql", "mariadb"])
-
-
-class Crash(BaseException):
-    """Ends an attempt without giving it a chance to record a failure."""
-
-
-class Service:
-    """Consumers that raise `errors[id]` for a message, or else apply it."""
-
-    def __init__(self, spec, engine, call, **options):
-        self.package = Package(spec, **options)
-        self.engine = engine
-        self.call = call
-        self.url = engine.url.set(drivername=ASYNC_DRIVERS[engine.name]) if "async" in spec else None
-        self.harness = Harness(generated(spec, **options), engine, self.url)
-        self.errors = {}
-        self.seen = []
-        self.transactions = set()
-        for consumer in self.package.deliveries.CONSUMERS:
-            self.harness.set_handler(consumer, self.send if consumer == "mail" else self.apply)
-
-    def apply(self, session, message):
-        self.seen.append(message)
-        self.transactions.add(session.get_transaction())
-        if message.id in self.errors:
-            raise self.errors[message.id]
-        session.execute(shop.credit(message.id))
-
-    def send(self, message, claim):
-        with Session(self.engine) as session, session.begin():
-            self.apply(session, message)
-
-    def delivery(self, *events, headers=None, **envelope):
-        events = [{"id": event, "type": "paid"} if isinstance(event, str) else event for event in events]
-        return self.package.delivery({"events": events}, headers, **envelope)
-
-    def decide(self, consumer, *deliveries):
-        handle_all = self.package.deliveries.handle_all
-
-        async def collect(sessions):
-            return [decision async for decision in handle_all(sessions, consumer, deliveries)]
-
-        return self.harness.call(
-            collect if self.url else lambda sessions: [*handle_all(sessions, consumer, deliveries)]
-        )
-
-    def settle(self, consumer, delivery):
-        """Redeliver until the decision is final, and return every action."""
-        actions = []
-        for _ in range(20):
-            (decision,) = self.decide(consumer, delivery)
-            actions.append(decision.action.name)
-            if actions[-1] in ("ACKNOWLEDGE", "DEAD_LETTER"):
-                break
-            delivery = delivery.retried(decision.headers)
-        return actions
-
-    def replay(self, *flags):
-        return self.call(self.harness.package, self.url or self.engine.url, "dead-letters", "replay", "--all", *flags)
-
-    def read(self, selected):
-        with Session(self.engine) as session:
-            return list(session.scalars(select(selected)))
-
-    @property
-    def effects(self):
-        return sorted(self.read(shop.credits.c.message))
-
-    @property
-    def letters(self):
-        keys = [row.message_key for row in self.read(self.package.models.DeadLetter) if row.state != "shared"]
-        return sorted(json.loads(key)["message_id"] if key else "" for key in keys)
-
-
-@pytest.fixture
-def start(on, tmp_path, call):
-    """Start services that share one database."""
-    engines = []
-    with ExitStack() as stack:
-
-        def start(spec=SPEC, **options):
-            if not engines:
-                engines.append(stack.enter_context(database(on, generated(spec, **options), tmp_path, "wal")))
-            return Service(spec, engines[0], call, **options)
-
-        yield start
-
-
-@pytest.fixture(params=["sqlite"])
-def on(request):
-    return request.param
 
 
 @both_decoders
@@ -174,7 +54,7 @@ def test_a_failed_external_item_is_replayed_alone(start):
     assert (service.effects, service.letters) == (["a", "b", "c"], [])
 
 
-@pytest.mark.parametrize("spec", [SPEC, NO_TABLE], ids=["table", "broker"])
+@pytest.mark.parametrize("spec", [ITEMS_SPEC, NO_TABLE], ids=["table", "broker"])
 @pytest.mark.parametrize("consumer", ["single", "bulk"])
 def test_a_retried_item_is_not_overtaken_in_its_group(start, spec, consumer):
     service = start(spec)
@@ -216,7 +96,7 @@ def test_a_crash_counts_only_for_its_item(start):
 
 @on_servers
 def test_replay_splits_a_delivery_and_keeps_what_is_not_applied(start):
-    wrong = start(SPEC.replace("body.events", "body.records"))
+    wrong = start(ITEMS_SPEC.replace("body.events", "body.records"))
     delivery = wrong.delivery("a", "b", {"id": "c", "type": "customer.created"}, {"type": "paid"})
     assert wrong.settle("single", delivery) == ["ACKNOWLEDGE"]
     assert "body.records is missing" in wrong.replay().out
@@ -290,18 +170,6 @@ def test_metadata_that_a_path_reads_gets_its_own_letter(start, spec):
     service.replay()
     replayed = [(message.shop, message.topic, message.customer) for message in service.seen]
     assert replayed == [(None, None, None), ("s", None, None), (None, "t", None), (None, None, "k")]
-
-
-CLOUDEVENTS = """
-inbox: orders
-dialects: [postgresql, sqlite, mariadb]
-api: async
-key: cloudevents
-broker: {kind: webhook, client: fastapi}
-messages: {Paid: {id: string}}
-consumers: {single: {handles: Paid}}
-dead_letters: true
-"""
 
 
 @on_servers

@@ -14,9 +14,7 @@ from sqlalchemy import delete, update
 from sqlalchemy.exc import TimeoutError as PoolTimeout
 
 from tests.runtime.dead_letters.harness import SPEC, Harness, fail
-from tests.runtime.dead_letters.test_command import kill
-from tests.runtime.dead_letters.test_replay_safety import store_mismatch
-from tests.runtime.dead_letters.test_stored_messages import make_old
+from tests.runtime.dead_letters.letter_states import kill, make_old, store_mismatch
 from tests.runtime.races.databases import database
 from tests.support.generated import generated
 from tests.support.printed import printed_command

@@ -7,8 +7,8 @@ import pytest
 import sqlalchemy as sa
 
 from tests.runtime.dead_letters.harness import FAIL_LOCATION, fail
+from tests.runtime.dead_letters.letter_states import overtake_replay
 from tests.runtime.dead_letters.letter_table import each_database, sqlite_only
-from tests.runtime.dead_letters.test_replay_races import overtake_replay
 
 STATE_CLASSES = ["orders.guards.AtomicityError", "orders.batches.MarkersCommitted", "orders.decoding.Undecodable"]
 

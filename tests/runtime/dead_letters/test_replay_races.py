@@ -1,30 +1,14 @@
 """A replay that a delivery overtakes, or whose dead letter has no fingerprint."""
 
-from importlib import import_module
-
 import pytest
 
 from tests.runtime.dead_letters.harness import SPEC
-from tests.runtime.dead_letters.test_command import kill
-from tests.runtime.dead_letters.test_replay_safety import FINGERPRINT
+from tests.runtime.dead_letters.letter_states import FINGERPRINT, kill, overtake_replay
 from tests.support.generated import generated
 
 OTHER_FINGERPRINT = SPEC.replace(FINGERPRINT, "").replace(
     "broker:", "  audit: {handles: Credit, fingerprint: all}\nbroker:"
 )
-
-
-def overtake_replay(monkeypatch, package, action):
-    """Run `action` once, after a replay has read the state of its dead letter and before it changes anything."""
-    module = import_module(f"{package.__name__}._core.sync.commands.replay")
-    check = module.check_replayable
-
-    def check_and_act(*arguments):
-        monkeypatch.setattr(module, "check_replayable", check)
-        action()
-        return check(*arguments)
-
-    monkeypatch.setattr(module, "check_replayable", check_and_act)
 
 
 @pytest.mark.parametrize("flags", [[], ["--accept-payload"]], ids=["plain", "accepting"])

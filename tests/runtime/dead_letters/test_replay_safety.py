@@ -3,18 +3,8 @@
 import pytest
 
 from tests.runtime.dead_letters.harness import SPEC
-from tests.runtime.dead_letters.test_command import kill
+from tests.runtime.dead_letters.letter_states import FINGERPRINT, kill, store_mismatch
 from tests.support.generated import generated
-
-FINGERPRINT = ", fingerprint: [account, amount]"
-
-
-def store_mismatch(harness):
-    assert harness.deliver() == "PROCESSED"
-    harness.amount = 2
-    harness.body = harness.body.replace(b"1", b"2")
-    assert harness.deliver() == "dead"
-    return str(harness.letters[0].id)
 
 
 @pytest.mark.parametrize("api", ["sync", "async"])

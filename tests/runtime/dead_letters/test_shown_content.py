@@ -7,7 +7,7 @@ import pytest
 
 from inboxgen.runtime.commands.letters.redaction import Redactor
 from inboxgen.runtime.letters.headers import read_headers, write_headers
-from tests.runtime.dead_letters.test_command import kill
+from tests.runtime.dead_letters.letter_states import kill
 
 
 @pytest.mark.parametrize("body", [b'{"iban": "DE01"', b"iban=DE01", b"\xffDE01", b"[" * 100_000 + b'"DE01"'], ids=len)

@@ -2,25 +2,15 @@
 
 import json
 from dataclasses import replace
-from datetime import timedelta
 
 import pytest
-from sqlalchemy import text, update
+from sqlalchemy import text
 from sqlalchemy.exc import TimeoutError as PoolTimeout
 
 from inboxgen.runtime.letters.headers import stored_headers
 from inboxgen.runtime.letters.keys import identify
 from tests.runtime.dead_letters.harness import fail
-
-
-def change_row(harness, letter, **values):
-    with harness.engine.begin() as connection:
-        connection.execute(update(type(letter)).filter_by(id=letter.id).values(values))
-
-
-def make_old(harness):
-    (letter,) = harness.letters
-    change_row(harness, letter, first_at=letter.first_at - timedelta(days=2))
+from tests.runtime.dead_letters.letter_states import change_row, make_old
 
 
 def test_a_corrected_message_has_its_own_row_and_count(harness):

@@ -8,8 +8,7 @@ from dataclasses import replace
 import pytest
 
 from tests.runtime.dead_letters.harness import FAIL_LOCATION, SPEC, fail
-from tests.runtime.dead_letters.test_command import kill
-from tests.runtime.dead_letters.test_replay_safety import store_mismatch
+from tests.runtime.dead_letters.letter_states import kill, store_mismatch
 from tests.support.generated import generated
 from tests.support.library import LIBRARY
 

@@ -10,12 +10,9 @@ import pytest
 from sqlalchemy import delete, update
 
 from inboxgen.runtime.letters.keys import identify
-from tests.runtime.dead_letters import test_items
-from tests.runtime.dead_letters.test_identities import SPECS
-from tests.runtime.dead_letters.test_items import CLOUDEVENTS, NO_TABLE, OWN_DECODER, SPEC, Crash
-from tests.runtime.dead_letters.test_replay_races import overtake_replay
-
-on, start = test_items.on, test_items.start
+from tests.runtime.dead_letters.identity_specs import SPECS
+from tests.runtime.dead_letters.item_service import CLOUDEVENTS, ITEMS_SPEC, NO_TABLE, OWN_DECODER, Crash
+from tests.runtime.dead_letters.letter_states import overtake_replay
 
 ONE_MESSAGE = """
 inbox: orders
@@ -232,7 +229,7 @@ def test_not_done_does_not_release_the_claim_of_other_content(start):
 
 
 def test_a_delivery_that_is_dropped_during_its_replay_is_not_split(start, monkeypatch):
-    wrong = start(SPEC.replace("body.events", "body.records"))
+    wrong = start(ITEMS_SPEC.replace("body.events", "body.records"))
     wrong.settle("single", wrong.delivery("a", "b"))
     service = start()
     drop = delete(service.package.models.DeadLetter)

@@ -8,23 +8,32 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from tests.runtime.decoding import test_cloudevents, test_fields, test_items, test_own_classes
+from tests.runtime.decoding.specs import (
+    CLASSES,
+    CLOUDEVENTS_WEBHOOK,
+    ID,
+    ITEMS_SPEC,
+    OWN_CLASSES_SPEC,
+    TYPES,
+    WITH_PRODUCER,
+    records,
+)
 from tests.runtime.decoding.support import Package
 
 VALUE_FIELDS = ("id", "small", "money", "float", "seconds", "at", "day", "raw", "more", "list", "lines")
 VALUE_BODIES = [{name: "?"} for name in VALUE_FIELDS]
-ITEM_BODIES = [{"Message": "?"}, test_items.records({"id": "?", "type": "paid", "data": {"netAmount": "?"}})]
+ITEM_BODIES = [{"Message": "?"}, records({"id": "?", "type": "paid", "data": {"netAmount": "?"}})]
 EVENT = {"specversion": "1.0", "id": "a", "source": "s", "type": "paid", "subject": "s"}
 EVENT_BODIES = [["?"], *(EVENT | {name: "?"} for name in ("id", "type", "data", "data_base64"))]
-OWN = {"id": str(test_own_classes.ID), "amount": 1, "rate": 1}
+OWN = {"id": str(ID), "amount": 1, "rate": 1}
 # Each spec with its reader, and bodies in which "?" is replaced, so that the input gets past the JSON parser.
 CASES = {
-    "plain": (test_fields.TYPES, "read_values", VALUE_BODIES),
-    "producer": (test_fields.WITH_PRODUCER, "read_values", VALUE_BODIES),
-    "each": (test_items.SPEC, "route_ledger", ITEM_BODIES),
-    "own decoder": (test_items.SPEC + "decoder: own", "route_ledger", ITEM_BODIES),
-    "cloudevents": (test_cloudevents.WEBHOOK, "route_ledger", EVENT_BODIES),
-    "own classes": (test_own_classes.SPEC, "route_ledger", [OWN | {name: "?"} for name in (*OWN, "parts", "totals")]),
+    "plain": (TYPES, "read_values", VALUE_BODIES),
+    "producer": (WITH_PRODUCER, "read_values", VALUE_BODIES),
+    "each": (ITEMS_SPEC, "route_ledger", ITEM_BODIES),
+    "own decoder": (ITEMS_SPEC + "decoder: own", "route_ledger", ITEM_BODIES),
+    "cloudevents": (CLOUDEVENTS_WEBHOOK, "route_ledger", EVENT_BODIES),
+    "own classes": (OWN_CLASSES_SPEC, "route_ledger", [OWN | {name: "?"} for name in (*OWN, "parts", "totals")]),
 }
 EXTREMES = [
     *(b"", b"NaN", b'"sNaN"', b'"\\ud800"', b"1e999", b"1e9999999999999999999", b"9" * 400, b"9" * 5000),
@@ -63,7 +72,7 @@ def test_decoding_raises_only_undecodable(case):
     inputs = given(
         st.binary() | JSON.map(json.dumps).map(str.encode),
         st.sampled_from(CONTENT_TYPES),
-        st.sampled_from(list(test_own_classes.CLASSES)),
+        st.sampled_from(list(CLASSES)),
     )
     settings(max_examples=60, derandomize=True, database=None, deadline=None, suppress_health_check=list(HealthCheck))(
         inputs(check)

@@ -7,15 +7,9 @@ from cloudevents.core.bindings import http, kafka
 from cloudevents.core.formats.json import JSONFormat
 from cloudevents.core.v1.event import CloudEvent
 
+from tests.runtime.decoding.specs import CLOUDEVENTS, CLOUDEVENTS_WEBHOOK
 from tests.runtime.decoding.support import KAFKA, Package
 
-COMMON = """
-producer: cloudevents
-messages:
-  Event: {subject: {type: string, from: header.subject}, data: {type: json, from: body}}
-consumers: {ledger: {handles: {paid: Event}}}
-"""
-WEBHOOK = "inbox: orders\ndialects: [sqlite]\napi: async\nbroker: {kind: webhook, client: fastapi}\n" + COMMON
 LEGACY = ("decoded_event_ids",)
 MODES = ("to_binary", "to_structured")
 
@@ -41,21 +35,21 @@ def encode(binding, mode, event_id="order 17", data=None, content_type="applicat
     ],
 )
 def test_every_mode_gives_the_same_key_and_message(binding, mode, data, content_type, expected):
-    package = Package(WEBHOOK if binding is http else KAFKA + COMMON)
+    package = Package(CLOUDEVENTS_WEBHOOK if binding is http else KAFKA + CLOUDEVENTS)
     delivery = package.delivery(*encode(binding, mode, 'é "%20', data, content_type))
     assert package.decoding.key_of(delivery) == package.key.MessageKey(source="/shop", event_id='é "%20')
     assert package.decoding.route_ledger(delivery) == package.messages.Event(subject="ü 1", data=expected)
 
 
 def test_structured_event_without_a_content_type():
-    package = Package(KAFKA + COMMON)
+    package = Package(KAFKA + CLOUDEVENTS)
     body, _ = encode(kafka, "to_structured")
     assert package.decoding.key_of(package.delivery(body)).event_id == "order 17"
     assert package.decoding.key_of(package.delivery(body, {"ce_id": "outer", "ce_source": "s"})).event_id == "outer"
 
 
 def test_batch():
-    package = Package(WEBHOOK)
+    package = Package(CLOUDEVENTS_WEBHOOK)
     events = b",".join(encode(http, "to_structured", event_id)[0] for event_id in "ab")
     delivery = package.delivery(b"[%s]" % events, {"content-type": "application/cloudevents-batch+json"})
     assert [
@@ -67,7 +61,7 @@ def test_batch():
 
 
 def test_text_data_goes_to_the_decoder(monkeypatch):
-    package = Package(KAFKA + COMMON + "decoder: own\n")
+    package = Package(KAFKA + CLOUDEVENTS + "decoder: own\n")
     monkeypatch.setattr(package.decoding.PARSER, "decode", lambda body, _headers: body.decode().split(";"))
     delivery = package.delivery(*encode(kafka, "to_structured", data="a;b", content_type="text/csv"))
     assert package.decoding.route_ledger(delivery).data == ["a", "b"]
@@ -76,7 +70,7 @@ def test_text_data_goes_to_the_decoder(monkeypatch):
 @pytest.mark.parametrize("legacy", [(), LEGACY])
 @pytest.mark.parametrize("modes", [MODES, MODES[::-1]])
 def test_event_is_applied_once_across_modes(legacy, modes, tmp_path, monkeypatch):
-    package = Package(WEBHOOK, legacy=legacy)
+    package = Package(CLOUDEVENTS_WEBHOOK, legacy=legacy)
     handler = AsyncMock(return_value=None)
     monkeypatch.setattr(f"{package.name}.handlers.ledger.handle", handler)
     with package.sessions(tmp_path) as sessions:
@@ -88,7 +82,7 @@ def test_event_is_applied_once_across_modes(legacy, modes, tmp_path, monkeypatch
 
 
 def test_existing_inbox_stores_the_same_key_as_the_previous_release():
-    package = Package(WEBHOOK, legacy=LEGACY)
+    package = Package(CLOUDEVENTS_WEBHOOK, legacy=LEGACY)
     body, headers = encode(http, "to_binary")
     key = package.decoding.key_of(package.delivery(body, headers))
     assert (key.source, key.event_id) == (headers["ce-source"], "order%2017")

@@ -7,31 +7,9 @@ import pytest
 
 from inboxgen.spec.normal import from_normal_form, normal_form
 from tests.generator.spec.specs import codes, load
+from tests.runtime.decoding.specs import TYPES, WITH_PRODUCER
 from tests.runtime.decoding.support import KAFKA, Package
 
-TYPES = KAFKA + """
-key: {message_id: string(50)}
-messages:
-  Line: {price: decimal}
-  Values:
-    small: int?
-    big: bigint?
-    money: decimal(4, 2)?
-    float: float?
-    seconds: datetime(s)?
-    millis: datetime(ms)?
-    nanos: datetime(ns)?
-    at: datetime?
-    day: date?
-    raw: bytes?
-    more: json?
-    coupon_code: text?
-    list: {type: [["int?"]], optional: true}
-    lines: {type: [Line], from: lines.data, optional: true}
-    first: {type: "decimal?", from: lines.data.0.price}
-consumers: {credit: {handles: Values}}
-"""
-WITH_PRODUCER = TYPES + "producer: {key: {message_id: body.id}}\n"
 MOMENT = datetime(2023, 11, 26, 15, 6, 50, 123000, tzinfo=UTC)
 
 

@@ -10,31 +10,15 @@ from urllib.parse import urlencode
 import pytest
 
 from inboxgen.runtime.deliveries.stored_errors import stored_error
-from tests.runtime.decoding.support import KAFKA, Package
+from tests.runtime.decoding.specs import ITEMS_SPEC, records
+from tests.runtime.decoding.support import Package
 
-SPEC = KAFKA + """
-key: {event_id: string(50)}
-producer: {each: body.Message.Records, key: {event_id: body.id}, type: body.type, content: body.data, case: camel}
-limits: {items: 3}
-messages:
-  Paid: {net_amount: decimal}
-  Deleted:
-    row: {type: int, from: key.id}
-    tenant: {type: string, from: header.X-Shop.Tenant}
-    topic: {type: string, from: property.topic}
-consumers:
-  ledger: {handles: {paid: Paid, deleted: Deleted}, ignore: ["p*", "a[1]?"]}
-"""
 RECORDS = """{"Records": [
     {"id": 1, "type": "paid", "data": {"netAmount": 1.000000000000000001}},
     {"id": "b", "type": ["base", "paid"], "data": "{\\"netAmount\\": 2}"}
 ]}"""
 BODY = f'{{"Message": {RECORDS}}}'.encode()
 FORM = {"Content-Type": "application/x-www-form-urlencoded; charset=utf-8"}
-
-
-def records(*items):
-    return {"Message": {"Records": items}}
 
 
 @pytest.mark.parametrize(
@@ -49,7 +33,7 @@ def records(*items):
     ],
 )
 def test_each_item_can_be_decoded_again_from_its_own_delivery(extra, body, headers):
-    package = Package(SPEC + extra)
+    package = Package(ITEMS_SPEC + extra)
     decoding = package.decoding
     items = decoding.DECODER.items_of(package.delivery(body, headers))
     stored = [decoding.Delivery(item.delivery.body, dict(item.delivery.headers)) for item in items]
@@ -70,20 +54,20 @@ def test_each_item_can_be_decoded_again_from_its_own_delivery(extra, body, heade
     ],
 )
 def test_delivery_without_a_valid_list(body, expected):
-    assert expected in str(Package(SPEC).error("DECODER.items_of", body))
+    assert expected in str(Package(ITEMS_SPEC).error("DECODER.items_of", body))
 
 
 def test_unsplit_delivery_is_not_mistaken_for_its_first_item():
-    assert str(Package(SPEC).error("key_of", BODY)) == "the body has 2 items, not one"
+    assert str(Package(ITEMS_SPEC).error("key_of", BODY)) == "the body has 2 items, not one"
 
 
 @pytest.mark.parametrize("value", [None, True, 1.5e30, "\ud800", {}])
 def test_invalid_key(value):
-    assert Package(SPEC).error("key_of", records({"id": value})).path == "body.id"
+    assert Package(ITEMS_SPEC).error("key_of", records({"id": value})).path == "body.id"
 
 
 def test_fields_from_metadata_need_no_content():
-    package = Package(SPEC)
+    package = Package(ITEMS_SPEC)
     delivery = package.delivery(
         records({"type": "deleted"}), {"X-SHOP.tenant": b"a"}, key=b'{"id": 7}', properties={"topic": "t"}
     )
@@ -103,7 +87,7 @@ def test_fields_from_metadata_need_no_content():
     ],
 )
 def test_ignored_types(types, expected):
-    package = Package(SPEC)
+    package = Package(ITEMS_SPEC)
     decoder = package.decoding.DECODER
     item = decoder.item_of(package.delivery(records({"type": types})))
     assert bool(decoder.ignored_types("ledger", item)) is expected
@@ -111,11 +95,11 @@ def test_ignored_types(types, expected):
 
 @pytest.mark.parametrize(("types", "expected"), [("refund", "the type refund"), ([], "is empty"), (None, "is null")])
 def test_other_types_are_undecodable(types, expected):
-    assert expected in str(Package(SPEC).error("route_ledger", records({"type": types})))
+    assert expected in str(Package(ITEMS_SPEC).error("route_ledger", records({"type": types})))
 
 
 def test_decompression_stops_at_the_limit():
-    package = Package(SPEC.replace("{items: 3}", "{decompressed: 1KiB}"))
+    package = Package(ITEMS_SPEC.replace("{items: 3}", "{decompressed: 1KiB}"))
     at_limit = gzip.compress(json.dumps(records()).encode().ljust(1024))
     assert package.decoding.DECODER.items_of(package.delivery(at_limit)) == []
     hundred_megabytes = gzip.compress(b" " * 10**6) * 100
@@ -130,6 +114,6 @@ def test_decompression_stops_at_the_limit():
 
 
 def test_exceeded_limit_is_stored_under_the_name_that_earlier_releases_stored():
-    package = Package(SPEC)
+    package = Package(ITEMS_SPEC)
     error = package.error("DECODER.items_of", records({}, {}, {}, {}))
     assert stored_error(error).error_class == f"{package.name}.decoding.errors.TooLarge"

@@ -7,53 +7,14 @@ from importlib import import_module
 
 import pytest
 
+from tests.runtime.decoding.nested_lists import EVERY, OUTER_FIELDS, TABLE, body_of, change, package_for
 from tests.runtime.decoding.support import KAFKA, Package
 from tests.runtime.operations.command_line import caller
-from tests.support.generated import Change, package_sources
 
-EVERY = "body.entry.*.changes.*.messages"
 FIRST = "body.entry.0.changes.0.messages"
 SECOND = "body.entry.1.changes.0.messages"
-TABLE = "dead_letters: {max_failures: 1}\n"
 OWN_DECODER = "decoder: own\n"
-HANDLER = """
-received = []
-failing = set()
-
-def handle(session, message):
-    if message.id in failing:
-        raise ValueError("failed")
-    received.append(message)
-"""
-OUTER_FIELDS = """
-    account: {type: string, from: whole_body.account}
-    page: {type: int, from: whole_body.entry.*.page}
-    contact: {type: "string?", from: whole_body.entry.*.changes.*.contacts.0.name}
-"""
 both_decoders = pytest.mark.parametrize("decoder", ["", OWN_DECODER], ids=["json", "own"])
-
-
-def package_for(each, lines=TABLE, *, optional=False, fields="", key="body.id"):
-    spec = f"""{KAFKA}{lines}
-key: {{part: string(50), event_id: string(50)}}
-producer:
-  each: {each}
-  each_optional: {json.dumps(optional)}
-  key: {{part: {key}, event_id: body.id}}
-messages:
-  Sent:
-    id: string{fields}
-consumers: {{chat: {{handles: Sent}}}}
-"""
-    return Package(spec, changes=(Change("handlers/chat", package_sources(spec)["handlers/chat.py"], HANDLER),))
-
-
-def change(*ids, **fields):
-    return {"messages": [{"id": name} for name in ids], **fields}
-
-
-def body_of(*entries, **fields):
-    return {"entry": [{"page": page, "changes": changes} for page, changes in enumerate(entries)], **fields}
 
 
 FOUR_MESSAGES = body_of([change("a", "b"), change("c")], [change("d")], account="shop")

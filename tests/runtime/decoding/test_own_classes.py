@@ -1,39 +1,19 @@
 """Messages that are pydantic models, msgspec Structs or dataclasses."""
 
 from decimal import Decimal
-from uuid import UUID
 
 import pytest
 
 from tests.runtime.decoding import events
+from tests.runtime.decoding.specs import CLASSES, ID, OWN_CLASSES_SPEC
 from tests.runtime.decoding.support import KAFKA, Package
 
-SPEC = KAFKA + """
-key: {event_id: uuid}
-producer: {key: {event_id: body.id}, type: header.type}
-messages:
-  Model: tests.runtime.decoding.events:Model
-  Method: tests.runtime.decoding.events:Model.model_validate
-  Function: tests.runtime.decoding.events:parse
-  Struct: tests.runtime.decoding.events:Struct
-  Plain: tests.runtime.decoding.events:Plain
-consumers:
-  ledger: {handles: {model: Model, method: Method, function: Function, struct: Struct, plain: Plain}}
-"""
-CLASSES = {
-    "model": events.Model,
-    "method": events.Model,
-    "function": events.Model,
-    "struct": events.Struct,
-    "plain": events.Plain,
-}
-ID = UUID(int=7)
 FIELDS = {"id": ID, "amount": Decimal("1234567890123456.78"), "rate": 0.1}
 
 
 @pytest.mark.parametrize("name", CLASSES)
 def test_class_gets_exact_values_and_rejects_invalid_ones(name):
-    package = Package(SPEC)
+    package = Package(OWN_CLASSES_SPEC)
     body = f'{{"id": "{ID}", "amount": 1234567890123456.78, "rate": 0.1, "new": 1}}'.encode()
     assert package.decoding.route_ledger(package.delivery(body, {"type": name})) == CLASSES[name](**FIELDS)
     error = str(package.error("route_ledger", {"id": str(ID), "amount": "secret", "rate": 1}, {"type": name}))
@@ -43,7 +23,7 @@ def test_class_gets_exact_values_and_rejects_invalid_ones(name):
 
 
 def test_dataclass_is_converted_recursively():
-    package = Package(SPEC)
+    package = Package(OWN_CLASSES_SPEC)
     part = {name: str(value) for name, value in FIELDS.items()}
     body = part | {"parts": [part], "totals": {"eur": ["1.5", "net"]}}
     totals = {events.Currency.EUR: (Decimal("1.5"), "net")}
@@ -54,7 +34,7 @@ def test_dataclass_is_converted_recursively():
 
 @pytest.mark.parametrize("name", ["model", "method", "struct", "plain"])
 def test_decoder_returns_an_instance_that_holds_the_key(name, monkeypatch):
-    package = Package(SPEC + "decoder: own\n")
+    package = Package(OWN_CLASSES_SPEC + "decoder: own\n")
     instance = CLASSES[name](**FIELDS)
     monkeypatch.setattr(package.decoding.PARSER, "decode", lambda _body, _headers: instance)
     delivery = package.delivery(b"\0", {"type": name})

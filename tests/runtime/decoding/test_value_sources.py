@@ -9,9 +9,9 @@ import pytest
 
 from inboxgen.runtime.decoding.items import Format
 from inboxgen.runtime.decoding.own_decoder import OwnDecoder, decoder_reads
+from tests.runtime.decoding.nested_lists import EVERY, OUTER_FIELDS, body_of, change, package_for
+from tests.runtime.decoding.specs import CLOUDEVENTS
 from tests.runtime.decoding.support import KAFKA, Package
-from tests.runtime.decoding.test_cloudevents import COMMON
-from tests.runtime.decoding.test_nested_lists import EVERY, OUTER_FIELDS, body_of, change, package_for
 from tests.runtime.operations.command_line import caller
 from tests.support.generated import generated
 
@@ -34,7 +34,7 @@ messages:
   Event: {subject: {type: "string?", from: header.subject}, tenant: {type: "string?", from: header.X-Tenant}}
 consumers: {ledger: {handles: {paid: Event}}}
 """
-EVENTS_WITH_DECODER = KAFKA + COMMON + "decoder: own\n"
+EVENTS_WITH_DECODER = KAFKA + CLOUDEVENTS + "decoder: own\n"
 EVENT = {"specversion": "1.0", "id": "e", "source": "shop", "type": "paid", "subject": "s"}
 BINARY_MODE = {"ce_id": "e", "ce_source": "shop", "ce_type": "paid"}
 STRUCTURED = {"content-type": "application/cloudevents+json"}

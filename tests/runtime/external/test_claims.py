@@ -15,20 +15,9 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.external.harness import ASYNC_SPEC, ExternalInbox
+from tests.runtime.external.open_claims import LONG_AGO, failing
 from tests.support.features import claim_and_work
 from tests.support.generated import generated
-
-LONG_AGO = "2020-01-01 00:00:00"
-
-
-def failing(inbox: ExternalInbox, error: BaseException) -> Callable[[str, Any], None]:
-    """Return a handler that makes the call and then raises."""
-
-    def work(message: str, claim: Any) -> None:
-        inbox.work(message, claim)
-        raise error
-
-    return work
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from tests.runtime.external.harness import ExternalInbox
-from tests.runtime.external.test_claims import failing
+from tests.runtime.external.open_claims import failing
 from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import SERVERS, give, grants, role
 

@@ -3,25 +3,17 @@
 from uuid import uuid4
 
 import pytest
-from sqlalchemy import create_engine, select, update
+from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.external.harness import ExternalInbox, Ledger
-from tests.runtime.external.test_claims import failing
+from tests.runtime.external.open_claims import failing
+from tests.runtime.external.stored_keys import PER_TENANT, RELEASED_KEY, stored_key, update_markers
 from tests.runtime.races.databases import database
 from tests.support.features import claim_and_work
 from tests.support.generated import generated
 
-PER_TENANT = """
-inbox: orders
-dialects: [postgresql, mariadb]
-table: {schema: per-tenant}
-key: {message_id: string(100)}
-consumers: {retry: {effect: external, lease: 1m, on_unknown: retry}}
-broker: {kind: none}
-retention: 30d
-"""
 KEY_TYPES = """
 inbox: orders
 dialects: [postgresql, sqlite, mysql, mariadb]
@@ -29,17 +21,6 @@ key: {a: uuid, b: string(9), c: bytes(9), d: bigint, e: digest}
 consumers: {park: {effect: external, lease: 1m}}
 broker: {kind: none}
 """
-RELEASED_KEY = "ed427ceae11579109d6aff5271d1b09e"  # of consumer "retry" and message "a"
-
-
-def update_markers(inbox, **values):
-    with inbox.engine.begin() as connection:
-        connection.execute(update(inbox.package.Marker).values(values))
-
-
-def stored_key(inbox):
-    with inbox.engine.connect() as connection:
-        return connection.scalar(select(inbox.package.Marker.claim_idempotency_key))
 
 
 def test_the_key_survives_a_change_of_the_message_key(inbox):

@@ -12,17 +12,10 @@ import pytest
 from sqlalchemy import event, update
 
 from tests.runtime.external.harness import ExternalInbox
-from tests.runtime.external.test_claims import LONG_AGO, failing
+from tests.runtime.external.open_claims import LONG_AGO, failing, leave
 from tests.runtime.operations.command_line import caller
 
 CLAIMS = 20
-
-
-def leave(inbox: ExternalInbox, consumer: str, *messages: str) -> None:
-    """Create the expired claims of crashed workers."""
-    for message in messages:
-        inbox.outcome_of(consumer, message, failing(inbox, KeyboardInterrupt()))
-        inbox.age(message)
 
 
 def test_sweep_applies_the_on_unknown_policy(inbox: ExternalInbox) -> None:

@@ -12,7 +12,7 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.generator.changes.repositories import Repository
 from tests.runtime.external.harness import ExternalInbox
-from tests.runtime.external.test_claims import failing
+from tests.runtime.external.open_claims import failing
 from tests.support.generated import packages_folder
 
 SPEC = """

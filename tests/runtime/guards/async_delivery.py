@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from dataclasses import replace
 from typing import Any
+from uuid import uuid4
 
 from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
+from sqlalchemy.pool import StaticPool
 
-from tests.runtime.guards.delivery import Counter, DeliveryResult
+from tests.runtime.guards.delivery import Counter, DeliveryResult, rolled_back
 from tests.runtime.races import shop
 from tests.support.generated import consume
 
@@ -56,3 +60,36 @@ class AsyncDeliverer:
         except Exception as raised:
             status, error = type(raised).__name__, raised
         return counter.result(status, error)
+
+
+async def swallow_unseen(session: AsyncSession, message: str) -> None:
+    """Swallow a driver error that SQLAlchemy does not see. PostgreSQL would silently roll back at COMMIT."""
+    await apply(session, message)
+    raw = (await (await session.connection()).get_raw_connection()).driver_connection
+    with suppress(Exception):
+        await raw.execute("SELECT no_such_column")  # type: ignore[union-attr]
+
+
+def at_once(async_deliverer: AsyncDeliverer) -> DeliveryResult:
+    """Deliver a second message on the same connection while the first is being handled."""
+    other = AsyncDeliverer(replace(async_deliverer.counter, message=uuid4().hex), async_deliverer.url.drivername)
+
+    async def deliveries() -> DeliveryResult:
+        engine = create_async_engine(async_deliverer.url, poolclass=StaticPool)
+        handled, refusal = asyncio.Event(), asyncio.Event()
+
+        async def wait(session: AsyncSession, message: str) -> None:
+            handled.set()
+            await refusal.wait()
+            await apply(session, message)
+
+        try:
+            first = asyncio.create_task(async_deliverer.deliver(engine, wait))
+            await handled.wait()
+            assert await other.deliver(engine) == rolled_back()
+            refusal.set()
+            return await first
+        finally:
+            await engine.dispose()
+
+    return asyncio.run(deliveries())

@@ -11,7 +11,7 @@ from sqlalchemy import insert, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
-from tests.runtime.guards.async_delivery import DRIVERS, AsyncDeliverer, Handler, apply
+from tests.runtime.guards.async_delivery import DRIVERS, AsyncDeliverer, Handler, apply, swallow_unseen
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, DeliveryResult, rolled_back
 from tests.runtime.guards.handlers import TAKEN
 from tests.runtime.races import shop
@@ -80,14 +80,6 @@ async def _violation(session: AsyncSession, message: str) -> None:
 async def _in_sync_half(session: AsyncSession, message: str) -> None:
     await session.run_sync(lambda half: half.execute(shop.credit(message)))
     await session.run_sync(lambda half: half.commit())
-
-
-async def swallow_unseen(session: AsyncSession, message: str) -> None:
-    """Swallow a driver error that SQLAlchemy does not see. PostgreSQL would silently roll back at COMMIT."""
-    await apply(session, message)
-    raw = (await (await session.connection()).get_raw_connection()).driver_connection
-    with suppress(Exception):
-        await raw.execute("SELECT no_such_column")  # type: ignore[union-attr]
 
 
 @pytest.mark.parametrize("async_deliverer", ["asyncpg", "psycopg"], indirect=True)

@@ -4,15 +4,12 @@ from __future__ import annotations
 
 import asyncio
 from contextlib import suppress
-from dataclasses import replace
-from uuid import uuid4
 
 import pytest
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
-from sqlalchemy.pool import StaticPool
 
-from tests.runtime.guards.async_delivery import AsyncDeliverer, apply
+from tests.runtime.guards.async_delivery import AsyncDeliverer, apply, at_once
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, DeliveryResult, rolled_back
 
 
@@ -36,31 +33,6 @@ def test_returning_the_connection_to_the_pool_is_rejected(async_deliverer: Async
             await engine.dispose()
 
     assert asyncio.run(deliveries()) == [rolled_back(), PROCESSED, DUPLICATE]
-
-
-def at_once(async_deliverer: AsyncDeliverer) -> DeliveryResult:
-    """Deliver a second message on the same connection while the first is being handled."""
-    other = AsyncDeliverer(replace(async_deliverer.counter, message=uuid4().hex), async_deliverer.url.drivername)
-
-    async def deliveries() -> DeliveryResult:
-        engine = create_async_engine(async_deliverer.url, poolclass=StaticPool)
-        handled, refusal = asyncio.Event(), asyncio.Event()
-
-        async def wait(session: AsyncSession, message: str) -> None:
-            handled.set()
-            await refusal.wait()
-            await apply(session, message)
-
-        try:
-            first = asyncio.create_task(async_deliverer.deliver(engine, wait))
-            await handled.wait()
-            assert await other.deliver(engine) == rolled_back()
-            refusal.set()
-            return await first
-        finally:
-            await engine.dispose()
-
-    return asyncio.run(deliveries())
 
 
 @pytest.mark.parametrize("async_deliverer", ["aiosqlite"], indirect=True)

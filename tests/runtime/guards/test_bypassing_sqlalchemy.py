@@ -17,7 +17,7 @@ from tests.runtime.guards.async_delivery import apply as apply_async
 from tests.runtime.guards.conftest import SYNC_DRIVERS, DriverCase
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, Handler, apply
 from tests.runtime.guards.raw_driver import execute_raw
-from tests.runtime.guards.test_drivers import sessions
+from tests.runtime.guards.session_factories import sessions
 
 MORE = "INSERT INTO credits (message) VALUES ('more')"
 DETECTING_DRIVERS = [name for name in SYNC_DRIVERS if name != "psycopg2"]

@@ -12,9 +12,8 @@ from sqlalchemy import Connection, Engine, create_engine, event, text
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.external.conftest import skip_without_server
-from tests.runtime.guards.async_delivery import AsyncDeliverer
+from tests.runtime.guards.async_delivery import AsyncDeliverer, swallow_unseen
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, Handler, apply, rolled_back
-from tests.runtime.guards.test_async import swallow_unseen
 from tests.runtime.races.databases import database
 from tests.support.generated import ASYNC, Change, generated
 

@@ -2,24 +2,16 @@
 
 from __future__ import annotations
 
-import sqlite3
 from collections.abc import Callable
 from pathlib import Path
 from uuid import uuid4
 
 import pytest
 from sqlalchemy import Connection, Engine, create_engine, event, text
-from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, apply, rolled_back
-from tests.support.generated import consume
-
-KILL = {
-    "postgresql": ("SELECT pg_backend_pid()", "SELECT pg_terminate_backend({})"),
-    "mariadb": ("SELECT connection_id()", "KILL {}"),
-    "mysql": ("SELECT connection_id()", "KILL {}"),
-}
+from tests.runtime.guards.failing_commits import KILL, busy_at_commit
 
 
 def verdict(counter: Counter, result: DeliveryResult) -> str:
@@ -105,25 +97,6 @@ def test_serialization_failure_at_commit_is_transient(counter_on: Callable[[str]
     assert verdict(counter, result) == "TRANSIENT"
     counter.assert_intact()
     engine.dispose()
-
-
-def busy_at_commit(counter: Counter) -> tuple[BaseException, DeliveryResult]:
-    """Block SQLite's COMMIT with a reader, then deliver another message and this one on the same connection."""
-    engine = create_engine(counter.engine.url, pool_size=1, max_overflow=0, connect_args={"timeout": 0.1})
-    sessions = sessionmaker(engine)
-    reader = sqlite3.connect(str(engine.url.database))
-    reader.execute("INSERT INTO credits (message) VALUES ('one'), ('two'), ('three')")
-    reader.commit()
-    reading = reader.execute("SELECT * FROM credits")
-    reading.fetchone()
-    with pytest.raises(DBAPIError) as busy:
-        consume(counter.package, sessions, "credit", counter.key, counter.message, apply)
-    reading.close()
-    reader.close()
-    consume(counter.package, sessions, "credit", counter.package.MessageKey(message_id="another"), "another", apply)
-    status = consume(counter.package, sessions, "credit", counter.key, counter.message, apply).outcome.name
-    engine.dispose()
-    return busy.value, counter.result(status)
 
 
 def test_busy_at_commit_leaves_nothing_in_the_pool(isolated_on: Callable[[str], Counter]) -> None:

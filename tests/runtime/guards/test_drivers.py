@@ -5,17 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import pytest
-from sqlalchemy import create_engine
-from sqlalchemy.orm import Session, sessionmaker
+from sqlalchemy.orm import Session
 
 from tests.runtime.guards import handlers
 from tests.runtime.guards.conftest import SYNC_DRIVERS, DriverCase
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, apply, rolled_back
-
-
-def sessions(driver_case: DriverCase, **options: object) -> sessionmaker[Session]:
-    counter, drivername = driver_case
-    return sessionmaker(create_engine(counter.engine.url.set(drivername=drivername), **options))
+from tests.runtime.guards.session_factories import sessions
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from sqlalchemy.orm import Session
 
 from tests.runtime.guards.delivery import PROCESSED, Counter, apply, rolled_back
 from tests.runtime.guards.handlers import COMMITS, ROLLBACKS, after_applying, sending, sending_raw
+from tests.runtime.guards.statements import ALLOWED, MARIADB, MYSQL, POSTGRESQL, SQLITE, STANDARD
 
 EVERYWHERE = [
     "COMMIT",
@@ -19,19 +20,6 @@ EVERYWHERE = [
     "-- all is well\nCOMMIT",
     "ROLLBACK",
     "rollback work",
-]
-STANDARD = ["END", "END TRANSACTION", "ROLLBACK TRANSACTION"]
-SQLITE = ["\ufeffCOMMIT"]
-POSTGRESQL = [
-    "ABORT",
-    "COMMIT AND CHAIN",
-    "ROLLBACK AND CHAIN",
-    "PREPARE TRANSACTION 'credit'",
-    "SELECT 1; COMMIT",
-    "SELECT ';'; SELECT $$;$$; COMMIT; SELECT 1",
-    "/* a /* b */ c */ COMMIT",
-    "SELECT 1 -- all is well\r; COMMIT",
-    "SELECT 1 AS a$x$; COMMIT; SELECT 2 AS b$x$",
 ]
 # These persist on the pooled connection, and would redirect the next marker.
 REDIRECTING_STATEMENTS = {
@@ -51,51 +39,6 @@ REDIRECTING_STATEMENTS = {
     "mariadb": ["USE mysql", "/* there */ use mysql"],
     "mysql": ["USE mysql"],
 }
-MYSQL = [
-    "# all is well\nCOMMIT",
-    "COMMIT AND CHAIN",
-    "/*!50000 COMMIT */",
-    "BEGIN",
-    "START TRANSACTION",
-    "CREATE TABLE other (id INTEGER)",
-    "DROP TABLE IF EXISTS other",
-    "ALTER TABLE scratch COMMENT 'x'",
-    "RENAME TABLE scratch TO scratch2, scratch2 TO scratch",
-    "TRUNCATE TABLE scratch",
-    "truncate scratch",
-    "CREATE TEMPORARY TABLE mine (id INTEGER); TRUNCATE mine",
-    "ANALYZE TABLE scratch",
-    "ANALYZE LOCAL TABLE scratch",
-    "SET DEFAULT ROLE NONE",
-    "OPTIMIZE TABLE scratch",
-    "LOCK TABLES scratch WRITE",
-    "LOCK TABLE scratch WRITE",
-    "UNLOCK TABLES",
-    "FLUSH TABLES",
-    "SET autocommit = 1",
-    "set session autocommit=1",
-    "SET LOCAL autocommit = 1",
-    "SET @@autocommit = 1",
-    "SET @@session.autocommit = 1",
-    "SET @@local.autocommit = 1",
-    "SET sql_mode = '', autocommit = 1",
-    "SET @x = 1, @@autocommit = 1",
-    "SET `autocommit` = 1",
-    "/*! */ COMMIT",
-    "/*!99999 x */ COMMIT",
-    "SET @v = 1--1; COMMIT",
-]
-MARIADB = [
-    *MYSQL,
-    "/*M!100000 COMMIT */",
-    "create or replace table other (id INTEGER)",
-    "EXECUTE IMMEDIATE 'COMMIT'",
-    "SET STATEMENT max_statement_time = 5 FOR COMMIT",
-    "BEGIN NOT ATOMIC COMMIT; END",
-    "IF 1 THEN COMMIT; END IF",
-    "CASE WHEN 1 THEN COMMIT; END CASE",
-    "FOR i IN 1..1 DO COMMIT; END FOR",
-]
 
 
 @pytest.mark.parametrize("way", COMMITS)
@@ -133,53 +76,6 @@ def test_dialect_specific_transaction_end_is_rejected(counter_on: Callable[[str]
         connection.exec_driver_sql("CREATE TABLE IF NOT EXISTS scratch (id INTEGER)")
     assert counter.deliver(sending_raw(sql)) == rolled_back()
     counter.assert_intact()
-
-
-ALLOWED = {
-    "everywhere": [
-        "SELECT 'COMMIT'",
-        "SELECT 'a; COMMIT'",
-        "SELECT 'it''s; ROLLBACK'",
-        "SELECT 1 /* ; COMMIT */",
-        "SELECT 1 -- ; COMMIT",
-        "SELECT 1 AS committed",
-        "UPDATE credits SET message = 'COMMIT' WHERE message = 'nobody'",
-    ],
-    "postgresql": [
-        'SELECT 1 AS "; commit"',
-        "SELECT $$; COMMIT$$",
-        "SELECT $x$; COMMIT; $$ $x$",
-        "CREATE TABLE fine (id INTEGER)",
-        "CREATE FUNCTION fine() RETURNS INTEGER LANGUAGE sql BEGIN ATOMIC SELECT 1; END",
-        "SET LOCAL search_path TO public",
-        "SELECT set_config('search_path', 'public', true)",
-        "SELECT set_config('app.tenant', 'a', false)",
-    ],
-    "sqlite": [
-        'SELECT 1 AS "; commit"',
-        "CREATE TABLE fine (id INTEGER)",
-        "CREATE TEMP TRIGGER fine AFTER INSERT ON credits BEGIN SELECT 1; END",
-    ],
-    "mariadb": [
-        "SELECT 1 AS `; commit`",
-        r"SELECT 'it\'s; COMMIT'",
-        "CREATE TEMPORARY TABLE fine (id INTEGER)",
-        "CREATE OR REPLACE TEMPORARY TABLE fine (id INTEGER)",
-        "DROP TEMPORARY TABLE IF EXISTS fine",
-        "ANALYZE FORMAT=JSON SELECT 1",
-        "SET @autocommit = 1",
-        "SET SESSION max_statement_time = 100",
-        "SET NAMES utf8mb4",
-    ],
-    "mysql": [
-        "SELECT 1 AS `; commit`",
-        r"SELECT 'it\'s; COMMIT'",
-        "CREATE TEMPORARY TABLE fine (id INTEGER)",
-        "DROP TEMPORARY TABLE IF EXISTS fine",
-        "SET @autocommit = 1",
-        "SET NAMES utf8mb4",
-    ],
-}
 
 
 @pytest.mark.parametrize(

@@ -2,30 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from pathlib import Path
 from threading import Thread
-from typing import Any
 
 import pytest
-from sqlalchemy import Engine, Select, create_engine, select, text
+from sqlalchemy import create_engine, select, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, apply, rolled_back
+from tests.runtime.guards.session_factories import AUTOCOMMIT, bound_to_two, other_database, with_replica
 from tests.runtime.races import shop
 from tests.support.generated import consume
-
-AUTOCOMMIT: dict[str, Callable[[Engine], Engine]] = {
-    "of the engine": lambda engine: create_engine(engine.url, isolation_level="AUTOCOMMIT"),
-    "of the options": lambda engine: create_engine(engine.url).execution_options(isolation_level="AUTOCOMMIT"),
-    "of the driver": lambda engine: create_engine(
-        engine.url,
-        connect_args={"isolation_level": None} if engine.dialect.name == "sqlite" else {"autocommit": True},
-    ),
-}
 
 
 @pytest.mark.parametrize("way", AUTOCOMMIT)
@@ -55,23 +45,6 @@ def test_nontransactional_inbox_table_is_rejected(isolated_on: Callable[[str], C
     counter.assert_intact()
 
 
-@contextmanager
-def other_database(tmp_path: Path, counter: Counter) -> Iterator[Engine]:
-    """Create a second database with the same tables."""
-    other = create_engine(f"sqlite:///{tmp_path / 'other.sqlite'}")
-    with other.begin() as connection:
-        shop.create_tables(connection, counter.package)
-    yield other
-    other.dispose()
-
-
-def bound_to_two(counter: Counter, other: Engine) -> DeliveryResult:
-    """Deliver with a session that writes the effect and the marker to different databases."""
-    sessions = sessionmaker(counter.engine, binds={shop.credits: other})
-    result = counter.deliver(sessions=sessions)
-    return DeliveryResult(result.status, shop.count_credits(other, counter.message), result.markers, result.error)
-
-
 def test_session_bound_to_two_engines_is_rejected(counter: Counter, tmp_path: Path) -> None:
     with other_database(tmp_path, counter) as other:
         assert bound_to_two(counter, other) == rolled_back()
@@ -85,16 +58,6 @@ def test_session_bound_by_table_alone_works(counter: Counter, tmp_path: Path) ->
         sessions = sessionmaker(other, binds=binds)
         assert counter.deliver(sessions=sessions) == PROCESSED
         assert counter.deliver(sessions=sessions) == DUPLICATE
-
-
-def with_replica(counter: Counter, replica: Engine) -> sessionmaker[Session]:
-    """Return a session factory that sends reads to a lagging replica."""
-
-    class Routed(Session):
-        def get_bind(self, mapper: Any = None, *, clause: Any = None, **options: Any) -> Engine:
-            return replica if isinstance(clause, Select) else counter.engine
-
-    return sessionmaker(class_=Routed)
 
 
 def test_duplicate_is_found_despite_a_stale_replica(counter: Counter, tmp_path: Path) -> None:

@@ -16,7 +16,7 @@ from tests.runtime.guards.async_delivery import apply as apply_async
 from tests.runtime.guards.conftest import DriverCase
 from tests.runtime.guards.delivery import PROCESSED, Counter, Handler, apply, rolled_back
 from tests.runtime.guards.raw_driver import ROLLBACKS, roll_back_by_conflict
-from tests.runtime.guards.test_drivers import sessions
+from tests.runtime.guards.session_factories import sessions
 from tests.support.generated import ASYNC, generated
 
 

@@ -10,18 +10,18 @@ import pytest
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.guards import (
+    async_delivery,
+    caught_errors,
+    commit_listeners,
     handlers,
-    test_async,
-    test_async_connections,
-    test_commit_fails,
-    test_engines,
-    test_rejected_claims,
-    test_shared_connections,
-    test_swallowed_errors,
-    test_unusual_applications,
+    session_factories,
+    shared_connections,
+    table_faults,
 )
-from tests.runtime.guards.async_delivery import AsyncDeliverer
+from tests.runtime.guards.async_delivery import AsyncDeliverer, swallow_unseen
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, Handler, rolled_back
+from tests.runtime.guards.failing_commits import busy_at_commit
+from tests.runtime.guards.table_faults import alter_schema
 from tests.support.generated import ASYNC, SYNC, Change, generated
 from tests.support.sequences import cache_sequences
 
@@ -33,30 +33,30 @@ def deliver(handler: Handler) -> Scenario:
 
 
 def autocommit(counter: Counter, _: Path) -> DeliveryResult:
-    engine = test_engines.AUTOCOMMIT["of the engine"](counter.engine)
+    engine = session_factories.AUTOCOMMIT["of the engine"](counter.engine)
     return counter.deliver(handlers.fail_after_writes, sessions=sessionmaker(engine))
 
 
 def two_engines(counter: Counter, folder: Path) -> DeliveryResult:
-    with test_engines.other_database(folder, counter) as other:
-        return test_engines.bound_to_two(counter, other)
+    with session_factories.other_database(folder, counter) as other:
+        return session_factories.bound_to_two(counter, other)
 
 
 def replica(counter: Counter, folder: Path) -> DeliveryResult:
-    with test_engines.other_database(folder, counter) as stale:
-        sessions = test_engines.with_replica(counter, stale)
+    with session_factories.other_database(folder, counter) as stale:
+        sessions = session_factories.with_replica(counter, stale)
         counter.deliver(sessions=sessions)
         return counter.deliver(sessions=sessions)
 
 
 def rejected_claim(counter: Counter, _: Path, table_fault: str) -> DeliveryResult:
-    return test_rejected_claims.rejected_claim(counter, table_fault)
+    return table_faults.rejected_claim(counter, table_fault)
 
 
 def claim_sent_to_a_foreign_table(counter: Counter, _: Path) -> DeliveryResult:
     """The claim's transaction gets no id, unless the sequence writes to the WAL."""
     cache_sequences(counter.engine)
-    return test_rejected_claims.rejected_claim(counter, "trigger that writes to a foreign child table")
+    return table_faults.rejected_claim(counter, "trigger that writes to a foreign child table")
 
 
 def twice(counter: Counter, _: Path) -> DeliveryResult:
@@ -66,7 +66,7 @@ def twice(counter: Counter, _: Path) -> DeliveryResult:
 
 def busy(counter: Counter, _: Path) -> DeliveryResult:
     try:
-        return test_commit_fails.busy_at_commit(counter)[1]
+        return busy_at_commit(counter)[1]
     except Exception as error:  # the second delivery fails on the state that the first left
         return DeliveryResult(type(error).__name__, 0, 0, error)
 
@@ -76,41 +76,41 @@ def own_marker(counter: Counter, _: Path) -> DeliveryResult:
 
 
 def procedure(counter: Counter, _: Path) -> DeliveryResult:
-    test_rejected_claims.alter_schema(counter, ["CREATE PROCEDURE settle() COMMIT"])
+    alter_schema(counter, ["CREATE PROCEDURE settle() COMMIT"])
     return counter.deliver(handlers.sending_raw("CALL settle()"))
 
 
 def other_session_closed(counter: Counter, _: Path) -> DeliveryResult:
-    return test_shared_connections.close_other_session(test_shared_connections.with_one_connection(counter))
+    return shared_connections.close_other_session(shared_connections.with_one_connection(counter))
 
 
 def joined(counter: Counter, _: Path) -> DeliveryResult:
-    return test_shared_connections.joined_to_a_transaction(counter)
+    return shared_connections.joined_to_a_transaction(counter)
 
 
 def unseen_by_asyncpg(counter: Counter, _: Path) -> DeliveryResult:
     async_deliverer = AsyncDeliverer(counter, "postgresql+asyncpg")
-    return async_deliverer.run(test_async.swallow_unseen)[0]
+    return async_deliverer.run(swallow_unseen)[0]
 
 
 def at_once(counter: Counter, _: Path) -> DeliveryResult:
-    return test_async_connections.at_once(AsyncDeliverer(counter, "sqlite+aiosqlite"))
+    return async_delivery.at_once(AsyncDeliverer(counter, "sqlite+aiosqlite"))
 
 
 def deadlock(counter: Counter, _: Path) -> DeliveryResult:
-    return test_swallowed_errors.deadlocked(counter, in_savepoint=False)
+    return caught_errors.deadlocked(counter, in_savepoint=False)
 
 
 def hidden_at_commit(counter: Counter, _: Path) -> DeliveryResult:
-    return test_unusual_applications.hidden_at_commit(counter)
+    return commit_listeners.hidden_at_commit(counter)
 
 
 def committing_before(counter: Counter, _: Path) -> DeliveryResult:
-    return test_unusual_applications.committing_before_the_commit(counter)
+    return commit_listeners.committing_before_the_commit(counter)
 
 
 def working_after(counter: Counter, _: Path) -> DeliveryResult:
-    return test_unusual_applications.working_after_the_commit(counter)
+    return commit_listeners.working_after_the_commit(counter)
 
 
 def two_phases(counter: Counter, _: Path) -> DeliveryResult:
@@ -118,19 +118,19 @@ def two_phases(counter: Counter, _: Path) -> DeliveryResult:
 
 
 def returned_to_pool(counter: Counter, _: Path) -> DeliveryResult:
-    return test_shared_connections.in_a_pool_of_one(counter, "close")
+    return shared_connections.in_a_pool_of_one(counter, "close")
 
 
 def nested(counter: Counter, _: Path) -> DeliveryResult:
-    return test_shared_connections.nested_in_one_session(counter)
+    return shared_connections.nested_in_one_session(counter)
 
 
 def earlier_work(counter: Counter, _: Path) -> DeliveryResult:
-    return test_shared_connections.session_with_earlier_work(counter)
+    return shared_connections.session_with_earlier_work(counter)
 
 
 def shared(counter: Counter, _: Path) -> DeliveryResult:
-    return test_shared_connections.commit_from_other_session(test_shared_connections.with_one_connection(counter))
+    return shared_connections.commit_from_other_session(shared_connections.with_one_connection(counter))
 
 
 ASYNC_SCENARIOS = {unseen_by_asyncpg, at_once}
@@ -226,7 +226,7 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
     "error that SQLAlchemy asks for": (
         "mariadb",
         (NO_INSPECTION,),
-        deliver(test_swallowed_errors.missing_table),
+        deliver(caught_errors.missing_table),
         PROCESSED,
     ),
     "work after the commit": ("sqlite", (NO_COMMITTED_CHECK,), working_after, PROCESSED),
@@ -250,43 +250,43 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
         "postgresql",
         (NO_READ_BACK,),
         partial(rejected_claim, table_fault="foreign unique index on postgresql"),
-        test_rejected_claims.REFUSED,
+        table_faults.REFUSED,
     ),
     "read-back after a trigger": (
         "sqlite",
         (NO_READ_BACK,),
         partial(rejected_claim, table_fault="trigger that ignores"),
-        test_rejected_claims.REFUSED,
+        table_faults.REFUSED,
     ),
     "read-back of what others have committed": (
         "postgresql",
         (NO_TRANSACTION_ID,),
         partial(rejected_claim, table_fault="trigger that writes it itself"),
-        test_rejected_claims.REFUSED,
+        table_faults.REFUSED,
     ),
     "read-back of what others have committed, not to a child table": (
         "postgresql",
         (NO_TRANSACTION_ID, NO_ONLY),
         partial(rejected_claim, table_fault="trigger that writes to a child table"),
-        test_rejected_claims.REFUSED,
+        table_faults.REFUSED,
     ),
     "read-back of what others have committed, not to a foreign table": (
         "postgresql",
         (NO_ONLY,),
         claim_sent_to_a_foreign_table,
-        test_rejected_claims.REFUSED,
+        table_faults.REFUSED,
     ),
     "read-back in a transaction of its own, on sqlite": (
         "sqlite",
         NO_OWN_TRANSACTION,
         partial(rejected_claim, table_fault="trigger that writes it itself, on sqlite"),
-        test_rejected_claims.REFUSED,
+        table_faults.REFUSED,
     ),
     "read-back on mariadb": (
         "mariadb",
         (NO_READ_BACK,),
         partial(rejected_claim, table_fault="trigger that says it is our key"),
-        test_rejected_claims.REFUSED,
+        table_faults.REFUSED,
     ),
     "count that is preserved": ("postgresql", (NO_COUNT,), twice, DeliveryResult("DUPLICATE", 1, 1)),
     "rollback of a commit that failed": ("sqlite", (NO_FULL_ROLLBACK,), busy, PROCESSED),

@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session, sessionmaker
 from sqlalchemy.pool import QueuePool
 
 from tests.runtime.guards.delivery import DUPLICATE, Counter, apply, fail, rolled_back
-from tests.runtime.guards.test_commit_fails import KILL
+from tests.runtime.guards.failing_commits import KILL
 
 
 class NoTransaction(Exception):

@@ -10,22 +10,24 @@ from uuid import uuid4
 
 import pytest
 from sqlalchemy import Engine, create_engine, event, text
-from sqlalchemy.orm import Session, scoped_session, sessionmaker
+from sqlalchemy.orm import Session, sessionmaker
 from sqlalchemy.pool import QueuePool, StaticPool
 
-from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, Handler, apply, rolled_back
+from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, apply, rolled_back
 from tests.runtime.guards.handlers import after_applying
+from tests.runtime.guards.shared_connections import (
+    GIVE_BACK,
+    close_other_session,
+    commit_from_other_session,
+    in_a_pool_of_one,
+    joined_to_a_transaction,
+    nested_in_one_session,
+    session_with_earlier_work,
+    with_one_connection,
+)
 from tests.runtime.races import shop
 from tests.support.features import find_marker
 from tests.support.generated import SYNC, generated
-
-
-def with_one_connection(counter: Counter) -> Counter:
-    """Create an in-memory database whose sessions all share one connection."""
-    engine = create_engine("sqlite://", poolclass=StaticPool, connect_args={"check_same_thread": False})
-    counter.package.models.Base.metadata.create_all(engine)
-    shop.metadata.create_all(engine)
-    return replace(counter, engine=engine)
 
 
 @pytest.fixture
@@ -52,31 +54,10 @@ def test_nested_delivery_in_the_same_transaction_is_rejected(in_memory: Counter)
     in_memory.assert_intact()
 
 
-def nested_in_one_session(counter: Counter) -> DeliveryResult:
-    """Nest a delivery in another one's scoped session, where it would commit both; return the inner result."""
-    sessions = scoped_session(sessionmaker(counter.engine))
-    other = replace(counter, message=uuid4().hex)
-    inner: list[DeliveryResult] = []
-
-    def handler(session: Session, message: str) -> None:
-        inner.append(other.deliver(sessions=sessions))  # type: ignore[arg-type]
-        apply(session, message)
-
-    counter.deliver(handler, sessions=sessions)  # type: ignore[arg-type]
-    return other.result(inner[0].status)
-
-
 def test_nested_delivery_in_the_same_session_is_rejected(counter: Counter) -> None:
     assert nested_in_one_session(counter) == rolled_back()
     # The rejection left the outer delivery's transaction alone, so that one committed.
     assert counter.deliver() == DeliveryResult("DUPLICATE", 1, 1)
-
-
-def session_with_earlier_work(counter: Counter) -> DeliveryResult:
-    """Deliver with a session that has uncommitted work, which would be committed or lost with the delivery."""
-    with Session(counter.engine) as session:
-        session.execute(text("SELECT 1"))
-        return counter.deliver(sessions=lambda: session)  # type: ignore[arg-type]
 
 
 def test_session_with_uncommitted_work_is_rejected(counter: Counter) -> None:
@@ -84,18 +65,6 @@ def test_session_with_uncommitted_work_is_rejected(counter: Counter) -> None:
     assert result == rolled_back()
     assert "already" in str(result.error)
     counter.assert_intact()
-
-
-def commit_from_other_session(counter: Counter) -> DeliveryResult:
-    """Deliver to a handler that commits a second session on the shared connection."""
-
-    def handler(session: Session, message: str) -> None:
-        with suppress(Exception), Session(counter.engine) as other_session:
-            other_session.execute(shop.credit(message))
-            other_session.commit()
-        raise LookupError(message)
-
-    return counter.deliver(handler)
 
 
 def test_other_session_cannot_commit_the_marker(in_memory: Counter) -> None:
@@ -153,30 +122,9 @@ def test_lookup_through_a_shared_cache_is_rejected(counter_on: Callable[..., Cou
     assert counter.deliver(handler) == rolled_back()
 
 
-def close_other_session(counter: Counter) -> DeliveryResult:
-    """Deliver to a handler that closes a second session on the shared connection, rolling back the marker."""
-
-    def handler(session: Session, message: str) -> None:
-        with Session(counter.engine) as other_session:
-            other_session.execute(text("SELECT 1"))
-        apply(session, message)
-
-    return counter.deliver(handler)
-
-
 def test_rollback_by_closing_another_session_is_detected(in_memory: Counter) -> None:
     assert close_other_session(in_memory) == rolled_back()
     in_memory.assert_intact()
-
-
-def joined_to_a_transaction(counter: Counter, mode: str = "conditional_savepoint") -> DeliveryResult:
-    """Deliver with a session that joined an outer transaction, which is rolled back afterwards."""
-    with counter.engine.connect() as connection:
-        connection.begin()
-        connection.execute(shop.credit("another"))  # sqlite3 begins a transaction only on a write
-        result = counter.deliver(sessions=sessionmaker(connection, join_transaction_mode=mode))  # type: ignore[call-overload]
-        connection.rollback()
-    return counter.result(result.status, result.error)
 
 
 @pytest.mark.parametrize(
@@ -209,45 +157,6 @@ def test_two_phase_sessions_are_rejected(counter: Counter) -> None:
     assert result == rolled_back()
     assert "twophase=True" in str(result.error)
     counter.assert_intact()
-
-
-def _commit_and_close(session: Session) -> None:
-    with suppress(Exception), session:
-        session.commit()
-
-
-def _close_after_a_commit(session: Session) -> None:
-    with suppress(Exception):
-        session.commit()
-    session.close()
-
-
-def _commit_connection(session: Session) -> None:
-    connection = session.connection()
-    with suppress(Exception):
-        connection.commit()
-    session.close()
-
-
-GIVE_BACK: dict[str, Handler] = {
-    "with": after_applying(_commit_and_close),
-    "close": after_applying(_close_after_a_commit),
-    "connection": after_applying(_commit_connection),
-    "close alone": after_applying(Session.close),
-    "invalidate": after_applying(Session.invalidate),
-}
-
-
-def in_a_pool_of_one(counter: Counter, way: str) -> DeliveryResult:
-    """Return what a rejected delivery has committed after the next one has reused its connection."""
-    engine = create_engine(counter.engine.url, pool_size=1, max_overflow=0)
-    sessions = sessionmaker(engine)
-    try:
-        result = counter.deliver(GIVE_BACK[way], sessions=sessions)
-        assert replace(counter, message=uuid4().hex).deliver(sessions=sessions) == PROCESSED
-        return counter.result(result.status)
-    finally:
-        engine.dispose()
 
 
 @pytest.mark.parametrize("way", GIVE_BACK)

@@ -6,7 +6,7 @@ from sqlalchemy.orm import Session
 
 from tests.runtime.guards.delivery import DeliveryResult, apply, rolled_back
 from tests.runtime.guards.raw_driver import execute_raw
-from tests.runtime.guards.test_drivers import sessions
+from tests.runtime.guards.session_factories import sessions
 from tests.support.generated import SYNC, generated
 
 COMMITTED = DeliveryResult("AtomicityError", 1, 1)

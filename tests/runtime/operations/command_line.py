@@ -12,6 +12,8 @@ from typing import Any, NamedTuple
 import pytest
 from sqlalchemy import URL
 
+SECRET = "hunter2"
+
 
 class CommandResult(NamedTuple):
     """The exit code and output of a command."""
@@ -59,3 +61,10 @@ def caller(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) 
         return CommandResult(code, *capsys.readouterr())
 
     return call
+
+
+def one_line(result: CommandResult, code: int) -> str:
+    """Assert that the command failed with one line and no password, and return that line."""
+    assert (result.code, result.out, result.err.count("\n")) == (code, "", 1), result
+    assert "Traceback" not in result.err and SECRET not in result.err
+    return result.err

@@ -35,3 +35,11 @@ def left(package: ModuleType, engine: Engine) -> int:
 def purge(inbox: ExternalInbox, **options: Any) -> int:
     """Purge, and return the reported number of deleted markers."""
     return int(inbox.package.purge(sessionmaker(inbox.engine), **options).rows)
+
+
+def create_with_expired_marker(package, engine, **columns):
+    package.Marker.metadata.create_all(engine)
+    long_ago = datetime(2020, 1, 1, tzinfo=UTC)
+    row = {"message_id": "a", "consumer": "credit", "received_at": long_ago, "processed_at": long_ago}
+    with engine.begin() as connection:
+        connection.execute(insert(package.Marker), row | columns)

@@ -9,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 
 from inboxgen.runtime.worker.logs import forward_client_errors
-from tests.runtime.operations.test_disabled_commands import RABBITMQ
+from tests.runtime.operations.specs import RABBITMQ
 from tests.support.generated import environment, generated
 
 URL = "amqp://user:hunter%32@broker/"

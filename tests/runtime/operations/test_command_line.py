@@ -13,7 +13,7 @@ from sqlalchemy import URL, create_engine, make_url
 from tests.runtime.external.harness import ASYNC_SPEC, SPEC, ExternalInbox
 from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import SERVERS, give, role, run_printed_grants
-from tests.runtime.operations.command_line import Call, CommandResult, command_line_of
+from tests.runtime.operations.command_line import SECRET, Call, command_line_of, one_line
 from tests.runtime.operations.markers import OLD, YOUNG, left, mark
 from tests.support.generated import environment, generated
 from tests.support.printed import printed_command
@@ -35,14 +35,6 @@ ASYNC = {
     "mariadb": "mariadb+asyncmy",
     "mysql": "mysql+asyncmy",
 }
-SECRET = "hunter2"
-
-
-def one_line(result: CommandResult, code: int) -> str:
-    """Assert that the command failed with one line and no password, and return that line."""
-    assert (result.code, result.out, result.err.count("\n")) == (code, "", 1), result
-    assert "Traceback" not in result.err and SECRET not in result.err
-    return result.err
 
 
 @pytest.mark.parametrize("on", ASYNC)

@@ -2,12 +2,10 @@
 
 import pytest
 
-from tests.runtime.operations.test_command_line import one_line
+from tests.runtime.operations.command_line import one_line
+from tests.runtime.operations.specs import RABBITMQ, SMALLEST
 from tests.support.generated import generated
 from tests.support.printed import printed_command, run_command
-
-SMALLEST = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
-RABBITMQ = SMALLEST + "broker: {kind: rabbitmq, client: pika}\n"
 
 
 @pytest.mark.parametrize(

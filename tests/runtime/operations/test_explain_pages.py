@@ -3,7 +3,6 @@
 import json
 import re
 import shlex
-import shutil
 import sqlite3
 import subprocess
 import sys
@@ -17,6 +16,7 @@ from inboxgen.diagnostics.explain import explain
 from inboxgen.runtime.commands.probe.texts import CONSEQUENCES
 from inboxgen.runtime.features import telemetry
 from tests.runtime.operations.markers import OLD, YOUNG, left, mark
+from tests.runtime.operations.tools import run_tool
 from tests.support.generated import environment
 
 SHOP = """
@@ -34,14 +34,6 @@ def snippets(topic, language):
     blocks = re.findall(rf"```{language}\n(.*?)```", explain(topic), re.DOTALL)
     assert blocks
     return blocks
-
-
-def run_tool(name, *arguments):
-    if not shutil.which(name):
-        pytest.skip(f"{name} is not installed")
-    result = subprocess.run([name, *arguments], capture_output=True, text=True, check=False)
-    assert result.returncode == 0, result.stdout + result.stderr
-    return result
 
 
 @pytest.fixture(params=["sqlite"])

@@ -10,43 +10,28 @@ from sqlalchemy.orm import sessionmaker
 
 from inboxgen.dialects.purge import rules_stamp
 from inboxgen.model.history import History
-from inboxgen.spec import load
 from inboxgen.targets.sql.purge import purge_scripts
 from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.guards.roles import SERVERS
-from tests.runtime.operations.test_purge_scope import execute
+from tests.runtime.operations.specs import EXTENDED_KEY_SPEC, extended_inbox
+from tests.runtime.operations.tools import execute
 from tests.runtime.races.databases import database
 from tests.support.generated import generated
 
 pytestmark = pytest.mark.slow
 
-SPEC = """
-inbox: orders
-dialects: [postgresql, sqlite, mysql, mariadb, mssql]
-key: {event: uuid, label: string(20), token: bytes(8), serial: bigint, tenant: ascii(20)}
-consumers: [credit]
-retention: 30d
-dead_letters: {max_failures: 1}
-"""
-HISTORY = History(backfills=(("tenant", "unknown"),), renames=(("title", "label"),))
 FORMER_KEY = {"event": uuid4(), "label": 'é "😀" \\', "token": b"\xab\x00z", "serial": 2**62 + 1, "tenant": "unknown"}
 OTHER_VALUES = {"event": uuid4(), "label": "other", "token": b"other", "serial": 2**62, "tenant": "globex"}
 
 
-def extended_inbox(folder):
-    path = folder / "orders.yaml"
-    path.write_text(SPEC)
-    return replace(load(path), history=HISTORY)
-
-
 @pytest.fixture(params=[*SERVERS, "sqlite"])
 def engine(request, tmp_path):
-    with skip_without_server(), database(request.param, generated(SPEC), tmp_path) as engine:
+    with skip_without_server(), database(request.param, generated(EXTENDED_KEY_SPEC), tmp_path) as engine:
         yield engine
 
 
 def test_the_marker_stays_until_its_dead_letter_is_resolved(engine, tmp_path):
-    package = generated(SPEC)
+    package = generated(EXTENDED_KEY_SPEC)
     script = next(file.text for file in purge_scripts(extended_inbox(tmp_path)) if engine.name in file.path)
     expired = datetime.now(UTC) - timedelta(days=100)
     marker = {"consumer": "credit", "received_at": expired, "processed_at": expired, **FORMER_KEY}

@@ -1,14 +1,12 @@
 """`purge` deletes only what its options ask for."""
 
-from datetime import UTC, datetime
-
 import pytest
-from sqlalchemy import NullPool, create_engine, insert
+from sqlalchemy import NullPool, create_engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.generator.changes.databases import DRIVERS, url_of
 from tests.generator.changes.repositories import execute
-from tests.runtime.operations.markers import OLD, left, mark
+from tests.runtime.operations.markers import OLD, create_with_expired_marker, left, mark
 from tests.support.generated import SYNC, generated
 
 WITH_RESULTS = """
@@ -19,14 +17,6 @@ messages: {Receipt: {number: int}}
 consumers: {credit: {result: Receipt}}
 retention: 30d
 """
-
-
-def create_with_expired_marker(package, engine, **columns):
-    package.Marker.metadata.create_all(engine)
-    long_ago = datetime(2020, 1, 1, tzinfo=UTC)
-    row = {"message_id": "a", "consumer": "credit", "received_at": long_ago, "processed_at": long_ago}
-    with engine.begin() as connection:
-        connection.execute(insert(package.Marker), row | columns)
 
 
 @pytest.mark.parametrize("option", ["--plan=0/s", "--limit=0"])

@@ -12,13 +12,12 @@ from inboxgen.model import MYSQL_DIALECTS
 from inboxgen.model.history import History
 from inboxgen.spec import load
 from inboxgen.targets.sql.purge import purge_scripts
-from tests.databases.migrations.clients import run_script
-from tests.databases.migrations.databases import Database
 from tests.runtime.dead_letters.harness import ASYNC_DRIVERS, SPEC, Harness, fail
 from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import SERVERS, give, role, run
 from tests.runtime.operations.markers import OLD, left, mark, purge
+from tests.runtime.operations.tools import execute
 from tests.runtime.races.databases import database
 from tests.support.generated import generated
 
@@ -63,13 +62,6 @@ def script(engine, tmp_path):
         return next(file.text for file in purge_scripts(replace(load(path), **fields)) if engine.name in file.path)
 
     return generate
-
-
-def execute(engine, script):
-    if engine.name in MYSQL_DIALECTS:
-        script += "CALL purge_orders();"
-    with skip_without_server():
-        assert not run_script(Database(engine.name, engine.url, engine.url), script)
 
 
 def backdate(harness, *, markers, letters):

@@ -9,8 +9,7 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import execute
-from tests.runtime.operations.markers import left
-from tests.runtime.operations.test_purge_options import create_with_expired_marker
+from tests.runtime.operations.markers import create_with_expired_marker, left
 from tests.support.generated import generated
 
 SPEC = f"""

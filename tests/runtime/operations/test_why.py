@@ -15,7 +15,7 @@ from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.external.harness import ExternalInbox
-from tests.runtime.external.test_claims import LONG_AGO, failing
+from tests.runtime.external.open_claims import LONG_AGO, failing
 from tests.runtime.operations.command_line import Call
 from tests.runtime.operations.markers import OLD, mark
 from tests.support.generated import generated

@@ -14,7 +14,7 @@ from sqlalchemy.orm import sessionmaker
 from inboxgen.spec import load
 from inboxgen.targets.package import package_files
 from tests.generator.spec.specs import EXAMPLES
-from tests.runtime.package.test_every_spec import made, temporary_listeners
+from tests.runtime.package.importing import made, temporary_listeners
 
 OURS = (
     "handler",

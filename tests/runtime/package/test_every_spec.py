@@ -5,25 +5,21 @@ from __future__ import annotations
 import importlib
 import sys
 from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import replace
 from functools import cache
 from itertools import chain, combinations, cycle, islice, product
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from types import ModuleType
 from typing import Any
 
 import pytest
-from sqlalchemy import Engine, event
-from sqlalchemy.orm import Session
 from sqlalchemy.schema import CreateIndex, CreateTable
 
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect, Inbox
 from inboxgen.schema import column_types
 from inboxgen.spec import SpecError, load
-from inboxgen.targets.package import package_files
 from inboxgen.targets.rendering import formatting
+from tests.runtime.package.importing import made, temporary_listeners
 from tests.support.generated import find_statement
 from tests.support.matrix import FULL_MATRIX
 
@@ -77,16 +73,6 @@ def specs(dialects: tuple[Dialect, ...], folder: Path) -> Iterator[Inbox]:
             assert {Dialect.SQLITE, Dialect.MYSQL, Dialect.MARIADB} & set(dialects), error
 
 
-def made(inbox: Inbox, name: str, folder: Path) -> ModuleType:
-    """Generate the package of `inbox` in `folder`, and import it as `name`."""
-    for file in package_files(replace(inbox, package=PurePosixPath(name))):
-        path = folder / file.path
-        path.parent.mkdir(parents=True, exist_ok=True)
-        path.write_text(file.text, encoding="utf-8")
-    importlib.invalidate_caches()
-    return importlib.import_module(name)
-
-
 def assert_it_compiles(package: ModuleType, inbox: Inbox) -> None:
     """Assert that the column types match the DDL and the statements compile, on each database."""
     table = package.runtime.INBOX.table
@@ -119,24 +105,6 @@ def feature_statements(package: ModuleType, inbox: Inbox, database: Any) -> Iter
         batch = package.batches.STATEMENTS
         yield batch.array_claim if batch.uses_arrays(database) else batch.claim(database, 2)
         yield batch.lookups[database]
-
-
-@contextmanager
-def temporary_listeners() -> Iterator[None]:
-    """On exit, remove the process-wide listeners that imported packages have registered."""
-    listeners: list[tuple[Any, ...]] = []
-    with pytest.MonkeyPatch.context() as patch:
-        listen = event.listen
-
-        def record(target: Any, *what: Any, **options: Any) -> None:
-            listen(target, *what, **options)
-            if target in (Engine, Session):
-                listeners.append((target, *what))
-
-        patch.setattr(event, "listen", record)
-        yield
-    for listener in listeners:
-        event.remove(*listener)
 
 
 @pytest.mark.parametrize("dialects", TESTED_SUBSETS, ids="-".join)

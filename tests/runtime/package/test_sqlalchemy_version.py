@@ -9,7 +9,7 @@ import pytest
 import sqlalchemy
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.runtime.package.test_every_spec import temporary_listeners
+from tests.runtime.package.importing import temporary_listeners
 from tests.support.generated import SYNC, generated
 
 PACKAGE = SYNC.replace("orders", "versions")

@@ -28,6 +28,13 @@ _SERVERS = {
     "mysql": (mysql_database, MYSQL_DRIVER),
     "mssql": (mssql_database, ""),
 }
+SHORT_LOCK_TIMEOUT = {
+    "postgresql": "SET lock_timeout = 200",
+    "mariadb": "SET SESSION innodb_lock_wait_timeout = 1",
+    "mysql": "SET SESSION innodb_lock_wait_timeout = 1",
+    "sqlite": "PRAGMA busy_timeout = 200",
+    "mssql": "SET LOCK_TIMEOUT 200",
+}
 
 
 @contextmanager

@@ -5,14 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.runtime.races.conftest import Race
-
-SHORT_LOCK_TIMEOUT = {
-    "postgresql": "SET lock_timeout = 200",
-    "mariadb": "SET SESSION innodb_lock_wait_timeout = 1",
-    "mysql": "SET SESSION innodb_lock_wait_timeout = 1",
-    "sqlite": "PRAGMA busy_timeout = 200",
-    "mssql": "SET LOCK_TIMEOUT 200",
-}
+from tests.runtime.races.databases import SHORT_LOCK_TIMEOUT
 
 
 @pytest.mark.parametrize("how", ["commit", "raise"])

@@ -8,19 +8,16 @@ from sqlalchemy.orm import Session
 
 from inboxgen.spec.keys import PRESETS
 from tests.generator.changes.databases import DRIVERS, url_of
-from tests.runtime.package.test_keys import ID, UNSTORABLE, VALID, WRONG_TYPE
+from tests.runtime.package.key_values import ID, UNSTORABLE, VALID, WRONG_TYPE
+from tests.runtime.standalone.specs import ALL_TYPES, SERVERS
 from tests.support.generated import generated
 
-# The first two fields shadow built-in names that the generated class uses.
-ALL_TYPES = """{dict: uuid, type: string(10), code: ascii(10), raw: bytes(10), number: bigint, url: digest,
-  token: {type: bytes(2), fixed_length: true}}"""
 KEY = {"dict": ID, "type": "ä😀", "code": "a", "raw": b"\0\xff", "number": -(2**63), "url": "ä" * 999, "token": b"a\0"}
 VALUES = [
     *chain(*VALID.values(), *WRONG_TYPE.values(), *UNSTORABLE.values()),
     *("a ", " a", "a\t", "😀" * 5, "😀" * 6, "a\\\nb", "a\\\r\nb", "a\\b", b"a\0", b"ab", -1, -1001),
     *("a" * length for length in (40, 41, 42, 200, 201, 249, 250, 251, 255, 256)),
 ]
-SERVERS = f"dialects: [{', '.join(DRIVERS)}]"
 
 
 def packages(key, databases):

@@ -8,12 +8,12 @@ import sqlalchemy as sa
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
 
+from tests.generator.changes.adopted_table import SPEC as ADOPTED
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import DRIVERS, url_of
 from tests.generator.changes.repositories import Repository, execute
-from tests.generator.changes.test_adoption import SPEC as ADOPTED
-from tests.generator.changes.test_upgrade import SILENT, up
-from tests.runtime.standalone.test_keys import ALL_TYPES, SERVERS
+from tests.generator.changes.upgrading import SILENT, up
+from tests.runtime.standalone.specs import ALL_TYPES, SERVERS
 from tests.support.generated import generated, packages_folder
 
 STANDALONE = "runtime: none\n"

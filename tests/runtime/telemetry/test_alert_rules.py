@@ -4,7 +4,7 @@ import json
 import re
 from pathlib import Path
 
-from tests.runtime.operations.test_explain_pages import run_tool
+from tests.runtime.operations.tools import run_tool
 
 PAGE = Path(__file__).parents[3] / "docs/monitoring.md"
 PER_MINUTE = {

@@ -8,6 +8,7 @@ import pytest
 from sqlalchemy import exc
 
 from tests.runtime.caller import test_races as blocks
+from tests.runtime.caller.application import RACE_TIMEOUT
 from tests.runtime.caller.conftest import on
 
 test_second_delivery_waits_for_the_first = blocks.test_second_delivery_waits_for_the_first
@@ -18,7 +19,7 @@ test_marker_that_is_newer_than_the_snapshot = blocks.test_marker_that_is_newer_t
 @pytest.mark.parametrize("where", ["statement", "claim", "savepoint"])
 def test_caught_deadlock_prevents_the_commit(app, where):
     """A block raises the deadlock again at its end. A claim has no end, so the commit raises."""
-    both_hold_a_lock = Barrier(2, timeout=blocks.TIMEOUT)
+    both_hold_a_lock = Barrier(2, timeout=RACE_TIMEOUT)
 
     def deliver(own, other):
         with app.session() as session:

@@ -11,7 +11,7 @@ from inboxgen.model import Dialect
 from inboxgen.spec import load
 from inboxgen.targets.sql.scripts import golden_files
 from tests.databases.sql_server.stand_in import running
-from tests.generator.golden_files.test_executed_statements import normal
+from tests.generator.golden_files.normalized_sql import normal
 from tests.runtime.caller.conftest import connect
 from tests.support.generated import SYNC, generated
 from tests.support.sql_reader import split

@@ -7,9 +7,9 @@ import pytest
 from sqlalchemy import event
 from sqlalchemy.orm import Session
 
-from tests.runtime.guards import handlers, test_ends_transaction, test_swallowed_errors
+from tests.runtime.guards import caught_errors, handlers, statements
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, apply, rolled_back
-from tests.runtime.guards.test_engines import bound_to_two, other_database
+from tests.runtime.guards.session_factories import bound_to_two, other_database
 from tests.runtime.standalone.managed.conftest import standalone
 
 # Only the runtime rejects these, and REDIRECTING_STATEMENTS. They are not sent, because some affect the whole server.
@@ -17,10 +17,10 @@ ADMINISTRATION = r"^(PREPARE|ANALYZE|OPTIMIZE|UNLOCK|FLUSH|SET)\b"
 COMPOUND_STATEMENTS = r"^(EXECUTE|IF|CASE|FOR)\b"
 RARE_SYNTAX = r"^(\ufeff|#|/\*M?!|/\* a /\*)|a\$x\$"
 ENDINGS = {
-    "sqlite": [*test_ends_transaction.STANDARD, *test_ends_transaction.SQLITE],
-    "postgresql": [*test_ends_transaction.STANDARD, *test_ends_transaction.POSTGRESQL],
-    "mysql": test_ends_transaction.MYSQL,
-    "mariadb": test_ends_transaction.MARIADB,
+    "sqlite": [*statements.STANDARD, *statements.SQLITE],
+    "postgresql": [*statements.STANDARD, *statements.POSTGRESQL],
+    "mysql": statements.MYSQL,
+    "mariadb": statements.MARIADB,
 }
 
 
@@ -35,16 +35,16 @@ def test_common_statements_that_end_the_transaction_are_rejected(counter):
 @pytest.mark.parametrize("on", ENDINGS)
 def test_keywords_in_quotes_are_allowed_unless_a_backslash_escapes_a_quote(isolated_on, on):
     counter = isolated_on(on)
-    for sql in (*test_ends_transaction.ALLOWED["everywhere"], *test_ends_transaction.ALLOWED[on]):
+    for sql in (*statements.ALLOWED["everywhere"], *statements.ALLOWED[on]):
         result = Counter(counter.package, counter.engine).deliver(handlers.sending_raw(sql))
         assert result == (rolled_back() if r"\'" in sql else PROCESSED), sql
 
 
 @pytest.mark.reduced_matrix("sqlite-single-*")
-@pytest.mark.parametrize("handle", test_swallowed_errors.ALLOWED)
+@pytest.mark.parametrize("handle", caught_errors.ALLOWED)
 def test_only_a_rollback_to_a_savepoint_may_follow_an_error(counter, handle):
     """The runtime allows other statements before that rollback. PostgreSQL rejects them by itself."""
-    continues = handle is test_swallowed_errors._after_a_long_comment
+    continues = handle is caught_errors.after_a_long_comment
     is_rejected = continues and counter.package is not standalone("postgresql")
     assert counter.deliver(handle) == (rolled_back() if is_rejected else PROCESSED)
 

@@ -10,6 +10,7 @@ import pytest
 
 from tests.runtime.races import conftest as races
 from tests.runtime.races import test_business_key, test_lock_timeout, test_winner_commits, test_winner_fails
+from tests.runtime.races.failing_winners import two_fail
 from tests.runtime.standalone.managed.conftest import reused
 
 instance_pool = races.instance_pool
@@ -58,7 +59,7 @@ def test_effect_is_applied_once_across_runtimes(race, full_race, first):
 
 @pytest.mark.reduced_matrix
 def test_uncommitted_marker_of_a_second_claimant_is_not_a_duplicate(race):
-    end = test_winner_fails.two_fail(race)
+    end = two_fail(race)
     if end == ABORTED and race.on in ("mysql", "mariadb"):  # the two losers deadlock
         end = race.deliver(*race.instance_pool.take(1))
     assert end == "PROCESSED"

@@ -1,0 +1,39 @@
+"""Read and reset the committed offsets of a Kafka consumer group."""
+
+import re
+import shlex
+import time
+from importlib import import_module
+
+import pytest
+
+confluent_kafka = pytest.importorskip("confluent_kafka")
+kafka = import_module("tests.brokers.contract.adapters.kafka")
+
+
+def an_hour_ago():
+    return int(1000 * (time.time() - 3600))
+
+
+def offsets(source):
+    return [entry.offset for entry in source.committed()]
+
+
+def reset_as_advised(source, log, option):
+    """Do what the printed kafka-consumer-groups.sh command does: commit offsets without metadata."""
+    words = shlex.split(re.search("`(kafka-consumer-groups.sh .*?)`", log)[1])
+    topic, numbers = words[words.index("--topic") + 1].split(":")
+    assert option in log
+    positions = []
+    for number in map(int, numbers.split(",")):
+        targets = {
+            "--to-earliest": 0,
+            "--to-current": offsets(source)[number],
+            "--to-latest": source.end(topic, number),
+        }
+        if option == "--to-offset":
+            targets[option] = int(words[words.index(option) + 1])
+        positions.append(confluent_kafka.TopicPartition(topic, number, targets[option]))
+    request = confluent_kafka.ConsumerGroupTopicPartitions(words[words.index("--group") + 1], positions)
+    (result,) = kafka.results(source.admin.alter_consumer_group_offsets([request]))
+    assert not any(entry.error for entry in result.topic_partitions)

@@ -1,0 +1,43 @@
+"""Run a repository's Alembic commands, and check the resulting schema."""
+
+from __future__ import annotations
+
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
+from sqlalchemy import URL, create_engine, inspect, text
+
+from tests.generator.changes.cases import Case
+from tests.generator.changes.repositories import Repository, execute
+
+ROUND = ("upgrade head", "check", "downgrade -1", "upgrade head", "check")
+SILENT = "No new upgrade operations detected."
+
+
+def prepare(case: Case, url: URL) -> None:
+    if case.name == "move_to_schema":
+        execute(url, "CREATE SCHEMA messaging")
+
+
+def up(repository: Repository, url: URL, *commands: str) -> str:
+    completed = repository.alembic(url, *commands)
+    assert completed.status == 0, completed.stderr
+    return completed.stdout + completed.stderr
+
+
+def assert_fresh(repository: Repository, url: URL, fresh: Path) -> None:
+    """Assert that the SQLite schema is identical to that of a new repository."""
+    if url.get_backend_name() != "sqlite":
+        return
+    with closing(sqlite3.connect(fresh)) as made:
+        made.executescript((repository.root / "golden/orders/sqlite/schema.sql").read_text())
+    engines = [create_engine(url), create_engine(URL.create("sqlite", database=str(fresh)))]
+    query = text("SELECT name, sql FROM sqlite_master WHERE tbl_name <> 'alembic_version' ORDER BY name")
+    found = [dict(engine.connect().execute(query).all()) for engine in engines]
+    for engine in engines:
+        engine.dispose()
+    assert {name: " ".join(str(sql).split()) for name, sql in found[0].items()} == {
+        name: " ".join(str(sql).split()) for name, sql in found[1].items()
+    }
+    assert inspect(create_engine(url)).has_table(repository.inbox().table.name)

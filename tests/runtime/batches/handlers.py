@@ -1,0 +1,23 @@
+"""Handlers that misbehave for one message of a batch."""
+
+from __future__ import annotations
+
+from sqlalchemy.orm import Session
+
+from tests.runtime.batches.shop import Handler, apply
+from tests.runtime.guards.raw_driver import execute_raw
+
+
+def only(faulty: Handler, number: int = 4) -> Handler:
+    """Return a handler that misbehaves for one message only."""
+
+    def handle(session: Session, message: str) -> None:
+        (faulty if message.endswith(f" {number}") else apply)(session, message)
+
+    return handle
+
+
+def roll_back_between_raw_writes(session: Session, message: str) -> None:
+    execute_raw(session, f"INSERT INTO credits (message) VALUES ('{message}')")
+    if message.endswith(" 4"):
+        execute_raw(session, "ROLLBACK")

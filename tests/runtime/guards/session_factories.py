@@ -1,0 +1,56 @@
+"""Sessions on other drivers, on autocommit engines and on several databases."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from sqlalchemy import Engine, Select, create_engine
+from sqlalchemy.orm import Session, sessionmaker
+
+from tests.runtime.guards.conftest import DriverCase
+from tests.runtime.guards.delivery import Counter, DeliveryResult
+from tests.runtime.races import shop
+
+AUTOCOMMIT: dict[str, Callable[[Engine], Engine]] = {
+    "of the engine": lambda engine: create_engine(engine.url, isolation_level="AUTOCOMMIT"),
+    "of the options": lambda engine: create_engine(engine.url).execution_options(isolation_level="AUTOCOMMIT"),
+    "of the driver": lambda engine: create_engine(
+        engine.url,
+        connect_args={"isolation_level": None} if engine.dialect.name == "sqlite" else {"autocommit": True},
+    ),
+}
+
+
+def sessions(driver_case: DriverCase, **options: object) -> sessionmaker[Session]:
+    counter, drivername = driver_case
+    return sessionmaker(create_engine(counter.engine.url.set(drivername=drivername), **options))
+
+
+@contextmanager
+def other_database(tmp_path: Path, counter: Counter) -> Iterator[Engine]:
+    """Create a second database with the same tables."""
+    other = create_engine(f"sqlite:///{tmp_path / 'other.sqlite'}")
+    with other.begin() as connection:
+        shop.create_tables(connection, counter.package)
+    yield other
+    other.dispose()
+
+
+def bound_to_two(counter: Counter, other: Engine) -> DeliveryResult:
+    """Deliver with a session that writes the effect and the marker to different databases."""
+    sessions = sessionmaker(counter.engine, binds={shop.credits: other})
+    result = counter.deliver(sessions=sessions)
+    return DeliveryResult(result.status, shop.count_credits(other, counter.message), result.markers, result.error)
+
+
+def with_replica(counter: Counter, replica: Engine) -> sessionmaker[Session]:
+    """Return a session factory that sends reads to a lagging replica."""
+
+    class Routed(Session):
+        def get_bind(self, mapper: Any = None, *, clause: Any = None, **options: Any) -> Engine:
+            return replica if isinstance(clause, Select) else counter.engine
+
+    return sessionmaker(class_=Routed)

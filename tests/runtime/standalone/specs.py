@@ -1,0 +1,8 @@
+"""Parts of a spec that has every key type, on every database."""
+
+from tests.generator.changes.databases import DRIVERS
+
+# The first two fields shadow built-in names that the generated class uses.
+ALL_TYPES = """{dict: uuid, type: string(10), code: ascii(10), raw: bytes(10), number: bigint, url: digest,
+  token: {type: bytes(2), fixed_length: true}}"""
+SERVERS = f"dialects: [{', '.join(DRIVERS)}]"
