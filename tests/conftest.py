@@ -39,8 +39,27 @@ from tests.support.tiers import add_tier_option, has_fast_tests, selected_tier, 
 settings.register_profile("any machine", deadline=None, derandomize=True, suppress_health_check=[HealthCheck.too_slow])
 settings.load_profile("any machine")
 
-# Starts the skip reason of a contract case that a broker cannot express.
-NOT_APPLICABLE = "not applicable to "
+# pytest shows the values in a failed assertion of a support module only if the module is listed here.
+pytest.register_assert_rewrite(
+    "tests.brokers.contract.kafka_offsets",
+    "tests.brokers.contract.nats_startup",
+    "tests.brokers.contract.service",
+    "tests.brokers.contract.tls",
+    "tests.generator.changes.adopted_table",
+    "tests.generator.changes.upgrading",
+    "tests.generator.layouts.life",
+    "tests.product.docs.running_worker",
+    "tests.runtime.dead_letters.letter_states",
+    "tests.runtime.guards.async_delivery",
+    "tests.runtime.guards.caught_errors",
+    "tests.runtime.guards.commit_listeners",
+    "tests.runtime.guards.shared_connections",
+    "tests.runtime.guards.table_faults",
+    "tests.runtime.operations.command_line",
+    "tests.runtime.operations.tools",
+    "tests.runtime.races.failing_winners",
+)
+
 ON_MARIADB = " on MariaDB"
 MYSQL_ON_MARIADB = f"{MYSQL_DRIVER}{ON_MARIADB}"
 ENGINES = ("sqlite", POSTGRESQL_DRIVER, MARIADB_DRIVER, MYSQL_ON_MARIADB, MYSQL_DRIVER)
@@ -105,7 +124,7 @@ def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.Tes
 
 
 def _is_required(reason: str) -> bool:
-    may_skip = reason in (NO_CITUS, NO_GALERA, NO_MSSQL) or reason.startswith(NOT_APPLICABLE)
+    may_skip = reason in (NO_CITUS, NO_GALERA, NO_MSSQL)
     return os.environ.get("INBOXGEN_TEST_REQUIRE_ALL") == "1" and not may_skip
 
 

@@ -19,7 +19,7 @@ from tests.brokers.contract.service import Service
 from tests.brokers.contract.tls import LISTENERS, PAGES, Deployment
 from tests.brokers.transport.fault_proxy import FaultProxy
 from tests.brokers.transport.workers import ForkServer
-from tests.conftest import NOT_APPLICABLE, missing
+from tests.conftest import missing
 from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import POSTGRESQL_DRIVER, NoServer, postgresql_database
 
@@ -53,6 +53,28 @@ def pytest_generate_tests(metafunc):
     metafunc.parametrize("adapter", available + unavailable, indirect=True)
 
 
+@pytest.hookimpl(wrapper=True)
+def pytest_pycollect_makeitem(name):
+    """Leave out the cases that need a feature that their broker lacks, before any matrix is reduced.
+
+    `pytest_generate_tests` cannot do this, because it does not see the markers of a test's other parameters.
+    """
+    cases = yield
+    if not isinstance(cases, list):
+        return cases
+    applicable = [case for case in cases if _applies(case)]
+    if not applicable:
+        pytest.fail(f"{name} would never run: none of its adapters has the features that it needs", pytrace=False)
+    return applicable
+
+
+def _applies(case):
+    if not _adapter_name(case):
+        return True
+    adapter = case.callspec.params["adapter"]
+    return all(adapter.supports(feature) for marker in case.iter_markers("needs") for feature in marker.args)
+
+
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config, items):
     if not FULL_MATRIX:
@@ -71,11 +93,8 @@ def _repeated_table_cases(items):
     }
     return {
         cases[test, adapter, "table"]
-        for (test, adapter, destination), item in cases.items()
-        if destination == "broker"
-        and (test, adapter, "table") in cases
-        and not adapter.runs_core_cases
-        and all(adapter.supports(feature) for marker in item.iter_markers("needs") for feature in marker.args)
+        for test, adapter, destination in cases
+        if destination == "broker" and (test, adapter, "table") in cases and not adapter.runs_core_cases
     }
 
 
@@ -131,13 +150,7 @@ def resources():
 
 @pytest.fixture
 def adapter(request):
-    """The adapter under test. Skips a case whose `needs` marker names a feature that the broker lacks."""
-    adapter = request.param
-    for marker in request.node.iter_markers("needs"):
-        for feature in marker.args:
-            if not adapter.supports(feature):
-                pytest.skip(f"{NOT_APPLICABLE}{adapter.name}: {adapter.unsupported[feature]}")
-    return adapter
+    return request.param
 
 
 @pytest.fixture

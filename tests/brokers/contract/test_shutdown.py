@@ -46,7 +46,6 @@ def test_sigkill_loses_nothing(service):
     service.assert_outcome(["before", "m", "after"])
 
 
-@needs(Feature.RUN_COMMAND)
 @pytest.mark.optional
 def test_surviving_worker_finishes_after_a_sigkill_under_load(service):
     ids = [f"m{number}" for number in range(20)]
