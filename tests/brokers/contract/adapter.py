@@ -48,6 +48,7 @@ class Feature(Enum):
     CRASH_COUNT = auto()  # the broker counts the deliveries to a worker that crashed
     CRASH_ISOLATION = auto()  # a message that may have crashed the worker can be retried alone
     ORDERING = auto()  # a failing message holds back the later messages of its group
+    PREFETCH = auto()  # the worker fetches a limited number of messages ahead
     IN_FLIGHT_LIMIT = auto()  # messages that await a retry count toward a limit
     BATCHES = auto()
     SHARED_STREAM = auto()

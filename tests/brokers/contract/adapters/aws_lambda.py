@@ -14,6 +14,7 @@ _UNSUPPORTED = {
     Feature.REJECTED_SETTLEMENT: "Lambda deletes the messages",
     Feature.BROKER_CONNECTION: "Lambda connects to SQS",
     Feature.LOCK_RENEWAL: "an invocation ends before the visibility timeout",
+    Feature.PREFETCH: "Lambda fetches the messages",
     Feature.PRIVILEGES: "the function calls no AWS service",
     Feature.RUN_COMMAND: "Lambda owns the process",
 }

@@ -89,6 +89,7 @@ class AsyncFastAPI(Adapter):
         Feature.CRASH_COUNT: "providers do not report earlier attempts",
         Feature.CRASH_ISOLATION: "the provider decides which events arrive together",
         Feature.ORDERING: "providers do not order events",
+        Feature.PREFETCH: "the provider pushes each request",
         Feature.BATCHES: "each request is processed on arrival",
         Feature.SHARED_STREAM: "each service has its own endpoint",
         Feature.PRIVILEGES: "an endpoint needs no permissions at the provider",
