@@ -30,6 +30,17 @@ class Golden:
         for path, text in produced.items():
             assert text == expected[path], f"golden/{folder}/{path} differs"
 
+    def check_file(self, path: str, text: str) -> None:
+        """Assert that `golden/<path>` contains exactly `text`."""
+        if self.update:
+            (self.root / path).write_bytes(text.encode())
+        else:
+            assert text == self.read_file(path), f"golden/{path} differs"
+
+    def read_file(self, path: str) -> str:
+        """Return one snapshot, with its line endings preserved."""
+        return (self.root / path).read_bytes().decode()
+
     def read(self, folder: str) -> dict[str, str]:
         """Return the snapshots of a folder by path, with their line endings preserved."""
         root = self.root / folder
@@ -43,6 +54,9 @@ class Golden:
             if expected.get(path) != text:
                 (root / path).parent.mkdir(parents=True, exist_ok=True)
                 (root / path).write_bytes(text.encode())
+        for folder in sorted(root.glob("**/"), reverse=True):
+            if not any(folder.iterdir()):
+                folder.rmdir()
 
 
 def add_option(parser: pytest.Parser) -> None:

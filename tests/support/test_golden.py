@@ -19,9 +19,10 @@ def test_changed_missing_and_extra_files_are_detected(tmp_path: Path) -> None:
 
 
 def test_an_update_removes_obsolete_files(tmp_path: Path) -> None:
-    Golden(True, tmp_path).check("case", {"a": "1\n", "b": "2\n"})
+    Golden(True, tmp_path).check("case", {"a": "1\n", "b/c/d": "2\n"})
     Golden(True, tmp_path).check("case", {"a": "3\n"})
     assert Golden(False, tmp_path).read("case") == {"a": "3\n"}
+    assert not (tmp_path / "case/b").exists()
 
 
 def test_an_update_selects_only_snapshot_tests(monkeypatch):

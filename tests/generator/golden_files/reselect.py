@@ -14,7 +14,16 @@ from jinja2 import Environment, Template, nodes
 
 from inboxgen.targets.rendering import render
 from tests.generator.changes.trees import ALL_TREES, named_tree
-from tests.generator.golden_files.snapshots import CORE, SELECTION, WHOLE_TREES, selected_paths, snapshot
+from tests.generator.golden_files.shared_sql import INDEX, render_index
+from tests.generator.golden_files.snapshots import (
+    CORE,
+    SELECTION,
+    WHOLE_TREES,
+    check_snapshot,
+    current_links,
+    selected_paths,
+    snapshot,
+)
 from tests.support.golden import Golden
 from tests.support.trees import text_files
 
@@ -91,8 +100,10 @@ def main() -> None:
     coverage = measure_coverage()
     selected = select(coverage, set(selected_paths()))
     SELECTION.write_text("\n".join([HEADER, *selected, ""]), encoding="utf-8")
+    golden = Golden(update=True)
+    golden.check_file(INDEX, render_index(current_links()))
     for name in ALL_TREES:
-        Golden(update=True).check(name, snapshot(name))
+        check_snapshot(golden, name, snapshot(name), current_links())
     print(f"Selected {len(selected)} of {len(coverage)} Python files, in addition to the whole trees.")
 
 

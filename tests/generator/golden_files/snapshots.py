@@ -1,10 +1,15 @@
-"""Which generated files are kept in golden/."""
+"""Which generated files are kept in golden/, and where."""
 
 from __future__ import annotations
 
+import re
+from collections.abc import Mapping
+from functools import cache
+
 from inboxgen.runtime.version import exact_version
-from tests.generator.changes.trees import named_tree
-from tests.support.golden import ROOT
+from tests.generator.changes.trees import ALL_TREES, named_tree
+from tests.generator.golden_files.shared_sql import find_links, without_names
+from tests.support.golden import ROOT, Golden
 from tests.support.trees import EXAMPLES, text_files
 
 WHOLE_TREES = ("smallest", "rabbitmq", "orders")
@@ -26,19 +31,48 @@ WITH_FIRST_MIGRATION = (
     "sql_files_only",
     "webhook",
 )
+# Readers are sent to these folders, so they keep even the SQL that another example repeats.
+WITH_OWN_SQL = (*WHOLE_TREES, *WITH_REVISIONS)
 FIRST_MIGRATION = ("_create_inbox.sql", "_create_inbox.down.sql")
 CORE = "/_core/"
+SQL_FOLDER = re.compile(r"\bgolden/\w+/")
 SELECTION = ROOT / "selection.txt"
 
 
+def check_snapshot(golden: Golden, name: str, files: Mapping[str, str], links: Mapping[str, str]) -> None:
+    """Compare `files` with golden/<name>, and those in `links` with the SQL that they share."""
+    own = {}
+    for path, text in files.items():
+        full_path = f"{name}/{path}"
+        stored = links.get(full_path)
+        if stored is None:
+            own[path] = text
+        elif not golden.update:
+            expected = without_names(stored, golden.read_file(stored))
+            assert without_names(full_path, text) == expected, f"{full_path} differs from golden/{stored}"
+    golden.check(name, own)
+
+
+@cache
+def current_links() -> dict[str, str]:
+    """Generate every tree, and link its repeated SQL to the file to store."""
+    names = dict.fromkeys((*WITH_OWN_SQL, *ALL_TREES))
+    files = {f"{name}/{path}": text for name in names for path, text in sorted(snapshot(name).items())}
+    kept = tuple(f"{name}/" for name in WITH_OWN_SQL)
+    return {path: stored for path, stored in find_links(files).items() if not path.startswith(kept)}
+
+
+@cache
 def snapshot(name: str) -> dict[str, str]:
-    """Return the expected content of golden/<name>, by path.
+    """Return the expected content of golden/<name> by path, including the SQL that it shares.
 
     A partial snapshot has the SQL, except a repeated first migration, and the files in the selection.
     No snapshot has a copy of the runtime. In a whole tree, `core.txt` lists its modules.
     """
     tree = text_files(named_tree(name))
     files = {path: text for path, text in tree.items() if not path.endswith(".lock") and CORE not in path}
+    # The snapshot is already in golden/<name>/, so its SQL does not repeat that prefix.
+    files = {SQL_FOLDER.sub("", path): text for path, text in files.items()}
     # Every change to the runtime changes its version.
     files = {path: text.replace(exact_version(), "RELEASE+hHASH") for path, text in files.items()}
     if name in WHOLE_TREES:

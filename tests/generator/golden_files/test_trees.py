@@ -6,8 +6,9 @@ import pytest
 
 from tests.generator.changes.trees import ALL_TREES
 from tests.generator.golden_files.reselect import select
-from tests.generator.golden_files.snapshots import selected_paths, snapshot
-from tests.support.golden import ROOT
+from tests.generator.golden_files.shared_sql import INDEX, find_links, parse_index, render_index
+from tests.generator.golden_files.snapshots import check_snapshot, current_links, selected_paths, snapshot
+from tests.support.golden import ROOT, Golden
 
 
 @pytest.mark.parametrize("name", ALL_TREES)
@@ -15,7 +16,27 @@ def test_snapshot(name, golden):
     files = snapshot(name)
     selected = {path.removeprefix(f"{name}/") for path in selected_paths() if path.startswith(f"{name}/")}
     assert selected <= files.keys(), "a selected file is gone: run tests.generator.golden_files.reselect"
-    golden.check(name, files)
+    # With the stored index, testing one example does not generate the others.
+    links = current_links() if golden.update else parse_index(golden.read_file(INDEX))
+    check_snapshot(golden, name, files, links)
+
+
+def test_the_index_lists_exactly_the_repeated_sql(golden):
+    golden.check_file(INDEX, render_index(current_links()))
+
+
+def test_shared_sql_may_differ_only_in_its_own_name_and_revision_id(tmp_path):
+    first_path, second_path = "0001_aaaaaaaaaaaa_drop.sql", "0001_bbbbbbbbbbbb_drop.sql"
+    first = "DROP TABLE first_outbox; -- aaaaaaaaaaaa"
+    second = "DROP TABLE second_outbox; -- bbbbbbbbbbbb"
+    links = find_links({f"first/{first_path}": first, f"second/{second_path}": second})
+    check_snapshot(Golden(True, tmp_path), "first", {first_path: first}, links)
+
+    golden = Golden(False, tmp_path)
+    check_snapshot(golden, "second", {second_path: second}, links)
+    for right, wrong in (("DROP", "TRUNCATE"), ("second", "first"), ("b" * 12, "a" * 12)):
+        with pytest.raises(AssertionError, match="differs from golden/first/"):
+            check_snapshot(golden, "second", {second_path: second.replace(right, wrong)}, links)
 
 
 def test_every_snapshot_has_an_example():
