@@ -14,7 +14,8 @@ README = "../README.md"
 CONTENTS = "README.md"
 OMISSION = re.compile(r"^ *\.\.\.\n", re.MULTILINE)
 MANUAL = sorted(path.relative_to(DOCS).as_posix() for path in DOCS.rglob("*.md"))
-PAGES = [README, "../CONTRIBUTING.md", "../CHANGELOG.md", *MANUAL]
+EXAMPLE_INDEX = "../examples/README.md"
+PAGES = [README, "../CONTRIBUTING.md", "../CHANGELOG.md", EXAMPLE_INDEX, "../golden/README.md", *MANUAL]
 REQUIRED_KEYS = {"inbox": "orders", "dialects": "[postgresql, sqlite]", "consumers": "[credit]"}
 
 
@@ -67,6 +68,15 @@ def test_readme_states_the_true_size(tmp_path):
 
 def test_the_contents_link_to_every_page():
     assert set(MANUAL) - set(local_links(CONTENTS)) == {CONTENTS}
+
+
+def test_the_example_index_links_to_every_example():
+    folder = ROOT / "examples"
+    services = {path.parent for path in folder.glob("*/run.py")}
+    specs = {path for path in folder.rglob("*.yaml") if services.isdisjoint(path.parents)}
+    assert services and specs
+    examples = {path.relative_to(folder).as_posix() for path in services | specs}
+    assert examples - set(local_links(EXAMPLE_INDEX)) == set()
 
 
 def test_pages_that_the_product_names_exist():
