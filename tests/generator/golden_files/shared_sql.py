@@ -26,7 +26,7 @@ def without_names(path: str, sql: str) -> str:
     """Replace the inbox's name and the revision id with placeholders. Both come from `path`, so a wrong one remains."""
     inbox = "orders" if path.startswith("changes/") else path.partition("/")[0]
     # The context matters, because some examples are named after ordinary words, such as `schema`.
-    sql = re.sub(rf"(?:(?<=inbox )|(?<=purge_)){inbox}\b|{inbox}(?=_|\.yaml| inbox)", "<INBOX>", sql)
+    sql = re.sub(rf"(?:(?<=inbox )|(?<=purge_)|(?<=rules of )){inbox}\b|{inbox}(?=_|\.yaml| inbox)", "<INBOX>", sql)
     if revision := REVISION_ID.search(path):
         sql = sql.replace(revision[1], "<REVISION>")
     return sql
