@@ -4,7 +4,8 @@ Field names and enum values are written to lock files and hashed into revision i
 """
 
 from inboxgen.model.choices import MYSQL_DIALECTS, Api, Batch, Dialect, Effect, Naming, OnUnknown, Uniqueness
-from inboxgen.model.consumer import ENTITY_FIELDS, VERSION_FIELDS, Consumer, IgnoreOlder, Route
+from inboxgen.model.consumer import Consumer, IgnoreOlder, Route
+from inboxgen.model.field_types import ENTITY_FIELDS, FIELD_TYPES, VERSION_FIELDS
 from inboxgen.model.inbox import Fallback, FileKind, Inbox, Migrations, RenderedFile, Retention, Transport
 from inboxgen.model.message import Message, MessageField
 from inboxgen.model.outbox import OutboxBroker, OutboxRoute, OutboxSettings
@@ -33,6 +34,7 @@ __all__ = [
     "CLAIM_FIELDS",
     "ENTITY_FIELDS",
     "ENTITY_TYPE",
+    "FIELD_TYPES",
     "LETTER_TYPES",
     "MYSQL_DIALECTS",
     "OPTIONAL_IN_LETTERS",

@@ -9,10 +9,6 @@ from inboxgen.model.choices import Batch, Effect, OnUnknown
 from inboxgen.model.message import Message, MessageField, hash_fields
 from inboxgen.model.producer import Producer
 
-# The field types that can identify an entity, with their Python classes. Each has a canonical string form.
-ENTITY_FIELDS = {"uuid": "UUID", "string": "str", "text": "str", "int": "int", "bigint": "int"}
-VERSION_FIELDS = ("bigint", "int", "datetime")
-
 
 @dataclass(frozen=True, slots=True)
 class IgnoreOlder:

@@ -18,7 +18,7 @@ class MessageField:
     """A message field.
 
     Attributes:
-        kind: The name of a built-in type, `list` or `message`.
+        kind: A name in `FIELD_TYPES`, `list` or `message`.
         arguments: The precision and scale of a decimal.
         unit: The unit of a datetime that is sent as Unix time.
         source: The path in `from`, if any.

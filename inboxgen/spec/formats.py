@@ -8,6 +8,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import timedelta
 
+from inboxgen.model import FIELD_TYPES
+
 
 @dataclass(frozen=True, slots=True)
 class Format:
@@ -18,6 +20,25 @@ class Format:
     what: str
     fix: str
     words: tuple[str, ...] = ()
+
+
+def _field_type_format() -> Format:
+    patterns: list[str] = []
+    spellings: list[str] = []
+    for name, field_type in FIELD_TYPES.items():
+        if arguments := field_type.arguments:
+            patterns.append(rf"{name}(\({arguments.pattern}\))?")
+            spellings += [name, f"{name}({arguments.shown})"]
+        else:
+            patterns.append(name)
+            spellings.append(name)
+    return Format(
+        rf"^({'|'.join(patterns)}|[A-Z][A-Za-z0-9_]*)\??$",
+        "E207",
+        "a valid message field type",
+        f"use {', '.join(spellings)} or a capitalized message name; append `?` for an optional field",
+        tuple(FIELD_TYPES),
+    )
 
 
 INBOX = Format(
@@ -45,29 +66,7 @@ KEY_TYPE = Format(
     "use uuid, string(N), ascii(N), bytes(N), bigint or digest; N is the maximum length, as in string(200)",
     ("uuid", "string", "ascii", "bytes", "bigint", "digest"),
 )
-FIELD_TYPE = Format(
-    r"^(uuid|string|text|int|bigint|decimal(\([1-9][0-9]?, ?[0-9]{1,2}\))?|"
-    r"float|bool|date|datetime(\((s|ms|us|ns)\))?|bytes|json|reference|[A-Z][A-Za-z0-9_]*)\??$",
-    "E207",
-    "a valid message field type",
-    "use uuid, string, text, int, bigint, decimal, decimal(P, S), float, bool, date, datetime, datetime(s|ms|us|ns),"
-    " bytes, json, reference or a capitalized message name; append `?` for an optional field",
-    (
-        "uuid",
-        "string",
-        "text",
-        "int",
-        "bigint",
-        "decimal",
-        "float",
-        "bool",
-        "date",
-        "datetime",
-        "bytes",
-        "json",
-        "reference",
-    ),
-)
+FIELD_TYPE = _field_type_format()
 _DOTTED_NAME = r"[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)*"
 # The groups distinguish this pattern from PARSER's, because a format is looked up by its pattern.
 FLASK_APP = Format(

@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from functools import cached_property
 
-from inboxgen.model import Consumer, Inbox, Kind, Message, Producer
+from inboxgen.model import FIELD_TYPES, Consumer, Inbox, Kind, Message, Producer
 from inboxgen.model.message import with_nested
 from inboxgen.model.presets import PRODUCER_PRESETS
 from inboxgen.model.producer import PROPERTIES, leave_each, split_path
@@ -104,6 +104,11 @@ class DecodingContext:
     def converters(self) -> set[str]:
         """The converters that the messages' fields use, without the prefix `as_`."""
         return {name for message in self._messages for name in MessageReader(self.inbox, message).converters}
+
+    @property
+    def runtime_converters(self) -> list[str]:
+        """The runtime's function for each field type."""
+        return sorted({f"as_{field_type.converter}" for field_type in FIELD_TYPES.values() if field_type.module})
 
     @property
     def has_optional_fields(self) -> bool:

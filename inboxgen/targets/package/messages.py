@@ -2,36 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from functools import cached_property
 from itertools import takewhile
 from typing import NamedTuple
 
-from inboxgen.model import Inbox, Message, MessageField
+from inboxgen.model import FIELD_TYPES, Inbox, Message, MessageField
 from inboxgen.model.message import with_nested
 from inboxgen.names import snake_case
 
-_ANNOTATIONS = {
-    "uuid": "UUID",
-    "string": "str",
-    "text": "str",
-    "int": "int",
-    "bigint": "int",
-    "decimal": "Decimal",
-    "float": "float",
-    "list": "list",
-    "bool": "bool",
-    "date": "date",
-    "datetime": "datetime",
-    "bytes": "bytes",
-    "json": "object",
-    "reference": "Reference",
-}
-
 
 class Imported(NamedTuple):
-    """An object in the user's code: the statement that imports it, and the expression that refers to it."""
+    """The statement that imports an object, if it needs one, and the expression that refers to it."""
 
     statement: str
     expression: str
@@ -44,15 +27,10 @@ class MessagesContext:
     inbox: Inbox
 
     @cached_property
-    def annotations(self) -> dict[str, str]:
-        """The annotation for each field type of the spec."""
+    def classes(self) -> dict[str, Imported]:
+        """The Python class of each field type in use."""
         names = {field.name for message in self.inbox.messages for field in message.fields}
-        # A field named `date` would shadow the type in the rest of its class, so the type is imported as `date_`.
-        aliases: dict[str, str] = {name: f"{name}_" for name in ("date", "datetime") if name in names}
-        for kind in ("float", "list", "json"):
-            if _ANNOTATIONS[kind] in names:
-                aliases[kind] = f"builtins.{_ANNOTATIONS[kind]}"
-        return _ANNOTATIONS | aliases
+        return field_classes(self.inbox.messages, shadowed=names)
 
     @property
     def generated_classes(self) -> list[Message]:
@@ -66,7 +44,7 @@ class MessagesContext:
 
     def annotation(self, field: MessageField) -> str:
         """Return the field's Python type."""
-        text = field.message.name if field.message else self.annotations[field.kind]
+        text = field.message.name if field.message else self.classes[field.kind].expression
         if field.item:
             text += f"[{self.annotation(field.item)}]"
         return f"{text} | None" if field.optional else text
@@ -75,6 +53,26 @@ class MessagesContext:
     def has_references(self) -> bool:
         """Whether the module needs the `Reference` class."""
         return has_references(self.inbox.messages)
+
+
+def field_classes(messages: Iterable[Message], shadowed: Collection[str] = ()) -> dict[str, Imported]:
+    """Return the Python class of lists and of each built-in type in `messages`, avoiding the `shadowed` names."""
+    kinds = {field.element.kind for message in messages for field in message.fields}
+    classes = {"list": _field_class("builtins", "list", shadowed)}
+    for kind, field_type in FIELD_TYPES.items():
+        if kind in kinds:
+            classes[kind] = _field_class(field_type.module, field_type.class_name, shadowed)
+    return classes
+
+
+def _field_class(module: str | None, name: str, shadowed: Collection[str]) -> Imported:
+    if module is None:
+        return Imported("", name)
+    if module == "builtins":
+        return Imported("import builtins", f"builtins.{name}") if name in shadowed else Imported("", name)
+    if name in shadowed:  # A field named `date` hides the type in the rest of its class.
+        return Imported(f"from {module} import {name} as {name}_", f"{name}_")
+    return Imported(f"from {module} import {name}", name)
 
 
 def own_parser(message: Message) -> Imported:

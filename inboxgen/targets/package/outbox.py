@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from inboxgen.model import Inbox, Message, MessageField, OutboxSettings
+from inboxgen.model import FIELD_TYPES, Inbox, Message, MessageField, OutboxSettings
 from inboxgen.model.message import with_nested
 from inboxgen.runtime.outbox.definition import DEFAULT_MAX_SIZE
 from inboxgen.targets.package.messages import function_suffix
@@ -51,8 +51,6 @@ class OutboxContext:
         elif field.arguments:
             precision, scale = field.arguments
             encoder = f"encoders.sized_decimal({precision}, {scale})"
-        elif field.kind == "text":
-            encoder = "encoders.from_string"
         else:
-            encoder = f"encoders.from_{field.kind}"
+            encoder = f"encoders.{FIELD_TYPES[field.kind].encoder}"
         return f"encoders.optional({encoder})" if field.optional else encoder

@@ -7,15 +7,11 @@ import keyword
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from inboxgen.model import Inbox, Message, MessageField
+from inboxgen.model import FIELD_TYPES, Inbox, Message, MessageField
 from inboxgen.model.message import with_nested
 from inboxgen.model.producer import leave_each, split_path
 from inboxgen.targets.package.messages import function_suffix
 from inboxgen.targets.rendering.render import python_literal
-
-_INTEGER_BITS = {"int": 32, "bigint": 64}
-# Field types that are not listed have a converter of the same name.
-_SHARED_CONVERTERS = {"string": "text", "bigint": "int"}
 
 
 def path_value(inbox: Inbox, path: str) -> str:
@@ -123,9 +119,10 @@ class MessageReader:
         if field.arguments and (self.inbox.producer or not self.inbox.keeps_legacy("decimal_ranges")):
             precision, scale = field.arguments
             return "sized_decimal", f"precision={precision}", f"scale={scale}"
-        if field.kind in _INTEGER_BITS and self.inbox.producer:
-            return "sized_int", f"bits={_INTEGER_BITS[field.kind]}"
-        return (_SHARED_CONVERTERS.get(field.kind, field.kind),)
+        field_type = FIELD_TYPES[field.kind]
+        if field_type.bits and self.inbox.producer:
+            return "sized_int", f"bits={field_type.bits}"
+        return (field_type.converter,)
 
 
 def _as_function(call: str) -> str:

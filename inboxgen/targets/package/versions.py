@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from hashlib import sha256
 
-from inboxgen.model import ENTITY_FIELDS, ENTITY_TYPE, Dialect, Inbox
+from inboxgen.model import ENTITY_TYPE, FIELD_TYPES, Dialect, Inbox
 
 
 def version_rows_name(stored_name: str, generation: int) -> str:
@@ -26,7 +26,7 @@ class VersionsContext:
     def entity_types(self) -> list[str]:
         """The Python types of the fields that identify an entity."""
         types = {
-            ENTITY_FIELDS[field.kind]
+            FIELD_TYPES[field.kind].class_name
             for consumer in self.inbox.consumers
             if consumer.ignore_older
             for field in consumer.shared_fields

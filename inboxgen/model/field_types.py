@@ -1,0 +1,103 @@
+"""The built-in types of message fields. docs/reference/development.md has the steps for adding one."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import NamedTuple
+
+
+class StoredForm(NamedTuple):
+    """The expressions that convert the value `{}` to JSON and back. Results are stored, so these must not change."""
+
+    encode: str
+    decode: str
+
+
+class Arguments(NamedTuple):
+    """What may follow a type's name in parentheses: as diagnostics show it, and as a regular expression."""
+
+    shown: str
+    pattern: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FieldType:
+    """What the generator needs to know about a field type.
+
+    Attributes:
+        module: The module of the Python class. None if the package defines the class and its converter.
+        class_name: The Python class of the values.
+        converter: The function in runtime/decoding/field_types.py that reads a value, without the prefix `as_`.
+        encoder: The function in runtime/outbox/encoders.py that writes a value. None if it cannot be published.
+        stored: The form in a handler's result. None if JSON has the type.
+        arguments: The optional arguments in a spec.
+        bits: The size of an integer.
+    """
+
+    module: str | None = "builtins"
+    class_name: str
+    converter: str
+    encoder: str | None
+    stored: StoredForm | None = None
+    arguments: Arguments | None = None
+    bits: int | None = None
+
+
+FIELD_TYPES = {
+    "uuid": FieldType(
+        module="uuid",
+        class_name="UUID",
+        converter="uuid",
+        encoder="from_uuid",
+        stored=StoredForm("str({})", "UUID({})"),
+    ),
+    "string": FieldType(class_name="str", converter="text", encoder="from_string"),
+    "text": FieldType(class_name="str", converter="text", encoder="from_string"),
+    "int": FieldType(class_name="int", converter="int", encoder="from_int", bits=32),
+    "bigint": FieldType(class_name="int", converter="int", encoder="from_bigint", bits=64),
+    "decimal": FieldType(
+        module="decimal",
+        class_name="Decimal",
+        converter="decimal",
+        encoder="from_decimal",
+        stored=StoredForm("str({})", "Decimal({})"),
+        arguments=Arguments("P, S", "[1-9][0-9]?, ?[0-9]{1,2}"),
+    ),
+    "float": FieldType(class_name="float", converter="float", encoder="from_float"),
+    "bool": FieldType(class_name="bool", converter="bool", encoder="from_bool"),
+    "date": FieldType(
+        module="datetime",
+        class_name="date",
+        converter="date",
+        encoder="from_date",
+        stored=StoredForm("{}.isoformat()", "date.fromisoformat({})"),
+    ),
+    "datetime": FieldType(
+        module="datetime",
+        class_name="datetime",
+        converter="datetime",
+        encoder="from_datetime",
+        stored=StoredForm("{}.isoformat()", "datetime.fromisoformat({})"),
+        arguments=Arguments("s|ms|us|ns", "(s|ms|us|ns)"),
+    ),
+    "bytes": FieldType(
+        class_name="bytes",
+        converter="bytes",
+        encoder="from_bytes",
+        stored=StoredForm("{}.hex()", "bytes.fromhex({})"),
+    ),
+    "json": FieldType(class_name="object", converter="json", encoder="from_json"),
+    "reference": FieldType(
+        module=None,
+        class_name="Reference",
+        converter="reference",
+        encoder=None,
+        stored=StoredForm("list({})", "Reference(*{})"),
+    ),
+}
+
+ENTITY_FIELDS = ("uuid", "string", "text", "int", "bigint")
+"""The types that can identify an entity. Each has a canonical string form."""
+
+VERSION_FIELDS = ("bigint", "int", "datetime")
+"""The types that can order an entity's messages."""
