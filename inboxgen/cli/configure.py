@@ -15,8 +15,8 @@ from inboxgen.cli.output import print_message, print_result
 from inboxgen.diagnostics.report import printable
 from inboxgen.model import Inbox
 from inboxgen.repository.configure import add_exclusion, add_metadata, add_models_import
+from inboxgen.repository.env_script import ENV
 from inboxgen.repository.exclusions import missing_exclusions
-from inboxgen.repository.metadata import ENV
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.project import project_folders, read_section
 from inboxgen.spec.paths import absolute

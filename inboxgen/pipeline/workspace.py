@@ -8,7 +8,6 @@ from pathlib import Path, PurePosixPath
 from inboxgen.diagnostics import Diagnostic, Location, RepositoryError, SpecError
 from inboxgen.repository.fingerprint import sha256
 from inboxgen.repository.lock import HEADER, Lock, parse_lock, path_of
-from inboxgen.repository.orphans import moved_spec
 from inboxgen.repository.tree import Presence, Repository, find_locks, read_file
 from inboxgen.repository.up_to_date import is_fresh
 from inboxgen.spec.paths import display_path, relative
@@ -91,5 +90,8 @@ def _read_lock(repository: Repository, lock_path: str, spec: str) -> Lock | None
 def _spec_of(lock: Path) -> str:
     """Return the spec of a lock file. If it is missing, return where it moved or its default name, to report that."""
     candidates = [lock.with_suffix(suffix) for suffix in (".yaml", ".yml")]
-    spec = next((path for path in candidates if path.is_file()), None) or moved_spec(lock) or candidates[0]
-    return display_path(spec)
+    if spec := next((path for path in candidates if path.is_file()), None):
+        return display_path(spec)
+    from inboxgen.repository.orphans import moved_spec
+
+    return display_path(moved_spec(lock) or candidates[0])

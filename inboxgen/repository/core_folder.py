@@ -18,5 +18,6 @@ def foreign_modules(paths: Collection[str], repository: Repository) -> Iterator[
     """Yield the Python files in `_core` that are not among `paths`. Reviewers would not see them."""
     for folder in core_folders(paths):
         location = repository.locate(folder)
-        found = (f"{folder}/{module.relative_to(location).as_posix()}" for module in location.rglob("*.py"))
+        depth = len(location.parts)  # `relative_to` would take longer than the search.
+        found = ("/".join((folder, *module.parts[depth:])) for module in location.rglob("*.py"))
         yield from sorted(path for path in found if path not in paths)

@@ -12,14 +12,13 @@ from collections.abc import Sequence
 
 from inboxgen.diagnostics import Diagnostic, Location
 from inboxgen.repository.diagnostics import metadata_diagnostic
+from inboxgen.repository.env_script import ENV, mentions_package
 from inboxgen.repository.flask_alembic import extension_module
 from inboxgen.repository.project import project_folders, source_files
 from inboxgen.repository.syntax import parse_or_empty, passed_values
 from inboxgen.repository.tree import Repository, read_file
 from inboxgen.repository.wrapper import SECTION_NAME, Condition, models_import, wrapped, wrapper_import, wrapper_name
 from inboxgen.spec.paths import absolute, relative
-
-ENV = "env.py"
 
 
 def missing_metadata(
@@ -33,11 +32,10 @@ def missing_metadata(
     sections: Sequence[str] = (),
     database: str | None = None,
 ) -> Diagnostic | None:
-    """Return a diagnostic if env.py does not mention the package `module`. A mention in a comment counts.
+    """Return a diagnostic if env.py does not mention the package `module`.
 
     `separate_schema` means that the inbox is in a separate schema, which Alembic inspects only with `include_schemas`.
-    With `import_suffices`, importing the package is enough. Otherwise, an unused import of `models` does not count.
-    With `needs_wrapper`, it must also mention `with_inbox`, which keeps an adopted table's other columns.
+    `mentions_package` explains `import_suffices` and `needs_wrapper`.
     The fix adds the inbox only for the INI `sections`, if there are any, and only for `database`, if there is one.
     """
     path = f"{script_folder}/{ENV}"
@@ -51,12 +49,7 @@ def missing_metadata(
             import_suffices=import_suffices,
         )
     text = read_file(repository.locate(path)).text
-    package_name = module.rpartition(".")[2]  # Also matches `from app import orders_inbox`.
-    if text is None:
-        return None
-    searched = text if import_suffices else _without_unused_imports(text)
-    lacks_wrapper = needs_wrapper and "with_inbox" not in searched
-    if re.search(rf"\b{re.escape(package_name)}\b", searched) and not lacks_wrapper:
+    if text is None or mentions_package(text, module, import_suffices=import_suffices, needs_wrapper=needs_wrapper):
         return None
     if separate_schema and "include_schemas" not in text:
         return None
@@ -77,20 +70,6 @@ def missing_metadata(
     fix = f"`{statement}`, then `target_metadata = {wrapped(ast.unparse(current), module, condition)}`"
     source = text.split("\n")[current.lineno - 1]
     return metadata_diagnostic(Location(repository.shown(path), current.lineno, current.col_offset + 1), source, fix)
-
-
-def _without_unused_imports(text: str) -> str:
-    """Remove the unused imports of a `models` module, such as the one that a removed `app.metadata` leaves."""
-    nodes = list(ast.walk(parse_or_empty(text)))
-    used = {ast.unparse(node) for node in nodes if isinstance(node, ast.Name | ast.Attribute)}
-    remaining = text
-    for node in nodes:
-        if isinstance(node, ast.Import | ast.ImportFrom):
-            names = {alias.asname or alias.name for alias in node.names}
-            imports_models = any(alias.name.rpartition(".")[2] == "models" for alias in node.names)
-            if imports_models and used.isdisjoint(names):
-                remaining = remaining.replace(ast.get_source_segment(text, node) or "", "", 1)
-    return remaining
 
 
 def _missing_without_script(

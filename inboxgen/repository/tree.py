@@ -44,7 +44,7 @@ MISSING = Found(Presence.MISSING)
 
 
 class Repository:
-    """A spec's directory, with cached directory listings.
+    """A spec's directory, which lists and checks each of its directories only once.
 
     Paths are POSIX paths relative to it, and may contain `..`. `prefix` is the directory as given on the command
     line, and is used to display paths.
@@ -54,6 +54,7 @@ class Repository:
         self.root = root
         self.prefix = prefix
         self._listings: dict[Path, frozenset[str]] = {}
+        self._folder_obstacles: dict[str, str] = {}
 
     def locate(self, path: str) -> Path:
         """Return the file system path. `..` is resolved lexically, as in the check for obstacles."""
@@ -74,12 +75,13 @@ class Repository:
 
     def read(self, path: str) -> Found:
         """Read `path`. An operating system error is returned as an obstacle instead of being raised."""
+        location = self.locate(path)
         try:
-            if obstacle := self._obstacle(path):
+            if obstacle := self._folder_obstacle(posixpath.dirname(path)) or self._file_obstacle(location):
                 return Found(Presence.BLOCKED, obstacle=obstacle)
         except OSError as error:
             return _unreadable(error)
-        return read_file(self.locate(path))
+        return read_file(location)
 
     def other_spelling(self, path: Path) -> str:
         """Return the directory's name for `path` if it differs only in case, or an empty string."""
@@ -89,24 +91,30 @@ class Repository:
         folded = path.name.casefold()
         return next((name for name in sorted(names) if name.casefold() == folded), "")
 
-    def _obstacle(self, path: str) -> str:
-        components = list(self._components(path))
-        for current in components:
-            if conflict := self.other_spelling(current):
-                return f"{conflict} differs only in case, which some file systems ignore"
-            if current.is_symlink():
-                return f"{self._relative(current)} is a symbolic link"
-            if current != components[-1] and current.is_file():
-                return f"{self._relative(current)} is a file, not a directory"
-        return f"{self._relative(components[-1])} is a directory" if components[-1].is_dir() else ""
+    def _folder_obstacle(self, folder: str) -> str:
+        """Return the first obstacle among the directories that `folder` descends into."""
+        if folder not in self._folder_obstacles:
+            self._folder_obstacles[folder] = self._find_folder_obstacle(folder)
+        return self._folder_obstacles[folder]
 
-    def _components(self, path: str) -> Iterator[Path]:
-        """Yield each directory that `path` descends into, then the file itself."""
-        current = self.root
-        for part in PurePosixPath(path).parts:
-            current = Path(os.path.normpath(current / part))
-            if part != "..":
-                yield current
+    def _find_folder_obstacle(self, folder: str) -> str:
+        parent, name = posixpath.split(folder)
+        if not name:
+            return ""
+        if (obstacle := self._folder_obstacle(parent)) or name in (".", ".."):
+            return obstacle
+        path = self.locate(folder)
+        if obstacle := self._name_obstacle(path):
+            return obstacle
+        return f"{self._relative(path)} is a file, not a directory" if path.is_file() else ""
+
+    def _file_obstacle(self, path: Path) -> str:
+        return self._name_obstacle(path) or (f"{self._relative(path)} is a directory" if path.is_dir() else "")
+
+    def _name_obstacle(self, path: Path) -> str:
+        if conflict := self.other_spelling(path):
+            return f"{conflict} differs only in case, which some file systems ignore"
+        return f"{self._relative(path)} is a symbolic link" if path.is_symlink() else ""
 
     def _listing(self, folder: Path) -> frozenset[str]:
         if folder not in self._listings:

@@ -7,12 +7,12 @@ from pathlib import PurePosixPath
 
 from inboxgen.names import snake_case
 from inboxgen.repository.core_folder import foreign_modules
+from inboxgen.repository.env_script import ENV, mentions_package
 from inboxgen.repository.fingerprint import same_code
 from inboxgen.repository.generated_revisions import generated_change
 from inboxgen.repository.generator import generator_hash
 from inboxgen.repository.handlers import Signature, find_mismatch, signatures
 from inboxgen.repository.lock import Entry, Lock
-from inboxgen.repository.metadata import ENV, missing_metadata
 from inboxgen.repository.tree import Presence, Repository, read_file
 from inboxgen.spec.paths import parent_package
 
@@ -89,8 +89,6 @@ def _may_lack_metadata(lock: Lock, repository: Repository) -> bool:
             # Only the full comparison knows whether a standalone package can do without its wrapper.
             is_standalone = "standalone=true" in lock.spec
             import_suffices = "app_metadata" in _settings(lock)
-            missing = missing_metadata(
-                repository, folder, module, import_suffices=import_suffices, needs_wrapper=is_standalone
-            )
-            return missing is not None
+            text = read_file(repository.locate(f"{folder}/{ENV}")).text or ""
+            return not mentions_package(text, module, import_suffices=import_suffices, needs_wrapper=is_standalone)
     return True

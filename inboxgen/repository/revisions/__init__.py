@@ -8,8 +8,8 @@ from pathlib import Path
 from types import MappingProxyType
 
 from inboxgen.model import Migrations
+from inboxgen.repository.env_script import ENV
 from inboxgen.repository.flask_alembic import extension_module
-from inboxgen.repository.metadata import ENV
 from inboxgen.repository.revisions.command import find_command
 from inboxgen.repository.revisions.databases import find_databases
 from inboxgen.repository.revisions.discovery import find_config, reject_unlisted_revisions

@@ -8,8 +8,8 @@ from dataclasses import replace
 from pathlib import Path
 
 from inboxgen.diagnostics import RepositoryError
+from inboxgen.repository.env_script import ENV
 from inboxgen.repository.flask_alembic import extension_module
-from inboxgen.repository.metadata import ENV
 from inboxgen.repository.project import project_folders, source_files
 from inboxgen.repository.revisions.config import INI, TEMPLATE, TOML, AlembicConfig, ConfigReader, config_error
 from inboxgen.repository.tree import read_file

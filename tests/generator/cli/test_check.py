@@ -14,7 +14,20 @@ from inboxgen.repository.generator import generator_hash
 from tests.generator.cli.conftest import Run
 from tests.support.fake_product import rewrite
 
-HEAVY = ("inboxgen.model", "sqlalchemy", "jinja2", "black", "sqlglot", "pydantic", "yaml", "alembic")
+# An up-to-date `check` runs before every commit, and imports take half of its time. It may load only click, the
+# standard library and these modules. Import anything else in the function that needs it.
+OWN_MODULES = {
+    "inboxgen": "cli diagnostics names pipeline repository spec",
+    "inboxgen.cli": "check group output recorded survey",
+    "inboxgen.diagnostics": "report",
+    "inboxgen.pipeline": "workspace",
+    "inboxgen.repository": (
+        "comments core_folder env_script fingerprint generated_revisions generator handlers lock syntax tree up_to_date"
+    ),
+    "inboxgen.spec": "paths",
+}
+# These are listed by exclusion, because the standard library's own imports vary with the version and the system.
+SLOW_STANDARD_MODULES = {"asyncio", "configparser", "decimal", "logging", "tomllib"}
 
 
 @pytest.fixture
@@ -128,11 +141,16 @@ def test_up_to_date_tree_is_checked_without_heavy_imports(project: Path, inboxge
     generator_hash.cache_clear()  # another process computes it again
     inboxgen("new", "orders.yaml", "--init-alembic")
     program = (
-        "import sys; from inboxgen.cli import run; code = run(['check']); "
-        f"print(code, [each for each in {HEAVY!r} if each in sys.modules])"
+        "import sys, click; before = set(sys.modules); "
+        "from inboxgen.cli import run; code = run(['check']); print(*set(sys.modules) - before); sys.exit(code)"
     )
     environment = os.environ | {"PYTHONPATH": str(Path(inboxgen_package.__file__).parent.parent)}
     answer = subprocess.run(
         [sys.executable, "-c", program], capture_output=True, text=True, check=True, env=environment
     )
-    assert answer.stdout.splitlines() == ["orders.yaml: up to date", "0 []"]
+    report, modules = answer.stdout.splitlines()
+    assert report == "orders.yaml: up to date"
+    libraries = {"click", "colorama", *sys.stdlib_module_names} - SLOW_STANDARD_MODULES
+    imported = {module for module in modules.split() if module.partition(".")[0] not in libraries}
+    expected = {f"{package}.{name}" for package, names in OWN_MODULES.items() for name in names.split()}
+    assert imported == {"inboxgen", *expected}
