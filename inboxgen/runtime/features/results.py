@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable
 from dataclasses import dataclass
+from decimal import Decimal
 from typing import Any, Generic, TypeVar
 
 from ..definition import InboxDefinition
@@ -10,6 +11,30 @@ from ..definition import InboxDefinition
 _R = TypeVar("_R")
 # The JSON is ASCII, so this fits the 65,535 bytes of a MySQL TEXT column.
 _MAX_JSON_LENGTH = 60_000
+
+
+def _dump_with_decimals(value: Any) -> str:
+    """Write each Decimal as a number with a capital E, which no float has."""
+    match value:
+        case Decimal() if value.is_finite():
+            return f"{value:E}"
+        case {**fields} if all(isinstance(name, str) for name in fields):
+            pairs = (
+                f"{json.dumps(name)}: {_dump_with_decimals(fields[name])}"
+                for name in fields
+            )
+            return "{" + ", ".join(pairs) + "}"
+        case [*items]:
+            return "[" + ", ".join(map(_dump_with_decimals, items)) + "]"
+        case _:
+            return json.dumps(value)
+
+
+def _parse_fraction(text: str) -> Decimal | float:
+    return Decimal(text) if "E" in text else float(text)
+
+
+_DECODER = json.JSONDecoder(parse_float=_parse_fraction)
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +56,11 @@ class Codec(Generic[_R]):
                 f"the handler must return {self.result.__name__}, got {result!r}. "
                 "Change the handler, or the consumer's `result` in the spec."
             )
-        text = json.dumps([self.version, self.encode(result)])
+        stored = [self.version, self.encode(result)]
+        try:
+            text = json.dumps(stored)
+        except TypeError:  # The decoder can read fractions in `json` fields as Decimal.
+            text = _dump_with_decimals(stored)
         if len(text) > _MAX_JSON_LENGTH:
             raise ValueError(
                 f"a result must have at most {_MAX_JSON_LENGTH} characters as JSON, "
@@ -44,7 +73,7 @@ class Codec(Generic[_R]):
         if text is None:
             return None
         try:
-            version, fields = json.loads(text)
+            version, fields = _DECODER.decode(text)
             if version == self.version:
                 return self.decode(fields)
             reason = f"the fields of {self.result.__name__} have changed"

@@ -142,6 +142,14 @@ def test_result(package, sessions, kind):
     assert without_nulls(stored) == fields_of(kind, SAMPLES[kind].stored)
 
 
+def test_a_result_keeps_the_class_and_digits_of_fractions_in_json(package, sessions):
+    decimals = map(Decimal, ["1.50", "-0.00", "7", "1E+400", "0." + 40 * "1"])
+    message = package.messages.Received(one_json={"é": [*decimals, 0.1, 1e-7, 1e22, 7]}, one_float=0.1)
+    consume(package, sessions, message)
+    again = consume(package, sessions, message)
+    assert (again.outcome.name, repr(again.result)) == ("DUPLICATE", repr(message))
+
+
 @pytest.mark.parametrize("kind", PUBLISHABLE)
 def test_outbox(package, sessions, kind):
     with sessions.begin() as session:
