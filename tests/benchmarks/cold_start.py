@@ -1,7 +1,5 @@
 """The run time of inboxgen's commands, each in a new process, relative to a comparable command.
 
-Aims, relative to `alembic revision --autogenerate`: 2.0 for a first run, and 1.2 after a spec change.
-
 Run: python -m tests.benchmarks.cold_start [runs]
 """
 

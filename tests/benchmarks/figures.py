@@ -1,12 +1,10 @@
-"""Summarizes ratios, prints them as Markdown, and keeps those that the plot shows."""
+"""Summarizes ratios, and prints them as Markdown."""
 
-import json
 from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 
 ROOT = Path(__file__).parents[2]
-SAVED = ROOT / "build" / "benchmarks"
 
 
 class Ratio(NamedTuple):
@@ -34,13 +32,3 @@ def print_header(*titles):
 
 def print_row(*cells):
     print("|", " | ".join(map(str, cells)), "|", flush=True)
-
-
-def save(name, ratio):
-    SAVED.mkdir(parents=True, exist_ok=True)
-    (SAVED / f"{name}.json").write_text(json.dumps(ratio))
-
-
-def load(name):
-    """Return the ratio that was last saved under this name, or raise FileNotFoundError."""
-    return Ratio(*json.loads((SAVED / f"{name}.json").read_text()))

@@ -1,22 +1,17 @@
-"""The throughput of the generated functions on PostgreSQL.
+"""The throughput of the full runtime on PostgreSQL with duplicates, failures, options and asyncpg.
 
 Run: python -m tests.benchmarks.handler
 """
 
 from argparse import ArgumentParser
 from pathlib import Path
-from statistics import median
 from tempfile import TemporaryDirectory
 
 from tests.benchmarks.calls import Setup
-from tests.benchmarks.figures import Ratio, print_header, print_row, save
-from tests.benchmarks.latency import DELAYED, LOOPBACK, routes_to
+from tests.benchmarks.figures import Ratio, print_header, print_row
+from tests.benchmarks.latency import routes_to
 from tests.benchmarks.library import Database, Variant, add_arguments, generate, measure, url_text
 from tests.support.servers import POSTGRESQL_DRIVER, postgresql_database
-
-NEW = "`consume_*`"
-AGAINST_HAND = "`consume_*`, against the hand-written claim"
-ASYNCPG = "asyncpg `consume_*` with the worker's engine"
 
 
 def comparisons(url, folders):
@@ -28,9 +23,6 @@ def comparisons(url, folders):
     plain = Variant(bare, "plain")
     plain_asyncpg = Variant(bare_asyncpg, "plain")
     return {
-        "Hand-written `ON CONFLICT DO NOTHING`": (Variant(bare, "by_hand"), plain),
-        NEW: (Variant(inbox, "new"), plain),
-        AGAINST_HAND: (Variant(inbox, "new"), Variant(bare, "by_hand")),
         "`consume_*`, 10% duplicates": (Variant(inbox, "some_duplicates"), plain),
         "`consume_*`, only duplicates": (Variant(inbox, "duplicates"), plain),
         "`consume_*` with `fast_path`": (Variant(inbox, "fast_path"), plain),
@@ -39,10 +31,8 @@ def comparisons(url, folders):
             Variant(bare._replace(has_listener=True), "plain"),
         ),
         "100 writes in one transaction, no inbox": (Variant(bare, "plain_batch"), plain),
-        "`batch: each`, 100 messages": (Variant(inbox, "each"), plain),
         "`batch: each`, one of 100 fails": (Variant(inbox, "each_with_failure"), plain),
-        "`batch: whole`, 100 messages with `executemany`": (Variant(inbox, "whole"), plain),
-        ASYNCPG: (Variant(inbox_asyncpg, "new"), plain_asyncpg),
+        "asyncpg `consume_*` with the worker's engine": (Variant(inbox_asyncpg, "new"), plain_asyncpg),
         "asyncpg, only duplicates": (Variant(inbox_asyncpg, "duplicates"), plain_asyncpg),
         "asyncpg, uncast `text()` here and in the baseline": (
             Variant(inbox_asyncpg._replace(has_typed_parameter=False), "new"),
@@ -57,22 +47,15 @@ def comparisons(url, folders):
 
 def compare_throughput(url, folders, database, options):
     ratios = {}
-    rates = {}
     with routes_to(url) as routes:
         for name, route in routes.items():
             rows = comparisons(url.set(**route), folders)
             costs = measure([variant for pair in rows.values() for variant in pair], [database], options)
             for title, (variant, baseline) in rows.items():
                 ratios[title, name] = Ratio.of(costs[baseline].seconds, costs[variant].seconds)
-            _, plain = rows[NEW]
-            rates[name] = 1 / median(costs[plain].seconds)
     print_header("Throughput relative to no inbox", *routes)
-    print_row("No inbox, messages/s", *(f"{rate:,.0f}" for rate in rates.values()))
     for title in rows:
         print_row(title, *(ratios[title, name] for name in routes))
-    save("psycopg", ratios[NEW, DELAYED])
-    save("hand-written", ratios[AGAINST_HAND, LOOPBACK])
-    save("asyncpg", ratios[ASYNCPG, DELAYED])
 
 
 def main():

@@ -11,7 +11,7 @@ from random import Random
 from statistics import median
 
 from tests.benchmarks.consumer_process import BATCH, PLAIN, SINGLE, running
-from tests.benchmarks.figures import Ratio, print_header, print_row, save
+from tests.benchmarks.figures import Ratio, print_header, print_row
 from tests.benchmarks.latency import DELAYED, LOOPBACK, routes_to
 from tests.benchmarks.sources import SOURCES
 from tests.support.servers import postgresql_server
@@ -48,9 +48,6 @@ def report(source_class, route_name, measurements):
         batch,
         ", ".join(f"{1000 * seconds:.2f}" for seconds in cpu_seconds),
     )
-    if route_name == DELAYED:
-        save(source_class.kind, single)
-        save(f"{source_class.kind}-batch", batch)
 
 
 def main():
