@@ -149,6 +149,15 @@ def test_an_event_that_is_too_large_to_store_keeps_being_retried(start, monkeypa
     assert (server.post_batch("a"), server.effects, server.rows) == (204, Counter("a"), [])
 
 
+def test_a_resend_of_a_permanent_failure_that_is_too_large_to_store_is_counted(start, monkeypatch):
+    server = start(SPECS["each"])
+    monkeypatch.setattr(server.package.core("letters.writing"), "_MAX_STATEMENT_SIZE", 0)
+    server.errors["a"] = server.package.runtime.PermanentFailure()
+    assert [server.post_batch("a") for _ in range(2)] == [503, 503]
+    assert server.calls == ["a", "a"]
+    assert [(row.reason, row.attempts) for row in server.rows] == [("too large", 2)]
+
+
 TENANTS_EVENT = [{"id": "a", "tenant": "acme"}]
 
 

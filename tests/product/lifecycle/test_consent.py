@@ -1,6 +1,7 @@
 """Sequences of steps after which a replay needs consent, and runs once it has it."""
 
 from collections import Counter
+from datetime import timedelta
 
 import pytest
 
@@ -39,6 +40,14 @@ def test_an_old_record_needs_yes_whatever_its_error(machine):
     assert "--yes" in machine.replay_all()[0]
 
 
+@on_sqlite
+def test_an_old_dead_letter_needs_yes_even_with_a_timestamp_in_the_future(machine):
+    machine.age = -timedelta(days=30)  # A Kafka producer can set any timestamp.
+    machine.deliver(ENTRY, Behavior.FAIL_PERMANENTLY)
+    machine.purge(days=8)
+    assert "--yes" in machine.replay_all()[0]
+
+
 @pytest.mark.parametrize("first", [Behavior.SUCCEED, Behavior.FAIL_PERMANENTLY], ids=["older marker", "older letter"])
 def test_a_marker_under_the_former_key_survives_a_purge_and_stops_replay_all(machine, first):
     machine.deliver(ENTRY, first)
@@ -53,6 +62,18 @@ def test_a_marker_under_the_former_key_survives_a_purge_and_stops_replay_all(mac
     assert machine.replay_all("--yes", "--ignore-former-key") == ["handled"]
     machine.purge(days=8)
     assert not machine.system.read_finished()
+
+
+@on_sqlite
+def test_former_markers_survive_a_purge_that_needs_several_queries(machine, monkeypatch):
+    for _ in range(2):
+        machine.deliver(ENTRY)
+        machine.deliver(OTHER_ENTRY)
+        machine.deploy()
+    former_keys = import_module(machine.system.release, "_core.commands.status.former_keys")
+    monkeypatch.setattr(former_keys, "ROWS_PER_QUERY", 1)
+    machine.purge(days=8)
+    assert ["former key" in result for result in machine.replay_all("--yes")] == [True, True]
 
 
 @on_sqlite

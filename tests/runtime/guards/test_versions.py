@@ -9,6 +9,7 @@ from uuid import uuid4
 
 import pytest
 from sqlalchemy import text
+from sqlalchemy.exc import OperationalError
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.async_delivery import AsyncDeliverer
@@ -75,6 +76,19 @@ def test_topics_are_stored_apart_from_their_offsets(counter: Counter) -> None:
             module.VERSIONS.record(connection, rules.new_version(name, entity, offset))
         assert versions.highest("a_b", connection).version == 9
         assert replace(versions, entity_has_topic=True).highest("a_b", connection).version == 5
+
+
+def test_two_workers_cannot_each_add_the_first_topic(counter_on: OPENED) -> None:
+    from inboxgen.runtime.features.ignore_older.topics import KnownTopic, OffsetVersions, digest
+
+    counter, name = versioned(counter_on("postgresql")), uuid4().hex
+    versions = OffsetVersions(table=counter.package.versions.VERSIONS, stored_name=name, rows_name=name, generation=1)
+    topic = KnownTopic(1, digest("orders"), "first", is_inherited=False)
+    with counter.engine.connect() as first, counter.engine.connect() as second:
+        assert versions.add(topic, set(), first)
+        second.execute(text("SET LOCAL lock_timeout = '50ms'"))
+        with pytest.raises(OperationalError, match="lock timeout"):
+            versions.add(topic._replace(id="second"), set(), second)
 
 
 def test_redelivered_outdated_message_is_a_duplicate(counter: Counter) -> None:

@@ -102,9 +102,9 @@ class Table:
         return publisher
 
     @contextmanager
-    def running(self, publisher, **options):
+    def running(self, publisher, stop=None, **options):
         """Run a relay in a thread, and provide its health."""
-        stop = Event()
+        stop = stop or Event()
         health = module("_core.worker.health").Health("relay", TIMEOUT, self.outbox.inbox.log)
         thread = Thread(target=self.relay(publisher, stop=stop, **options).run, args=(self.engine, health), daemon=True)
         thread.start()

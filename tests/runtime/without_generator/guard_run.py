@@ -29,6 +29,7 @@ IGNORED_TESTS = (
     "test_without_the_comparison_an_effect_has_no_marker",
     # These import the generator's own runtime.
     "test_topics_are_stored_apart_from_their_offsets",
+    "test_two_workers_cannot_each_add_the_first_topic",
     "test_a_context_manager_does_not_hide_a_missing_table_from_the_generated_tests",
 )
 
