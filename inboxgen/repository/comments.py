@@ -6,6 +6,7 @@ import io
 import tokenize
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from itertools import takewhile
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,7 +25,10 @@ class Comment:
 
 def find_comments(source: str) -> list[Comment]:
     """Return the comments of valid Python source, in order."""
-    tokens = tokenize.generate_tokens(io.StringIO(source).readline)
+    # Tokenizing is slow, and often the only comment is the header.
+    last_line = source.rpartition("#")[0].count("\n") + 1
+    all_tokens = tokenize.generate_tokens(io.StringIO(source).readline)
+    tokens = takewhile(lambda token: token.start[0] <= last_line, all_tokens)
     return [Comment(*token.start, token.string) for token in tokens if token.type == tokenize.COMMENT]
 
 

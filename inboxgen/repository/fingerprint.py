@@ -30,13 +30,18 @@ class Comments(Enum):
     UNKNOWN = auto()
 
 
-@lru_cache(maxsize=1024)  # A run needs each fingerprint for the plan, the pending entry and the final entry.
 def fingerprint(path: str, text: str) -> str:
     """Return the fingerprint of a file. `text` must have LF line endings."""
+    return _fingerprint(_extension(path), text)
+
+
+# A run needs each fingerprint for the plan, the pending entry and the final entry, and inboxes share most of `_core/`.
+@lru_cache(maxsize=4096)
+def _fingerprint(extension: str, text: str) -> str:
     parts = [sha256(text)]
-    if code := _normalized_code(path, text):
+    if code := _normalized_code(extension, text):
         parts.append(_short_hash(code))
-        if path.endswith(".py"):
+        if extension == ".py":
             parts.append(_short_hash(normalized_comments(text)))
     return "/".join(parts)
 
@@ -54,7 +59,7 @@ def same_code(known: str, path: str, text: str) -> bool:
     text_hash, code_hash, _ = _split(known)
     if sha256(text) == text_hash:
         return True
-    return bool(code_hash) and _short_hash(_normalized_code(path, text)) == code_hash
+    return bool(code_hash) and _short_hash(_normalized_code(_extension(path), text)) == code_hash
 
 
 def compare_comments(known: str, path: str, text: str, replacement: str) -> Comments:
@@ -88,6 +93,11 @@ def _short_hash(text: str) -> str:
     return sha256(text)[:16]
 
 
+def _extension(path: str) -> str:
+    _, dot, suffix = path.rpartition(".")
+    return dot + suffix
+
+
 def _split(known: str) -> tuple[str, str, str]:
     text_hash, _, rest = known.partition("/")
     code_hash, _, comment_hash = rest.partition("/")
@@ -95,11 +105,11 @@ def _split(known: str) -> tuple[str, str, str]:
 
 
 @lru_cache(maxsize=1024)  # A file is compared with both its recorded and its new fingerprint.
-def _normalized_code(path: str, text: str) -> str:
+def _normalized_code(extension: str, text: str) -> str:
     """Return the code without its formatting, or an empty string if it is neither SQL nor valid Python."""
-    if path.endswith(".sql"):
+    if extension == ".sql":
         return "\n".join(line.rstrip() for line in text.strip().splitlines())
-    if not path.endswith(".py"):
+    if extension != ".py":
         return ""
     try:
         module = parse_module(text)
