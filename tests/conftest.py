@@ -16,7 +16,9 @@ from sqlalchemy import URL
 
 from tests.support.bytecode import cache_bytecode
 from tests.support.folder_times import report_folder_times
+from tests.support.generated import python_path
 from tests.support.golden import Golden, add_option, configure_golden, from_config
+from tests.support.long_tests import with_long_tests_early
 from tests.support.matrix import MARKER, redundant_cases
 from tests.support.servers import (
     MARIADB_DRIVER,
@@ -100,6 +102,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Func
     items[:] = [item for item in items if item not in deselected]
 
 
+@pytest.hookimpl(wrapper=True, specname="pytest_collection_modifyitems")
+def pytest_order_selected_items(config: pytest.Config, items: list[pytest.Function]) -> Generator[None]:
+    yield
+    if hasattr(config, "workerinput"):
+        items[:] = with_long_tests_early(items, config.workerinput["workercount"])
+
+
 def pytest_collection_finish() -> None:
     # The modules and tests collected so far live until the end. Scanning them slows every garbage collection.
     gc.freeze()
@@ -107,6 +116,17 @@ def pytest_collection_finish() -> None:
     sys.dont_write_bytecode = True
     os.environ["PYTHONDONTWRITEBYTECODE"] = "1"
     cache_bytecode(shared_root() / ".bytecode")
+    os.environ["PYTHONPATH"] = python_path(Path(__file__).parent / "support/startup")
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> Generator[None, object, object]:
+    result = yield
+    if nextitem is None or nextitem.path != item.path:
+        # Generated packages stay imported. With hundreds of them, each full collection would take seconds.
+        gc.collect()
+        gc.freeze()
+    return result
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: pytest.Config) -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import hashlib
 import marshal
 import os
+import sys
 from contextlib import suppress
 from importlib.machinery import SourceFileLoader
 from pathlib import Path
@@ -21,7 +22,7 @@ def cache_bytecode(folder: Path) -> None:
     compile_source = SourceFileLoader.source_to_code
 
     def load_or_compile(loader: SourceFileLoader, source: bytes, path: str, *arguments, **options) -> CodeType:
-        entry = folder / hashlib.sha256(source).hexdigest()
+        entry = folder / f"{hashlib.sha256(source).hexdigest()}-{sys.implementation.cache_tag}-{sys.flags.optimize}"
         # Windows denies access to an entry while another process replaces it, and the reverse.
         with suppress(FileNotFoundError, PermissionError):
             return _with_filename(marshal.loads(entry.read_bytes()), os.fspath(path))

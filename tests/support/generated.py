@@ -88,8 +88,11 @@ def _rendered(spec: str, legacy: tuple[str, ...] = ()) -> tuple[tuple[str, str],
 @cache
 def packages_folder() -> Path:
     """Return the directory of the packages and the installed runtime, which is on the import path."""
-    folder = Path(tempfile.mkdtemp(prefix="inboxgen-generated-"))
-    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    parent = tempfile.mkdtemp(prefix="inboxgen-generated-")
+    atexit.register(shutil.rmtree, parent, ignore_errors=True)
+    # Hypothesis searches every imported module for constants, except in a folder with this name.
+    folder = Path(parent, "test")
+    folder.mkdir()
     install_runtime(folder)
     sys.path.append(str(folder))
     return folder
@@ -97,8 +100,12 @@ def packages_folder() -> Path:
 
 def environment(*first: Path) -> dict[str, str]:
     """Return the environment for a subprocess that imports generated packages, with `first` first on its path."""
-    places = [*first, ROOT, packages_folder()]
-    return {**os.environ, "PYTHONPATH": os.pathsep.join(map(str, places))}
+    return {**os.environ, "PYTHONPATH": python_path(*first, ROOT, packages_folder())}
+
+
+def python_path(*first: Path | str) -> str:
+    """Return this process's `PYTHONPATH` with `first` in front."""
+    return os.pathsep.join(str(place) for place in (*first, os.environ.get("PYTHONPATH")) if place)
 
 
 def is_standalone(package: ModuleType) -> bool:

@@ -25,7 +25,7 @@ from sqlalchemy import URL, Engine, create_engine, make_url, text
 from sqlalchemy.exc import OperationalError, SQLAlchemyError
 from sqlalchemy.pool import NullPool
 
-import tests.support.certificates  # noqa: F401
+import tests.support.mysql_tls  # noqa: F401
 
 POSTGRESQL_DRIVER = "postgresql+psycopg"
 MARIADB_DRIVER = "mariadb+pymysql"
@@ -213,8 +213,6 @@ def autocommit_engine(url: URL) -> Engine:
     """Return a shared engine for setup and inspection. It keeps its compiled statements, but no connections."""
     driver = url.get_driver_name()
     arguments = {_TIMEOUT.get(driver, "connect_timeout"): CONNECT_SECONDS}
-    if driver == "pymysql" and not url.password:
-        arguments["ssl_disabled"] = True  # the handshake costs more than most statements
     return create_engine(url, poolclass=NullPool, isolation_level="AUTOCOMMIT", connect_args=arguments)
 
 

@@ -16,9 +16,6 @@ import traceback
 from contextlib import suppress
 from importlib import import_module, invalidate_caches
 
-from tests.support.bytecode import cache_bytecode
-from tests.support.shared_folders import ROOT_VARIABLE, shared_root
-
 IS_MEASURED = "COVERAGE_PROCESS_CONFIG" in os.environ
 # Ends a measured worker at once. Unlike SIGKILL, this lets coverage.py save its data.
 EXIT_SIGNAL = signal.SIGVTALRM
@@ -87,8 +84,6 @@ def _kill_group(process_id):
 
 
 def serve():
-    if ROOT_VARIABLE in os.environ:  # outside pytest, a worker's exit would remove the folder
-        cache_bytecode(shared_root() / ".bytecode")
     try:
         for line in sys.stdin:
             request = json.loads(line)

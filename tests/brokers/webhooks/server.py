@@ -1,6 +1,7 @@
 """Serves a generated package's webhooks: FastAPI on uvicorn, or Flask on gunicorn."""
 
 import argparse
+import gc
 import logging
 import os
 import resource
@@ -57,6 +58,7 @@ class Gunicorn(BaseApplication):
 
 def cap_memory(headroom):
     """Let this process allocate only `headroom` more bytes."""
+    gc.set_threshold(700)  # as in production; the tests' higher threshold would let garbage pile up
     data_pages = int(Path("/proc/self/statm").read_text().split()[5])
     cap = data_pages * resource.getpagesize() + headroom
     resource.setrlimit(resource.RLIMIT_DATA, (cap, cap))

@@ -78,6 +78,9 @@ def _sqlalchemy(url: URL, runner: asyncio.Runner | None) -> Connection:
     options: dict[str, Any] = {"isolation_level": "AUTOCOMMIT", "poolclass": NullPool}
     if url.drivername.startswith("sqlite"):
         options["connect_args"] = {"timeout": 0}
+    if url.get_driver_name() == "pymysql":
+        # Most tests turn TLS off, but a broken TLS connection must be classified too.
+        options["connect_args"] = {"ssl_disabled": False}
     if runner is None:
         connection = create_engine(url, **options).connect()
 

@@ -3,14 +3,12 @@
 import gc
 from importlib import import_module
 
-from tests.support.bytecode import cache_bytecode
-from tests.support.shared_folders import shared_root
-
 MODULES = (
     "alembic.autogenerate",
     "alembic.config",
     "concurrent.futures.thread",
     "encodings.idna",
+    "flask.testing",
     "logging.config",
     "multiprocessing.popen_forkserver",
     "pkgutil",
@@ -24,14 +22,13 @@ MODULES = (
     "sqlalchemy.ext.asyncio",
     "sqlalchemy.orm",
     "sqlite3",
-    "tests.support.certificates",
+    "tests.support.mysql_tls",
     "tests.databases.migrations.processes",
     "tests.databases.migrations.writer",
 )
 
 for module in MODULES:
     import_module(module)
-cache_bytecode(shared_root() / ".bytecode")
 
 # Otherwise a garbage collection in a child visits, and therefore copies, every page of the parent.
 gc.freeze()

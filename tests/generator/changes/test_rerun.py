@@ -73,7 +73,8 @@ def test_revision_can_be_rerun_after_a_failure_at_each_statement(
     repository = Repository(root)
     repository.begin(case)
     prepare(case, url)
-    engine = create_engine(url, poolclass=NullPool)
+    # Each run needs a new session. Inspection does not, and a new one would reload the server's catalog every time.
+    engine, observer = create_engine(url, poolclass=NullPool), create_engine(url)
     old = repository.inbox()
     with engine.begin() as connection:
         for statement in create_statements(old, kind) if kind in old.dialects else ():  # type: ignore[arg-type]
@@ -86,16 +87,16 @@ def test_revision_can_be_rerun_after_a_failure_at_each_statement(
         repository.new(case.specs[1], *arguments)
         (path,) = set(root.glob("migrations/versions/*.py")) - known
         known.add(path)
-        fail_everywhere(revision(path), kind, engine)
-    engine.dispose()
+        fail_everywhere(revision(path), kind, engine, observer)
+    observer.dispose()
 
 
-def fail_everywhere(module: ModuleType, kind: str, engine: Engine) -> None:
-    before = shape(engine)
+def fail_everywhere(module: ModuleType, kind: str, engine: Engine, observer: Engine) -> None:
+    before = shape(observer)
     counts = {"upgrade": run(module, "upgrade", engine)}
-    after = shape(engine)
+    after = shape(observer)
     counts["downgrade"] = run(module, "downgrade", engine)
-    assert shape(engine) == before
+    assert shape(observer) == before
     # On SQLite, a revision is one transaction.
     failures = [range(count + 1) if kind != "sqlite" else [count] for count in counts.values()]
     # Each round trip fails once in each direction, as long as that direction has statements left.
@@ -105,6 +106,6 @@ def fail_everywhere(module: ModuleType, kind: str, engine: Engine) -> None:
                 with pytest.raises(DBAPIError, match="no_such_table"):
                     run(module, direction, engine, fails_at=number)
             run(module, direction, engine)
-            assert shape(engine) == wanted, (direction, number)
+            assert shape(observer) == wanted, (direction, number)
         rebuild_tables(engine)
     run(module, "upgrade", engine)

@@ -15,6 +15,7 @@ from sqlalchemy import URL
 from inboxgen.model import Inbox
 from tests.conftest import ENGINES
 from tests.databases.alembic.projects import alembic
+from tests.support.generated import python_path
 from tests.support.library import runtime_folder
 from tests.support.matrix import FULL_MATRIX
 from tests.support.trees import inbox, tree
@@ -68,7 +69,7 @@ def run_concurrency_test(
     # PyMySQL loads the system's certificates for every connection, even though it does not verify the server.
     environment["SSL_CERT_FILE"] = os.devnull
     if inbox.installed_runtime:
-        environment["PYTHONPATH"] = str(runtime_folder())
+        environment["PYTHONPATH"] = python_path(runtime_folder())
     if url is not None:
         environment[variable] = url.render_as_string(hide_password=False)
         only = f"{variable} and {only}" if only else variable

@@ -16,6 +16,7 @@ from tests.product.interleavings.explorer.access import Access, Mode
 from tests.product.interleavings.explorer.run import Race, Violation
 from tests.product.interleavings.tables import empty_tables
 from tests.support.generated import Change, generated
+from tests.support.matrix import FULL_MATRIX
 
 SPEC = """
 inbox: shop
@@ -115,16 +116,16 @@ class Service:
             assert not connection.execute(self.table.select()).all(), "a row was left behind"
 
 
-def two_relays_and_two_writers(changes=(), rejects=(), **options):
+def relays_and_two_writers(changes=(), rejects=(), relays=2, **options):
     def scenario(database):
         service = Service(database, changes, rejects, options)
         service.write(database.engine, 0)
         actors = {
             "writer 1": lambda actor: service.write(actor.engine, 1),
             "writer 2": lambda actor: service.write(actor.engine, 2),
-            "relay 1": lambda actor: service.relay(actor.engine, actor.pause),
-            "relay 2": lambda actor: service.relay(actor.engine, actor.pause),
         }
+        for number in range(1, relays + 1):
+            actors[f"relay {number}"] = lambda actor: service.relay(actor.engine, actor.pause)
         return Race(actors, service.check)
 
     return scenario
@@ -158,9 +159,9 @@ def a_late_commit(changes=()):
 
 SCENARIOS = {
     "a late commit": a_late_commit(),
-    "claims hold": two_relays_and_two_writers(claim_seconds=600, batch_size=1),
-    "claims expire": two_relays_and_two_writers(claim_seconds=0),
-    "a rejection": two_relays_and_two_writers(claim_seconds=0, rejects=[0]),
+    "claims hold": relays_and_two_writers(claim_seconds=600, batch_size=1),
+    "claims expire": relays_and_two_writers(claim_seconds=0),
+    "a rejection": relays_and_two_writers(claim_seconds=0, rejects=[0]),
 }
 
 
@@ -176,12 +177,13 @@ def test_relays(sample, name):
 
 
 @pytest.mark.parametrize(
-    ("changes", "violation"),
-    [(CURSOR, "a message was lost"), (SKIP_LOCKED, "out of order")],
+    ("changes", "relays", "violation"),
+    # One relay is enough to pass a row with a cursor. A second one only multiplies the schedules before that one.
+    [(CURSOR, 2 if FULL_MATRIX else 1, "a message was lost"), (SKIP_LOCKED, 2, "out of order")],
     ids=["cursor", "skip locked"],
 )
-def test_finds_a_planted_fault(open_database, changes, violation):
-    scenario = two_relays_and_two_writers(changes, claim_seconds=600, batch_size=1)
+def test_finds_a_planted_fault(open_database, changes, relays, violation):
+    scenario = relays_and_two_writers(changes, relays=relays, claim_seconds=600, batch_size=1)
     with pytest.raises(Violation, match=violation):
         search.explore(open_database(*LEVELS[0], actors=4), scenario, search.Bound(preemptions=1, faults=0))
 

@@ -20,7 +20,7 @@ from random import Random
 from sqlalchemy import create_engine, make_url
 from sqlalchemy.orm import Session
 
-import tests.support.certificates  # noqa: F401
+import tests.support.mysql_tls  # noqa: F401
 from tests.runtime.batches.shop import Shop, apply
 
 

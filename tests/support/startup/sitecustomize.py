@@ -1,0 +1,15 @@
+"""Speed up the Python processes that tests start. `tests/conftest.py` puts this folder on their `PYTHONPATH`."""
+
+import gc
+import os
+from importlib.util import module_from_spec, spec_from_file_location
+from pathlib import Path
+
+gc.set_threshold(20_000)  # as in tests/conftest.py
+
+if root := os.environ.get("INBOXGEN_TEST_SHARED_ROOT"):
+    # Loaded by path, because in a generated repository `tests` is the user's package.
+    spec = spec_from_file_location("bytecode", Path(__file__).parents[1] / "bytecode.py")
+    bytecode = module_from_spec(spec)
+    spec.loader.exec_module(bytecode)
+    bytecode.cache_bytecode(Path(root, ".bytecode"))
