@@ -179,8 +179,8 @@ def test_an_upgrade_keeps_its_topic_and_dead_letters(service, source, replay):
 
 def test_an_upgrade_detects_that_records_are_already_being_skipped(service):
     as_earlier_release(service)
-    service.query("UPDATE orders_versions SET version = 50 RETURNING 1")
-    assert "ends before the stored version 50" in rejection(service)
+    service.query("UPDATE orders_versions SET version = 3 RETURNING 1")  # the next record's offset
+    assert "ends before the stored version 3," in rejection(service)
 
 
 def test_an_upgrade_keeps_a_consumer_of_two_topics_running(deploy, source, other_topic):

@@ -77,6 +77,16 @@ def test_former_markers_survive_a_purge_that_needs_several_queries(machine, monk
 
 
 @on_sqlite
+@pytest.mark.parametrize("ending", [Behavior.FAIL_AFTER_EFFECT, Behavior.CRASH_AFTER_EFFECT])
+def test_an_unfinished_claim_under_the_former_key_stops_replay_all(machine, ending):
+    machine.deliver(MAIL, ending)
+    machine.deploy()
+    machine.deliver(MAIL)
+    machine.deploy()
+    assert "former key" in machine.replay_all()[-1]
+
+
+@on_sqlite
 def test_naming_the_id_overrides_the_former_key_with_a_warning(machine, capsys):
     machine.deliver(ENTRY)
     machine.deploy()

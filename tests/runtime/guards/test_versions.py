@@ -91,6 +91,22 @@ def test_two_workers_cannot_each_add_the_first_topic(counter_on: OPENED) -> None
             versions.add(topic._replace(id="second"), set(), second)
 
 
+def test_the_epoch_identifies_the_topic_of_a_dead_letter_without_a_topic_id(counter_on: OPENED) -> None:
+    from inboxgen.runtime.decoding.delivery import Delivery
+    from inboxgen.runtime.decoding.envelope import Envelope
+    from inboxgen.runtime.features.ignore_older.topics import KnownTopic, OffsetVersions, digest
+
+    counter, name = versioned(counter_on("sqlite")), uuid4().hex
+    table = counter.package.versions.VERSIONS
+    versions = OffsetVersions(table=table, stored_name=name, rows_name=name, generation=2, epoch="new")
+    former = Delivery.of(Envelope(b"", properties={"topic": "orders", "epoch": "old"}), {})
+    current = Delivery.of(Envelope(b"", properties={"topic": "orders", "epoch": "new"}), {})
+    with counter.engine.begin() as connection:
+        assert versions.add(KnownTopic(2, digest("orders"), "id", is_inherited=True), set(), connection)
+        assert "former topic" in str(versions.replay_problem(former, connection))
+        assert versions.replay_problem(current, connection) is None
+
+
 def test_redelivered_outdated_message_is_a_duplicate(counter: Counter) -> None:
     counter, entity = versioned(counter), uuid4().hex
     assert deliver(Counter(counter.package, counter.engine), entity, 2) == PROCESSED

@@ -53,6 +53,22 @@ def test_the_marker_stays_until_its_dead_letter_is_resolved(engine, tmp_path):
     assert purge_after(sa.delete(letters)) == []
 
 
+@pytest.mark.parametrize("engine", ["sqlite"], indirect=True)
+def test_a_marker_from_between_two_key_changes_stays(engine, tmp_path):
+    package = generated(EXTENDED_KEY_SPEC)
+    history = History(backfills=(("label", "none"), ("tenant", "unknown")))
+    scripts = purge_scripts(replace(extended_inbox(tmp_path), history=history))
+    key = package.MessageKey(**FORMER_KEY | {"tenant": "acme"})
+    package.record_failure(sessionmaker(engine), "credit", key, b"{}", {}, package.PermanentFailure())
+    expired = datetime.now(UTC) - timedelta(days=100)
+    marker = {"consumer": "credit", "received_at": expired, "processed_at": expired, **FORMER_KEY}
+    with engine.begin() as connection:
+        connection.execute(sa.insert(package.Marker).values([marker, marker | {"tenant": "globex"}]))
+    execute(engine, next(file.text for file in scripts if engine.name in file.path))
+    with engine.connect() as connection:
+        assert connection.scalars(sa.select(package.Marker.tenant)).all() == ["unknown"]
+
+
 def test_a_script_from_before_the_key_change_is_outdated(tmp_path):
     inbox = extended_inbox(tmp_path)
     assert rules_stamp(inbox) != rules_stamp(replace(inbox, history=History()))

@@ -30,6 +30,7 @@ IGNORED_TESTS = (
     # These import the generator's own runtime.
     "test_topics_are_stored_apart_from_their_offsets",
     "test_two_workers_cannot_each_add_the_first_topic",
+    "test_the_epoch_identifies_the_topic_of_a_dead_letter_without_a_topic_id",
     "test_a_context_manager_does_not_hide_a_missing_table_from_the_generated_tests",
 )
 
