@@ -66,7 +66,7 @@ def run(arguments: list[str]) -> int:
     except (BrokenPipeError, SystemExit):  # click converts a broken pipe to SystemExit.
         return _end_after_broken_pipe()
     except OSError as error:  # For example a missing directory, denied permission or a full disk.
-        if os.name == "nt" and error.errno == errno.EINVAL and not error.filename:
+        if _is_closed_windows_pipe(error):
             return _end_after_broken_pipe()  # click writes --help and --version without `print_result`.
         where = f"{error.filename}: " if error.filename else ""
         print_message(f"inboxgen: {where}{error.strerror or error}\n")
@@ -74,6 +74,12 @@ def run(arguments: list[str]) -> int:
     except Exception as error:
         print_message(_report_internal_error(error))
         return Exit.BUG
+
+
+def _is_closed_windows_pipe(error: OSError) -> bool:
+    # Most Windows errors become EINVAL, such as a program that cannot start. Unlike a write, those have a `winerror`.
+    is_from_write = not error.filename and not getattr(error, "winerror", None)
+    return os.name == "nt" and error.errno == errno.EINVAL and is_from_write
 
 
 def _end_after_broken_pipe() -> int:

@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+import errno
 import os
 import shutil
 import subprocess
@@ -94,6 +95,15 @@ def test_a_broken_pipe_prints_no_error(arguments: list[str]) -> None:
     process = subprocess.run([*COMMAND, *arguments], stdout=writer, stderr=subprocess.PIPE, text=True, check=False)
     os.close(writer)
     assert (process.returncode, process.stderr) == (Exit.BROKEN_PIPE, "")
+
+
+def test_a_windows_error_is_not_taken_for_a_broken_pipe(project, inboxgen, monkeypatch):
+    def fail(path, codes):
+        raise OSError(errno.EINVAL, "This program is blocked by group policy", None, 1260)
+
+    monkeypatch.setattr("inboxgen.pipeline.planning.load_tolerating", fail)
+    answer = inboxgen("new", "orders.yaml")
+    assert (answer.code, answer.err) == (Exit.REJECTED, "inboxgen: This program is blocked by group policy\n")
 
 
 def test_completion_offers_subcommands_and_options() -> None:
