@@ -65,11 +65,15 @@ def _watch_of(connection: Connection) -> _Watch | None:
     return _watches.get(transaction) if transaction else None
 
 
-def _before_statement(conn: Connection, statement: str, **_: object) -> None:
+def _before_statement(
+    conn: Connection, statement: str, context: Any, **_: object
+) -> None:
     if watch := _watch_of(conn):
         if watch.has_failed and not is_savepoint_rollback(statement):
             raise AtomicityError(CAUGHT_ERROR)
-        watch.has_failed = True
+        # A standalone inbox's claim fails for a duplicate, and guards its other errors.
+        is_claim = context and context.execution_options.get("is_inbox_claim")
+        watch.has_failed = not is_claim
 
 
 def _after_statement(

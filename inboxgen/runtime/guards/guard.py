@@ -148,8 +148,8 @@ class GuardedDatabase(Database):
     The methods are in the order in which a delivery calls them.
     """
 
-    # The execution option with which SQLAlchemy marks a statement that may fail.
-    may_fail_option: ClassVar[str | None] = None
+    # The execution options that mark a statement whose failure is expected.
+    may_fail_options: ClassVar[tuple[str, ...]] = ()
     # Whether check_table() does anything. Calling it can start a greenlet.
     checks_table: ClassVar[bool] = False
     # Whether to roll back by closing the connection, which saves a second ROLLBACK.

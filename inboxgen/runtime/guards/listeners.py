@@ -58,8 +58,8 @@ def _before_statement(
     sql_to_send = database.before_statement(guard, sql, parameters, context)
     if guard.has_begun and not _may_execute(guard, connection, sql):
         guard.reject(TRANSACTION_ENDED)
-    may_fail = database.may_fail_option
-    if not (may_fail and context.execution_options.get(may_fail)):
+    may_fail = database.may_fail_options
+    if not (may_fail and any(map(context.execution_options.get, may_fail))):
         guard.unfinished += 1
     return sql_to_send, parameters
 
@@ -89,8 +89,8 @@ def _after_statement(
         return
     database = guard.database
     database.after_statement(guard, cursor, context)
-    may_fail = database.may_fail_option
-    if not (may_fail and context.execution_options.get(may_fail)):
+    may_fail = database.may_fail_options
+    if not (may_fail and any(map(context.execution_options.get, may_fail))):
         guard.unfinished -= 1
     if not guard.has_begun and not guard.driver.has_left_transaction(connection):
         guard.has_begun = True

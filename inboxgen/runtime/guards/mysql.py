@@ -16,7 +16,8 @@ from .guard import GUARD_KEY, SAVEPOINT, Guard, GuardedDatabase
 class GuardedMySQL(MySQL, GuardedDatabase):
     """MySQL, with the checks of a managed transaction."""
 
-    may_fail_option = "skip_user_error_events"  # as when SQLAlchemy tests for a table
+    # SQLAlchemy's test for a table, and the claim of a standalone inbox.
+    may_fail_options = ("skip_user_error_events", "is_inbox_claim")
     checks_table = True
     rolls_back_by_closing = True
 
