@@ -22,6 +22,7 @@ _MANAGED_GUARDS = (
     "a marker table without transactions",
 )
 _SHARED_GUARDS = (
+    "a service's commit after `remove()`, or in a nested Flask context",
     "a statement that changes the connection's schema or role",
     "acknowledging a duplicate whose marker has not reached a synchronous standby",
 )

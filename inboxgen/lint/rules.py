@@ -84,7 +84,6 @@ _ADVICE = {
 # These replace the fixes that name something that a standalone package lacks.
 _STANDALONE_FIXES = {
     "L101": "write through the session that holds the marker",
-    "L102": "call `flush()` instead of committing, and raise an exception instead of rolling back",
     "L105": "do it after the commit, for new messages only, if a crash may lose it; "
     "otherwise use `outbox`, which needs `runtime: copy`",
 }

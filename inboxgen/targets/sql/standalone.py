@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from inboxgen.dialects.drivers import TransactionCheck, drivers_checked_by, drivers_for
 from inboxgen.model import Dialect, Inbox
+from inboxgen.runtime.databases.mssql import TRANCOUNT
 from inboxgen.targets.sql.compiler import readable_sql
 from inboxgen.targets.sql.runtime_objects import build_inbox
 
@@ -30,7 +31,8 @@ def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     insert = sa.insert(table).returning(table.c[names.id]) if dialect is Dialect.MSSQL else database.insert(table, key)
     insert = insert.values({names.received_at: database.now(), names.processed_at: database.now()}).inline()
     claim = readable_sql(insert, dialect, fields, inbox.dedup_columns)
-    query: sa.Select[Any] = sa.select(table.c[names.id]).where(*(column == sa.bindparam(column.name) for column in key))
+    matches = [column == sa.bindparam(column.name) for column in key]
+    query: sa.Select[Any] = sa.select(table.c[names.id]).where(*matches)
     if dialect is Dialect.POSTGRESQL:
         query = query.with_only_columns(sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER))).with_hint(table, "ONLY")
         query = sa.select(query.label("is_proven")).select_from(sa.text(VIEW_DEFAULTS))
@@ -39,12 +41,16 @@ def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     find = readable_sql(query, dialect, fields)
 
     if dialect is Dialect.MSSQL:
-        return {
+        confirm = TRANCOUNT.where(*matches, table.c[names.id] == sa.bindparam(names.id))
+        statements = {
             "Read the marker before the claim, and after a rejected one.": find,
             "Claim a message.": claim,
             "After a unique violation: has XACT_ABORT ended the transaction?": XACT_ABORT,
-            "Before COMMIT. Must return 1.": "SELECT @@TRANCOUNT",
+            "Before COMMIT. Must return 1.": readable_sql(confirm, dialect, fields | {names.id: "id"}),
         }
+        if inbox.caller_transaction:
+            statements["The same, for a transaction without a new marker."] = "SELECT @@TRANCOUNT"
+        return statements
     statements = {"Claim a message.": claim, "Read the marker after a rejected claim.": find}
     drivers = drivers_checked_by(TransactionCheck.SAVEPOINT, drivers_for(dialect, inbox.drivers))
     if dialect is Dialect.POSTGRESQL and drivers:

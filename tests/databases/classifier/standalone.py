@@ -16,21 +16,12 @@ from inboxgen.targets.package.standalone.classifier import StandaloneClassifierC
 from inboxgen.targets.rendering.render import render
 from tests.databases.classifier.rendered import classifier_of
 
-_IMPORTS = """
-import re
-from collections.abc import Iterator
-from enum import Enum
-from traceback import walk_tb
-from typing import Any
-from sqlalchemy import exc
-"""
-
 
 def standalone_names(inbox: Inbox) -> dict[str, Any]:
     """Return the functions of the standalone classifier by name."""
     context = StandaloneClassifierContext(inbox)
     names: dict[str, Any] = {}
-    exec(_IMPORTS + render("package/standalone/classifier.j2", classifier=context, **shared_context(inbox)), names)
+    exec(render("package/standalone/classifier.py.j2", classifier=context, **shared_context(inbox)), names)
     return names
 
 
@@ -44,7 +35,7 @@ def compared_classifier(inbox: Inbox) -> Classifier:
         fault = diagnose(error)
         expected = _intended(fault, error)
         assert standalone["classify"](error).value == expected.verdict, f"runtime: none differs on {error!r}"
-        assert standalone["_is_lock_timeout"](error) == (expected is Fault.LOCK_WAIT), repr(error)
+        assert standalone["is_lock_timeout"](error) == (expected is Fault.LOCK_WAIT), repr(error)
         return fault
 
     classifier.diagnose = compare  # type: ignore[method-assign]

@@ -24,6 +24,8 @@ PROCEDURES = {
     "begins_anew": "ROLLBACK TRANSACTION; BEGIN TRANSACTION",
     "swallows": "SET XACT_ABORT ON; BEGIN TRY INSERT INTO orders (number) VALUES ('x'), ('x') END TRY"
     " BEGIN CATCH PRINT 'x' END CATCH",
+    # With ODBC, the error waits behind the row count of the first INSERT.
+    "aborts": "SET XACT_ABORT ON; INSERT INTO orders (number) VALUES ('y'); INSERT INTO orders (number) VALUES ('y')",
 }
 REFUSED = (0, 0)
 NOCOUNT_SETTINGS = ["", "SET NOCOUNT ON"]
@@ -141,6 +143,7 @@ BREAKS_TRANSACTION = {
     "ROLLBACK unseen": raw("ROLLBACK"),
     "procedure that rolls back": sent("EXEC rolls_back"),
     "procedure that begins anew": sent("EXEC begins_anew"),
+    "procedure that fails after a row count": sent("EXEC aborts"),
     "doomed and swallowed": sent("EXEC swallows"),
     "half of a batch": sent(
         "INSERT INTO orders (number) VALUES ('b'); INSERT INTO orders (number) VALUES ('c'), ('c');"

@@ -1,7 +1,7 @@
 """`claim_*` of a standalone package on SQL Server."""
 
 import asyncio
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 
 import pytest
 from sqlalchemy import event, exc, text
@@ -71,6 +71,41 @@ def test_fault_prevents_the_commit(bench, fault):
         assert deliver(session, message)
         swallow_an_error(session) if fault == "caught error" else raw("BEGIN TRANSACTION")(session, message)
     assert bench.count(message) == (0, 0)
+
+
+@pytest.mark.parametrize("steps", ["", "savepoint before", "savepoint after", "undone claim", "later claim", "service"])
+def test_procedure_that_rolls_back_prevents_the_commit(bench, steps):
+    package, message, other = generated(STANDALONE), bench.message(), bench.message()
+    with pytest.raises((package.AtomicityError, exc.DBAPIError)), bench.sessions().begin() as session:
+        if steps == "undone claim":
+            with session.begin_nested() as savepoint:
+                assert deliver(session, other)
+                savepoint.rollback()
+        with session.begin_nested() if steps == "savepoint before" else nullcontext():
+            assert deliver(session, message)
+        if steps == "savepoint after":
+            with session.begin_nested() as savepoint:
+                assert deliver(session, other)
+                savepoint.rollback()
+        with package.service_session(session) if steps == "service" else nullcontext(session) as inner:
+            inner.execute(text("EXEC aborts"))
+            apply(inner, message)
+        if steps == "later claim":
+            assert deliver(session, other)
+    assert (bench.count(message), bench.count(other)) == ((0, 0), (0, 0))
+
+
+@pytest.mark.parametrize("in_sql", [False, True])
+@pytest.mark.parametrize("claims_before", [False, True])
+def test_claim_undone_by_a_savepoint_allows_the_commit(bench, in_sql, claims_before):
+    kept, undone = bench.message(), bench.message()
+    with bench.sessions().begin() as session:
+        deliver(session, kept) if claims_before else apply(session, kept)
+        savepoint = session.execute(text("SAVE TRAN Mine")) if in_sql else session.begin_nested()
+        assert deliver(session, undone)
+        session.begin_nested().rollback()
+        session.execute(text("rollback tran Mine;")) if in_sql else savepoint.rollback()
+    assert (bench.count(kept), bench.count(undone)) == ((1, int(claims_before)), (0, 0))
 
 
 def test_savepoint_contains_an_error(bench):

@@ -16,9 +16,8 @@ from tests.databases.sql_server.deliveries import (
 )
 from tests.runtime.standalone.managed.conftest import reused, standalone
 
-# Only the runtime reads the marker again before it commits, and reads every result of a batch.
-UNDETECTED = {"procedure that begins anew"}
-UNDETECTED_WITH_ODBC = {*UNDETECTED, "ROLLBACK unseen", "ROLLBACK in a CATCH unseen", "half of a batch"}
+# Only the runtime reads every result of a batch. This one's error leaves the transaction intact.
+UNDETECTED_WITH_ODBC = "half of a batch"
 
 
 @pytest.fixture(params=["single", "mixed"])
@@ -39,6 +38,9 @@ test_implicit_transactions_set_through_the_driver_loses_no_message = reused(
 test_connection_left_without_a_transaction_stays_safe = reused(
     test_deliveries.test_connection_left_without_a_transaction_stays_safe
 )
+test_marker_of_another_instance_does_not_hide_a_rollback = reused(
+    test_deliveries.test_marker_of_another_instance_does_not_hide_a_rollback
+)
 test_nothing_is_committed_after_a_swallowed_error_that_ended_the_transaction = reused(
     test_deliveries.test_nothing_is_committed_after_a_swallowed_error_that_ended_the_transaction
 )
@@ -47,14 +49,18 @@ test_handler_continues_after_an_error_inside_a_savepoint = reused(
 )
 
 
-@pytest.mark.reduced_matrix
-@pytest.mark.parametrize("way", BREAKS_TRANSACTION)
-def test_breaking_atomicity_is_rejected_if_it_is_visible(bench, driver, way):
-    if way in (UNDETECTED if driver == "pymssql" else UNDETECTED_WITH_ODBC):
-        handler = BREAKS_TRANSACTION[way]
-        assert bench.deliver(bench.sessions(), bench.message(), handler).status == "PROCESSED"
-    else:
-        test_deliveries.test_breaking_atomicity_is_rejected(bench, way)
+@pytest.mark.reduced_matrix("*procedure that fails*")
+@pytest.mark.parametrize("way", [way for way in BREAKS_TRANSACTION if way != UNDETECTED_WITH_ODBC])
+def test_breaking_atomicity_is_rejected(bench, way):
+    test_deliveries.test_breaking_atomicity_is_rejected(bench, way)
+
+
+def test_an_error_that_keeps_the_transaction_is_seen_with_pymssql_or_nocount(bench, driver):
+    handler = BREAKS_TRANSACTION[UNDETECTED_WITH_ODBC]
+    result = bench.deliver(bench.sessions("SET NOCOUNT ON"), bench.message(), handler)
+    assert result == DeliveryResult("IntegrityError", REFUSED)
+    result = bench.deliver(bench.sessions(), bench.message(), handler)
+    assert result == (DeliveryResult("IntegrityError", REFUSED) if driver == "pymssql" else NEW)
 
 
 @pytest.mark.reduced_matrix

@@ -10,6 +10,7 @@ import pytest
 
 from inboxgen.spec.reserved import CLASSES, STANDALONE_CLASSES
 from tests.product.upgrades.interface import breaks, of_package
+from tests.runtime.standalone.specs import UNRESERVED
 from tests.support.generated import environment, generated, package_sources
 
 NONE = "runtime: none\n"
@@ -67,6 +68,8 @@ def public_definitions(source):
         match statement:
             case ast.ClassDef(name=name) | ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name):
                 names.add(name)
+            case ast.Assign(targets=[ast.Name(id="__all__")], value=exported):
+                return set(ast.literal_eval(exported))
             case ast.Assign(targets=[ast.Name(id=name)]) | ast.AnnAssign(target=ast.Name(id=name)):
                 names.add(name)
     return {name for name in names if not name.startswith("_")}
@@ -86,7 +89,7 @@ def test_uses_no_private_name_of_another_module(spec):
         match node:
             case ast.Attribute(value=ast.Name(id="self")):
                 pass
-            case ast.Attribute(attr=name) | ast.alias(name=name) | ast.ImportFrom(module=str(name)):
+            case ast.Attribute(attr=name) | ast.alias(name=name) | ast.ImportFrom(module=str(name), level=0):
                 names += name.split(".")
             case ast.Call(func=ast.Name(id="getattr" | "hasattr"), args=[_, ast.Constant(value=name), *_]):
                 names.append(name)
@@ -98,6 +101,8 @@ def test_runtime_has_every_module_name_and_signature(spec):
     interface = of_package(generated(spec + NONE))
     assert breaks(interface, of_package(copy)) == []
     for path, source in package_sources(spec + NONE).items():
+        if path == "_services.py":  # The package exports its public function.
+            continue
         name = f"{copy.__name__}/{path}".removesuffix(".py").removesuffix("/__init__").replace("/", ".")
         assert public_definitions(source) - set(dir(import_module(name))) == set(), path
 
@@ -105,7 +110,15 @@ def test_runtime_has_every_module_name_and_signature(spec):
 def test_message_cannot_shadow_a_name_of_the_module():
     names = {name for spec in SPECS.values() for name in vars(generated(spec + NONE))}
     fixed = {name for name in names if not name.startswith("_") and "credit" not in name} - {"Paid"}
-    assert sorted(fixed - CLASSES - STANDALONE_CLASSES) == []
+    assert sorted(fixed - CLASSES - STANDALONE_CLASSES - set(UNRESERVED)) == []
+
+
+@pytest.mark.parametrize("name", [*UNRESERVED, "contextmanager", "field", "is_lock_timeout"])
+def test_message_can_have_an_unreserved_name(name):
+    spec = f"inbox: orders\ndialects: [sqlite]\nmessages: {{{name}: {{amount: int}}}}\n{NONE}"
+    package = generated(f"{spec}consumers: {{credit: {{handles: {name}}}}}\n")
+    assert getattr(package, name) is package.messages.__dict__[name]
+    assert package.classify(ValueError()) is package.Verdict.OTHER
 
 
 @pytest.mark.slow

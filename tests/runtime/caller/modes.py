@@ -6,7 +6,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine, async_session, async_sessionmake
 from sqlalchemy.orm import sessionmaker
 from sqlalchemy.util import await_only, greenlet_spawn
 
-from tests.support.generated import ASYNC, SYNC, generated
+from tests.support.generated import ASYNC, SYNC, consume, generated
 
 
 class Mode:
@@ -44,20 +44,37 @@ class Caller(Mode):
         return is_new
 
 
+class Claiming(Caller):
+    """Uses `claim_*`, which leaves the rollback to its caller."""
+
+    def deliver(self, handle):
+        with self.app.session() as session:
+            if is_new := self.app.claim(session):
+                handle(session)
+            session.commit()
+        return is_new
+
+
 class Managed(Mode):
-    def __init__(self, app):
-        super().__init__(app, generated(ASYNC if app.is_async else SYNC))
+    def __init__(self, app, settings=""):
+        super().__init__(app, generated((ASYNC if app.is_async else SYNC) + settings))
 
     def deliver(self, handle, consumer="credit"):
-        consume = self.package.runtime.consume
         key = self.package.MessageKey(message_id=self.app.message)
         with self.app.session() as unused:
             if self.app.is_async:
                 sessions = async_sessionmaker(AsyncEngine(unused.bind))
                 delivery = consume(
-                    sessions, consumer, key, None, lambda session, _: greenlet_spawn(handle, session.sync_session)
+                    self.package,
+                    sessions,
+                    consumer,
+                    key,
+                    None,
+                    lambda session, _: greenlet_spawn(handle, session.sync_session),
                 )
                 handled = await_only(delivery)
             else:
-                handled = consume(sessionmaker(unused.bind), consumer, key, None, lambda session, _: handle(session))
+                handled = consume(
+                    self.package, sessionmaker(unused.bind), consumer, key, None, lambda session, _: handle(session)
+                )
         return handled.outcome is self.package.Outcome.PROCESSED

@@ -6,23 +6,11 @@ from contextvars import copy_context
 
 import pytest
 import sqlalchemy as sa
-from sqlalchemy.ext.asyncio import AsyncEngine, async_scoped_session, async_sessionmaker
-from sqlalchemy.orm import scoped_session, sessionmaker
 from sqlalchemy.util import await_only
 
 from tests.runtime.caller.application import Rejected
 from tests.runtime.caller.conftest import on
-
-
-def scoped_like(app, session, scopefunc=None):
-    if app.is_async:
-        return async_scoped_session(async_sessionmaker(AsyncEngine(session.bind)), scopefunc or asyncio.current_task)
-    return scoped_session(sessionmaker(session.bind), scopefunc)
-
-
-def current(scoped, **options):
-    session = scoped(**options)
-    return getattr(session, "sync_session", session)
+from tests.runtime.caller.scoped_sessions import current, remove, scoped_like
 
 
 @on("sqlite", "postgresql")
@@ -37,10 +25,8 @@ def test_later_sessions_stay_in_the_transaction(app, mode, change):
             for name in ("new", "used before"):
                 if change == "scope":
                     scope.append(name)
-                elif app.is_async:
-                    await_only(scoped.remove())
                 else:
-                    scoped.remove()
+                    remove(app, scoped)
                 inner = current(scoped, autoflush=False) if change == "options" else current(scoped)
                 app.add(inner, name)
                 mode.send(inner, name)

@@ -1,57 +1,24 @@
 """`testing.simulate_commits` under a fixture that rolls back, in both transaction modes."""
 
 import threading
-from contextlib import closing, contextmanager, suppress
-from importlib import import_module
+from contextlib import closing, suppress
 from typing import Annotated
 
 import pytest
-import sqlalchemy as sa
 from fastapi import Depends, FastAPI
 from fastapi.testclient import TestClient
 from flask import Flask
 from flask_sqlalchemy import SQLAlchemy
-from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, AsyncSession
 from sqlalchemy.orm import Session, sessionmaker
 from sqlalchemy.util import greenlet_spawn
 
-from tests.runtime.caller.application import Application, Entry, Rejected
+from tests.runtime.caller.application import Application, Rejected
 from tests.runtime.caller.conftest import connect
 from tests.runtime.caller.modes import Caller, Managed
+from tests.runtime.caller.rollback_fixtures import entries, joined_session, rollback_fixture, simulate_commits
 
 pytestmark = pytest.mark.filterwarnings("error::sqlalchemy.exc.SAWarning")
 sync_only = pytest.mark.parametrize("app", ["sqlite3"], indirect=True)
-
-
-def simulate_commits(mode, connection):
-    if mode.app.is_async:
-        connection = AsyncConnection(AsyncEngine(connection.engine), connection)
-    return mode.app.entered(import_module(f"{mode.package.__name__}.testing").simulate_commits(connection))
-
-
-@contextmanager
-def rollback_fixture(mode):
-    with mode.app.session() as unused, unused.bind.connect() as connection:
-        transaction = connection.begin()
-        with simulate_commits(mode, connection):
-            yield connection
-        transaction.rollback()
-    assert mode.app.committed() == set()
-
-
-@contextmanager
-def joined_session(app, connection, join="create_savepoint"):
-    if app.is_async:
-        owner = AsyncSession(AsyncConnection(AsyncEngine(connection.engine), connection), join_transaction_mode=join)
-        session = owner.sync_session
-    else:
-        session = Session(connection, join_transaction_mode=join)
-    with session:
-        yield session
-
-
-def entries(app, session):
-    return session.scalars(sa.select(Entry.name).where(Entry.message == app.message)).all()
 
 
 def credit(mode, session):

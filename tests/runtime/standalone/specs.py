@@ -6,3 +6,5 @@ from tests.generator.changes.databases import DRIVERS
 ALL_TYPES = """{dict: uuid, type: string(10), code: ascii(10), raw: bytes(10), number: bigint, url: digest,
   token: {type: bytes(2), fixed_length: true}}"""
 SERVERS = f"dialects: [{', '.join(DRIVERS)}]"
+# Existing specs may use these for a message, which then has the name in the package.
+UNRESERVED = ("classifier", "service_session", "testing")

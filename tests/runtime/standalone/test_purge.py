@@ -86,6 +86,27 @@ def test_async_purge_commits_each_batch(engine):
     assert (len(commits), left(package, engine)) == (2, 1)
 
 
+@pytest.mark.parametrize("engine", ["postgresql"], indirect=True)
+def test_a_daily_purge_finds_its_batches_through_the_primary_key(engine):
+    """With two nearly equal conditions on the times, the planner expects less than a batch and scans the table."""
+    with engine.begin() as connection:
+        connection.exec_driver_sql(
+            "INSERT INTO inbox (message_id, consumer, received_at, processed_at) SELECT n, 'credit', at, at "
+            "FROM generate_series(1, 200000) n, LATERAL (SELECT now() - interval '31 days' * (1 - n / 200000.0)) x(at)"
+        )
+        connection.exec_driver_sql("ANALYZE inbox")
+    plans = []
+
+    @sa.event.listens_for(engine, "before_cursor_execute", named=True)
+    def explain(cursor, statement, parameters, **_):
+        if statement.startswith("SELECT"):
+            plans.append(str(cursor.execute(f"EXPLAIN {statement}", parameters).fetchall()))
+
+    assert generated(SPEC + STANDALONE).purge(sessionmaker(engine)).rows > 6000
+    assert len(plans) > 6
+    assert [plan for plan in plans if "Seq Scan" in plan] == []
+
+
 @on_sqlite
 def test_purge_ends_if_a_trigger_keeps_the_rows(engine):
     fill(engine, [("credit", OLD, OLD)])

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class StandaloneContext:
-    """The context of `__init__.py`. Each property serves the included template of that name."""
+    """The context of the modules in `package/standalone/`. Each property serves the template of that name."""
 
     inbox: Inbox
     source: str = "standalone/__init__"
@@ -52,10 +52,13 @@ class StandaloneContext:
 
 
 def standalone_modules(inbox: Inbox) -> dict[str, DataclassInstance]:
-    """Return the context of each generated module. A package with a runtime has all of these import paths too."""
+    """Return the context of each generated module. A package with a runtime has all of the public ones too."""
     modules: dict[str, DataclassInstance] = {"__init__": StandaloneContext(inbox), **model_modules(inbox)}
+    modules["_services"] = StandaloneContext(inbox, "standalone/_services")
+    modules["classifier"] = StandaloneContext(inbox, "standalone/classifier")
     if inbox.messages:
         modules["messages"] = MessagesContext(inbox)
     if not inbox.caller_transaction:
+        modules["testing"] = StandaloneContext(inbox, "standalone/testing")
         modules["handlers/__init__"] = SharedContext(inbox)
     return modules

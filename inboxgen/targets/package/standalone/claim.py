@@ -55,6 +55,11 @@ class ClaimContext:
         return any(dialect in MYSQL_DIALECTS for dialect in self.inbox.dialects)
 
     @property
+    def duplicates_raise(self) -> bool:
+        """Whether a database rejects a duplicate's claim with an error."""
+        return self.has_mysql or Dialect.MSSQL in self.inbox.dialects
+
+    @property
     def watches_statements(self) -> bool:
         """Whether a database continues its transaction after a failed statement."""
         return self.inbox.dialects != (Dialect.POSTGRESQL,)

@@ -8,6 +8,7 @@ from sqlalchemy.util import await_only
 
 from tests.runtime.caller import conftest as blocks
 from tests.runtime.caller.application import SPEC, Application
+from tests.runtime.caller.modes import Claiming, Managed
 
 observers = blocks.observers
 pytest_pyfunc_call = blocks.pytest_pyfunc_call
@@ -34,3 +35,8 @@ def runtime(request):
 @pytest.fixture(params=blocks.drivers_of("sqlite", "postgresql", "mariadb", "mysql"))
 def app(request, observers, monkeypatch, runtime):
     return Claimant(*blocks.connect(request.param, observers, monkeypatch), spec=f"{SPEC}runtime: {runtime}\n")
+
+
+@pytest.fixture(params=["managed", "caller"])
+def mode(request, app, runtime):
+    return Managed(app, f"runtime: {runtime}\n") if request.param == "managed" else Claiming(app)

@@ -10,6 +10,7 @@ from inboxgen.diagnostics import SpecError
 from inboxgen.spec import load
 from tests.runtime.races.databases import database
 from tests.runtime.standalone.managed.conftest import EVERY_DIALECT
+from tests.runtime.standalone.specs import UNRESERVED
 from tests.support.generated import generated, package_sources
 
 FULL = f"""
@@ -50,7 +51,7 @@ def test_the_handler_receives_each_kind_of_message(tmp_path, monkeypatch):
 
 
 def test_a_message_cannot_shadow_a_name_of_the_module(tmp_path):
-    names = {name for name in vars(generated(SPEC)) if not name.startswith("_")} - {"Scanned", "Own"}
+    names = {name for name in vars(generated(SPEC)) if not name.startswith("_")} - {"Scanned", "Own", *UNRESERVED}
     assert "Purged" in names
     path = tmp_path / "orders.yaml"
     for name in names:

@@ -1,0 +1,139 @@
+"""`service_session` with and without the runtime, in both transaction modes."""
+
+from contextlib import suppress
+
+import pytest
+import sqlalchemy as sa
+from flask import Flask
+from flask_sqlalchemy import SQLAlchemy
+from sqlalchemy import exc
+from sqlalchemy.ext.asyncio import async_session
+
+from tests.runtime.caller import test_service_scopes as scopes
+from tests.runtime.caller import test_services_that_commit as services
+from tests.runtime.caller.application import Entry, Rejected
+from tests.runtime.caller.conftest import on
+from tests.runtime.caller.scoped_sessions import current, remove, scoped_like
+
+test_commits_and_rollbacks_stay_inside = services.test_a_service_commits_and_rolls_back_inside_the_markers_transaction
+test_a_failure_stores_nothing = services.test_a_failure_after_the_services_commit_leaves_neither_effect_nor_marker
+test_a_factory_keeps_its_options_but_not_its_binds = services.test_a_factory_keeps_its_options_but_not_its_binds
+test_a_factory_must_return_a_new_session = services.test_a_factory_must_return_a_new_session
+test_a_change_to_an_outer_object_is_kept = services.test_a_change_to_an_outer_object_is_kept
+test_other_threads_and_tasks_keep_their_own_sessions = scopes.test_other_threads_and_tasks_keep_their_own_sessions
+test_a_returned_object_keeps_its_loaded_attributes = scopes.test_a_returned_object_keeps_its_loaded_attributes
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("fails_in", ["statement", "flush"])
+def test_a_swallowed_error_stores_nothing(app, mode, fails_in):
+    def handle(session):
+        with mode.service_session(session) as inner:
+            app.add(inner, "effect")
+            inner.commit()
+            with suppress(exc.IntegrityError):
+                if fails_in == "flush":
+                    inner.add(Entry(message=app.message, name="twice"))
+                    app.insert(inner.connection(), "twice")
+                    inner.flush()
+                app.insert(inner, "effect")
+
+    with pytest.raises((mode.package.AtomicityError, exc.SQLAlchemyError)):
+        mode.deliver(handle)
+    assert app.committed() == set()
+
+
+@on("sqlite")
+def test_a_service_that_gives_up_quietly_keeps_the_marker(app, mode):
+    def handle(session):
+        with mode.service_session(session) as inner:
+            app.insert(inner, "undone")
+            inner.rollback()
+
+    assert mode.deliver(handle)
+    assert app.committed() == {"credit"}
+
+
+@on("sqlite")
+def test_a_service_before_the_claim_commits_nothing(app, mode):
+    with app.session() as session, mode.service_session(session) as inner:
+        app.add(inner, "effect")
+    assert app.committed() == set()
+
+
+@on("sqlite", "postgresql")
+@pytest.mark.parametrize("is_in_use", [False, True])
+def test_a_scoped_session_refers_to_the_service_and_is_restored(app, mode, is_in_use):
+    def handle(session):
+        scoped = scoped_like(app, session)
+        before = scoped() if is_in_use else None
+        with mode.service_session(session, scoped) as inner:
+            assert current(scoped) is inner
+            app.add(current(scoped), "effect")
+            current(scoped).commit()
+            remove(app, scoped)
+        assert (scoped() if scoped.registry.has() else None) is before
+
+    def fail(session):
+        handle(session)
+        raise Rejected
+
+    with pytest.raises(Rejected):
+        mode.deliver(fail)
+    assert app.committed() == set()
+    assert [mode.deliver(handle) for _ in range(2)] == [True, False]
+    assert app.committed() == {"credit", "effect"}
+
+
+@on("sqlite")
+def test_a_scoped_session_is_its_own_factory(app):
+    key = app.package.MessageKey(message_id=app.message)
+    with app.session() as unused:
+        scoped = scoped_like(app, unused)
+        assert app.awaited(app.package.claim_credit(scoped, key))
+        outer = current(scoped)
+        with suppress(Rejected), app.entered(app.package.service_session(scoped)) as inner:
+            assert inner is (async_session(current(scoped)) or current(scoped))
+            app.add(current(scoped), "effect")
+            current(scoped).commit()
+            raise Rejected
+        assert current(scoped) is outer
+        remove(app, scoped)
+    assert app.committed() == set()
+
+
+@on("postgresql")
+@pytest.mark.parametrize("commits", [False, True])
+def test_only_the_runtime_holds_back_a_write_after_remove(app, mode, runtime, commits):
+    def handle(session):
+        scoped = scoped_like(app, session)
+        with mode.service_session(session, scoped):
+            remove(app, scoped)
+            app.add(current(scoped), "late")
+            if commits:
+                current(scoped).commit()
+        raise Rejected
+
+    with pytest.raises(Rejected):
+        mode.deliver(handle)
+    assert app.committed() == ({"late"} if runtime == "none" else set())
+
+
+@pytest.mark.parametrize("app", ["psycopg"], indirect=True)
+def test_only_the_runtime_holds_back_a_nested_flask_context(app, mode, runtime):
+    web = Flask(__name__)
+    web.config["SQLALCHEMY_DATABASE_URI"] = app.url
+    db = SQLAlchemy(web, engine_options={"poolclass": sa.NullPool})
+
+    def handle(session):
+        with mode.service_session(session, db.session):
+            app.add(db.session, "effect")
+            db.session.commit()
+            with web.app_context():
+                app.add(db.session, "nested")
+                db.session.commit()
+        raise Rejected
+
+    with web.app_context(), pytest.raises(Rejected):
+        mode.deliver(handle)
+    assert app.committed() == ({"nested"} if runtime == "none" else set())
