@@ -5,49 +5,12 @@ import sqlite3
 from contextlib import closing
 
 import pytest
-from alembic import command
-from alembic.config import Config
 
 from tests.product.docs.pages import blocks, read_page, snippets
+from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
 
 BEFORE_THE_RELAY, _ = read_page("applications.md").split("### 6. Start the relay")
-DB = """
-from sqlalchemy import create_engine
-from sqlalchemy.orm import sessionmaker
-
-SessionLocal = sessionmaker(create_engine("sqlite:///shop.db"))
-"""
-MODELS = """
-from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
-
-class Base(DeclarativeBase):
-    pass
-
-class Payment(Base):
-    __tablename__ = "payment"
-    id: Mapped[int] = mapped_column(primary_key=True)
-    account: Mapped[str]
-    amount: Mapped[int]
-"""
-FILES = {
-    "requirements.txt": "alembic\ncelery\nfastapi\nsqlalchemy\n",
-    "shop/__init__.py": "",
-    "shop/db.py": DB,
-    "shop/models.py": MODELS,
-}
-
-
-def write_application(directory):
-    (directory / "shop").mkdir()
-    for name, text in FILES.items():
-        (directory / name).write_text(text)
-    ini = directory / "alembic.ini"
-    command.init(Config(str(ini)), str(directory / "migrations"))
-    ini.write_text(ini.read_text().replace("driver://user:pass@localhost/dbname", "sqlite:///shop.db"))
-    env = directory / "migrations/env.py"
-    metadata = "from shop.models import Base\ntarget_metadata = Base.metadata"
-    env.write_text(env.read_text().replace("target_metadata = None", metadata))
 
 
 @pytest.mark.slow
@@ -65,31 +28,6 @@ def test_a_repeated_event_stores_one_payment_and_one_task(tmp_path):
         ((task, body),) = database.execute("SELECT aggregatetype, payload FROM orders_outbox").fetchall()
     assert task == "shop.tasks.send_receipt"
     assert json.loads(body) == {"account": "a-7", "amount": 10}
-
-
-DELIVER_TWICE = """
-from shop.db import SessionLocal
-from shop.payments import record_payment
-
-for _ in range(2):
-    record_payment(SessionLocal(), "evt_1", "a-7", 10)
-import shop.cleanup
-"""
-
-
-@pytest.mark.slow
-def test_a_standalone_inbox_stores_one_payment(tmp_path):
-    write_application(tmp_path)
-    terminal = Terminal(tmp_path)
-    with closing(sqlite3.connect(tmp_path / "shop.db")) as database:
-        database.execute("CREATE TABLE payment (id INTEGER PRIMARY KEY, account TEXT, amount INTEGER)")
-
-        for block in blocks(read_page("standalone.md")):
-            terminal.follow(block)
-        terminal.run(f"python -c '{DELIVER_TWICE}'")
-
-        assert database.execute("SELECT account, amount FROM payment").fetchall() == [("a-7", 10)]
-    assert terminal.output == "0 markers deleted\n"
 
 
 ROUTE_CONTEXT = """

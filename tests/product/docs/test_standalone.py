@@ -1,0 +1,249 @@
+"""Follow the standalone guide, and make its examples fail."""
+
+import shutil
+import sqlite3
+from contextlib import closing
+
+import pytest
+
+from tests.product.docs.pages import blocks, read_page, snippets
+from tests.product.docs.shop import write_application
+from tests.product.docs.terminal import Terminal
+
+pytestmark = pytest.mark.slow
+CALLER_PART, MANAGED_PART = read_page("standalone.md").split("## Let the inbox commit")
+PRELUDE = """\
+# main.py
+import pytest
+from sqlalchemy import event, exc, func, select, text
+from sqlalchemy.orm import scoped_session
+
+from shop.db import SessionLocal
+from shop.models import Payment
+"""
+
+
+@pytest.fixture(scope="module")
+def followed(tmp_path_factory):
+    directory = tmp_path_factory.mktemp("shop")
+    write_application(directory)
+    with closing(sqlite3.connect(directory / "shop.db")) as database:
+        database.execute("CREATE TABLE payment (id INTEGER PRIMARY KEY, account TEXT NOT NULL, amount INTEGER)")
+    terminal = Terminal(directory)
+    for block in blocks(CALLER_PART):
+        terminal.follow(block)
+    return directory
+
+
+@pytest.fixture
+def terminal(followed, tmp_path):
+    return Terminal(shutil.copytree(followed, tmp_path / "shop"))
+
+
+@pytest.fixture
+def managed(terminal):
+    spec = terminal.directory / "orders.yaml"
+    spec.write_text(spec.read_text().replace("transaction: caller", ""))
+    terminal.run("inboxgen new orders.yaml")
+    terminal.write(EXTENSIONS)
+    terminal.write(HANDLER)
+    for block in blocks(MANAGED_PART):
+        terminal.follow(block)
+    return terminal
+
+
+def payments_after(terminal, program):
+    terminal.write(PRELUDE + program)
+    terminal.run("python main.py")
+    with closing(sqlite3.connect(terminal.directory / "shop.db")) as database:
+        return sorted(database.execute("SELECT account, amount FROM payment"))
+
+
+DELIVER_TWICE = """
+from shop.payments import record_payment
+
+for _ in range(2):
+    record_payment(SessionLocal(), "evt_1", "a-7", 10)
+import shop.cleanup
+"""
+
+
+def test_a_repeated_event_stores_one_payment(terminal):
+    assert payments_after(terminal, DELIVER_TWICE) == [("a-7", 10)]
+    assert terminal.output == "0 markers deleted\n"
+
+
+TASKS_ON_ONE_SESSION = """
+from shop.payments import record_payment
+
+@event.listens_for(Payment, "init", once=True)
+def fail(*_):
+    raise ConnectionError
+
+session = scoped_session(SessionLocal)
+with pytest.raises(ConnectionError):
+    record_payment(session, "evt_1", "first", 10)
+record_payment(session, "evt_2", "second", 20)
+record_payment(session, "evt_1", "first", 10)
+"""
+
+
+def test_the_next_task_does_not_commit_the_marker_of_a_failed_one(terminal):
+    assert payments_after(terminal, TASKS_ON_ONE_SESSION) == [("first", 10), ("second", 20)]
+
+
+BILLING = """\
+# shop/billing.py
+from sqlalchemy.exc import IntegrityError
+
+from shop.models import Payment
+
+failures = [ConnectionError]
+
+def start_subscription(session, account):
+    try:  # as a get-or-create helper does
+        session.add(Payment(account=None))
+        session.flush()
+    except IntegrityError:
+        session.rollback()
+    session.add(Payment(account=account, amount=1))
+    session.commit()
+    if failures:
+        raise failures.pop()
+    session.add(Payment(account=account, amount=2))
+    session.commit()
+"""
+SUBSCRIBE = """
+from shop.subscriptions import subscribe
+
+session = SessionLocal()
+with pytest.raises(ConnectionError):
+    subscribe(session, "evt_1", "a-7")
+for _ in range(2):
+    subscribe(session, "evt_1", "a-7")
+"""
+
+
+def test_a_service_that_fails_between_its_commits_is_applied_once(terminal):
+    terminal.write(BILLING)
+    terminal.write("# shop/mail.py\nsend_receipt = print\n")
+    assert payments_after(terminal, SUBSCRIBE) == [("a-7", 1), ("a-7", 2)]
+    assert terminal.output == "a-7\n"
+
+
+ZOPE = """
+import transaction
+import zope.sqlalchemy
+
+from shop.views import is_new_event
+
+zope.sqlalchemy.register(SessionLocal)
+for _ in range(3):
+    with transaction.manager:
+        print(is_new_event(SessionLocal(), "evt_1"))
+"""
+
+
+def test_zope_commits_a_marker_without_another_write(terminal):
+    assert payments_after(terminal, ZOPE) == []
+    assert terminal.output.split() == ["True", "False", "False"]
+
+
+EXTENSIONS = """\
+# shop/extensions.py
+from flask_sqlalchemy import SQLAlchemy
+
+db = SQLAlchemy()
+"""
+HANDLER = """\
+# shop/orders_inbox/handlers/credit.py
+from collections.abc import Mapping
+
+from sqlalchemy.orm import Session
+
+from shop.extensions import db
+from shop.models import Payment
+
+def handle(session: Session, message: Mapping[str, object]) -> None:
+    db.session.add(Payment(account=message["id"], amount=10))
+"""
+FLASK_APPLICATION = """
+import os
+import sqlite3
+
+from flask import Flask
+
+from shop.extensions import db
+from shop.webhook import webhook
+
+app = Flask(__name__)
+app.config["SQLALCHEMY_DATABASE_URI"] = f"sqlite:///{os.path.abspath('shop.db')}?timeout=0.05"
+db.init_app(app)
+app.register_blueprint(webhook)
+
+@app.before_request
+def authenticate():
+    db.session.scalar(select(func.count()).select_from(Payment))
+
+def post():
+    return app.test_client().post("/payments", json={"id": "evt_1"}).status_code
+"""
+POST_DURING_A_LOCK = """
+writer = sqlite3.connect("shop.db")
+writer.execute("BEGIN IMMEDIATE")
+print(post())
+writer.rollback()
+print(post(), post())
+"""
+
+
+def test_the_flask_route_acknowledges_only_a_committed_event(managed):
+    assert payments_after(managed, FLASK_APPLICATION + POST_DURING_A_LOCK) == [("evt_1", 10)]
+    assert managed.output.split() == ["503", "204", "204"]
+
+
+TEST_WITH_THE_FIXTURE = """
+@pytest.fixture
+def engine():
+    return SessionLocal.kw["bind"]
+
+def test_route(db_session):
+    with app.app_context():
+        db.engines[None] = db_session.bind
+    assert [post(), post()] == [204, 204]
+    assert db_session.scalars(select(Payment.account)).all() == ["evt_1"]
+
+if __name__ == "__main__":
+    raise SystemExit(pytest.main(["-q", "main.py"]))
+"""
+
+
+def test_the_testing_guides_fixture_undoes_a_delivery(managed):
+    (fixture,) = (code for code in snippets("testing.md", "python") if "simulate_commits(" in code)
+    fixture = fixture.replace("from orders_inbox", "from shop.orders_inbox")
+    assert payments_after(managed, FLASK_APPLICATION + fixture + TEST_WITH_THE_FIXTURE) == []
+    assert "1 passed" in managed.output
+
+
+FACTORIES = """\
+# shop/factories.py
+from sqlalchemy.orm import scoped_session, sessionmaker
+from sqlmodel import Session
+
+from shop.extensions import db
+from shop.orders_inbox import MessageKey, consume_credit, service_session
+
+key = MessageKey(event_id="evt_1")
+consume_credit(sessionmaker(class_=Session), key, {})
+consume_credit(scoped_session(sessionmaker()), key, {})
+consume_credit(lambda: Session(), key, {})
+with service_session(db.session), service_session(Session(), db.session):
+    pass
+"""
+
+
+def test_the_session_factories_of_other_libraries_pass_mypy(managed):
+    pytest.importorskip("mypy")
+    managed.write(FACTORIES)
+    managed.run("mypy --strict shop/factories.py shop/webhook.py")
+    assert managed.output.startswith("Success")
