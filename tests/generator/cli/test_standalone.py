@@ -190,7 +190,8 @@ def test_released_tree_gets_the_same_schema_as_with_the_runtime(released, tmp_pa
     assert "the package loses" in standalone.generate(spec=copy.spec + NONE)
     assert schema_files(standalone) == schema_files(copy)
     modules = {path.name for path in (standalone.root / "orders_inbox").iterdir()}
-    assert modules - {"handlers"} == {"__init__.py", "column_types.py", "models.py"}
+    in_both_modes = {"__init__.py", "_services.py", "classifier.py", "column_types.py", "models.py"}
+    assert modules - {"handlers", "testing.py"} == in_both_modes
 
 
 @pytest.mark.slow
