@@ -70,6 +70,31 @@ class Features:
 
 NO_FEATURES = Features()
 
+# A standalone inbox uses few of these features, so its lock file has one line for all: `current release_0.6`.
+# Without any line, an older inboxgen would take the tree for an old one. This name makes it ask for an upgrade instead.
+# Stored lock files depend on the exact set: never change it. Later features get their own lines.
+_RELEASE_NAME = "release_0.6"
+_RELEASE_UPGRADES = frozenset({"claim_keys", "letter_details", "table_comment"})
+_RELEASE_BEHAVIORS = frozenset(
+    {
+        "broker_checks",
+        "broker_names",
+        "dead_letter_old_records",
+        "decimal_ranges",
+        "decoded_event_ids",
+        "downgrade_folder",
+        "kafka_poll_interval",
+        "lock_duration_limits",
+        "lowercase_digests",
+        "other_sessions",
+        "plain_table_comment",
+        "redis_data_field",
+        "tenant_idempotency_keys",
+        "undocumented_aliases",
+        "webhook_body_limit",
+    }
+)
+
 
 @dataclass(frozen=True, slots=True)
 class Lock:
@@ -120,6 +145,11 @@ class Lock:
         """Whether the run that wrote this lock file did not complete."""
         return bool(self.pending or self.pending_revisions)
 
+    @property
+    def standalone(self) -> bool:
+        """Whether the recorded spec has `runtime: none`."""
+        return "standalone=true" in self.spec
+
 
 def path_of(spec: str) -> str:
     """Return the path of a spec's lock file, such as `orders.lock` for `orders.yaml`."""
@@ -138,7 +168,8 @@ def format_lock(lock: Lock) -> str:
     ]
     records += [f"accepted {path}" for path in sorted(lock.accepted)]
     records += [f"absent {dialect}" for dialect in sorted(lock.absent)]
-    records += [f"{keyword} {name}" for keyword, names in asdict(lock.features).items() for name in names]
+    features = _abbreviated(lock.features) if lock.standalone else lock.features
+    records += [f"{keyword} {name}" for keyword, names in asdict(features).items() for name in names]
     records += [f"history {line}" for line in lock.history]
     records.sort(key=lambda record: record.split(" ", 1)[0])
     records += [f"spec {line}" for line in lock.spec]
@@ -164,6 +195,11 @@ def parse_lock(text: str, path: str, spec: str = "SPEC") -> Lock:
     single = {keyword: value for keyword, value in records if keyword in _SINGLE_KEYWORDS}
     pending = [value for keyword, value in records if keyword == "pending"]
     earlier = [value.partition(" ") for keyword, value in records if keyword == "earlier"]
+    features = Features(
+        upgraded=tuple(sorted(value for keyword, value in records if keyword == "upgraded")),
+        current=tuple(sorted(value for keyword, value in records if keyword == "current")),
+        legacy=tuple(sorted(value for keyword, value in records if keyword == "legacy")),
+    )
     return Lock(
         spec=tuple(value for keyword, value in records if keyword == "spec"),
         source=single.get("source", ""),
@@ -184,11 +220,29 @@ def parse_lock(text: str, path: str, spec: str = "SPEC") -> Lock:
         accepted=tuple(sorted(value for keyword, value in records if keyword == "accepted")),
         absent=tuple(sorted(value for keyword, value in records if keyword == "absent")),
         history=tuple(value for keyword, value in records if keyword == "history"),
-        features=Features(
-            upgraded=tuple(sorted(value for keyword, value in records if keyword == "upgraded")),
-            current=tuple(sorted(value for keyword, value in records if keyword == "current")),
-            legacy=tuple(sorted(value for keyword, value in records if keyword == "legacy")),
-        ),
+        features=_expanded(features),
+    )
+
+
+def _abbreviated(features: Features) -> Features:
+    """Replace the features of release 0.6 with its name, if the tree has all of them."""
+    if not (_RELEASE_UPGRADES.issubset(features.upgraded) and _RELEASE_BEHAVIORS.issubset(features.current)):
+        return features
+    return Features(
+        upgraded=tuple(sorted({*features.upgraded} - _RELEASE_UPGRADES)),
+        current=tuple(sorted({*features.current, _RELEASE_NAME} - _RELEASE_BEHAVIORS)),
+        legacy=features.legacy,
+    )
+
+
+def _expanded(features: Features) -> Features:
+    """Replace the name of release 0.6 with its features."""
+    if _RELEASE_NAME not in features.current:
+        return features
+    return Features(
+        upgraded=tuple(sorted({*features.upgraded, *_RELEASE_UPGRADES})),
+        current=tuple(sorted({*features.current, *_RELEASE_BEHAVIORS} - {_RELEASE_NAME, *features.legacy})),
+        legacy=features.legacy,
     )
 
 

@@ -87,8 +87,7 @@ def _may_lack_metadata(lock: Lock, repository: Repository) -> bool:
     for folder in map(str, PurePosixPath(revisions[0]).parents):
         if ENV in repository.names(folder):
             # Only the full comparison knows whether a standalone package can do without its wrapper.
-            is_standalone = "standalone=true" in lock.spec
             import_suffices = "app_metadata" in _settings(lock)
             text = read_file(repository.locate(f"{folder}/{ENV}")).text or ""
-            return not mentions_package(text, module, import_suffices=import_suffices, needs_wrapper=is_standalone)
+            return not mentions_package(text, module, import_suffices=import_suffices, needs_wrapper=lock.standalone)
     return True
