@@ -19,7 +19,7 @@ from inboxgen.diagnostics.report import Exit
 @click.option(
     "--configure",
     is_flag=True,
-    help="Also add the inbox to your env.py, and exclude generated code in the TOML settings of your tools.",
+    help="Also add the inbox to your env.py. With a runtime, exclude generated code in your tools' TOML settings.",
 )
 @click.option(
     "--after",

@@ -122,6 +122,8 @@ class Exclusion:
 
 def missing_exclusions(inbox: Inbox, plan: Plan) -> list[Exclusion]:
     """Return an exclusion for each configured tool that would check generated files."""
+    if inbox.standalone:  # It is short enough to be reviewed and formatted like the application's own code.
+        return []
     repository = plan.repository
     folders = folders_up_to_root(repository.locate(str(inbox.package)), repository.root)
     exclusions = []
@@ -151,7 +153,7 @@ def _patterns(inbox: Inbox, plan: Plan, tool: _Tool) -> list[str]:
         folders = {path.parent for path in modules if path.is_relative_to(inbox.package)} - {inbox.package / FOLDER}
         core = inbox.package / CORE_FOLDER
         patterns = [f"{folder}/*.py" for folder in sorted(folders) if not folder.is_relative_to(core)]
-        if not (inbox.installed_runtime or inbox.standalone):
+        if not inbox.installed_runtime:
             patterns.append(f"{core}/**")
     patterns.append(inbox.test_path)
     if version_folder := next((path.parent for path, kind in modules.items() if kind == FileKind.IMMUTABLE), None):
