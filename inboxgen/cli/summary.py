@@ -23,7 +23,7 @@ from inboxgen.repository.import_cycle import circular_import
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.revisions.command import command_for_file
 from inboxgen.runtime.shell import quote
-from inboxgen.targets.alembic import INI
+from inboxgen.targets.alembic import INI, needs_wrapper
 from inboxgen.targets.package.webhook import has_verify_module
 
 MAX_LISTED_HANDLERS = 5
@@ -78,7 +78,8 @@ def next_steps(inbox: Inbox, plan: Plan) -> str:
     steps = dependency_steps(inbox, plan)
     steps += runtime_steps(inbox, plan)
     if missing := plan.missing_metadata:
-        steps.append(f"in {missing.location}: {missing.fix}, or autogenerate drops the inbox")
+        loss = "can drop the inbox or some of its columns" if needs_wrapper(inbox) else "drops the inbox"
+        steps.append(f"in {missing.location}: {missing.fix}, or autogenerate {loss}")
     if cycle := circular_import(inbox, plan.repository):
         steps.append(
             f"in {cycle}: move this import into the function that uses it. "

@@ -41,7 +41,7 @@ from inboxgen.spec import from_normal_form, load_tolerating
 from inboxgen.spec.normal import parse_history
 from inboxgen.spec.paths import relative
 from inboxgen.targets import deployed_inbox, render_tree
-from inboxgen.targets.alembic import SCRIPT_FOLDER, TEMPLATES, import_suffices
+from inboxgen.targets.alembic import SCRIPT_FOLDER, TEMPLATES, import_suffices, needs_wrapper
 from inboxgen.targets.behaviors import tolerated_errors
 from inboxgen.targets.revision.recorded import unsettled_change
 
@@ -114,7 +114,7 @@ def prepare(
             inbox.module,
             separate_schema=inbox.table.schema is not None,
             import_suffices=import_suffices(inbox),
-            needs_wrapper=inbox.standalone and bool(inbox.table.was),
+            needs_wrapper=needs_wrapper(inbox),
             sections=environment.own_sections,
             database=inbox.migrations.database,
         )

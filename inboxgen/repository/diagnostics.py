@@ -203,6 +203,16 @@ def signature_diagnostic(location: Location, source: str, found: str, expected: 
     return Diagnostic(location, _SIGNATURE_MISMATCH, what, why, "update the handler; inboxgen never edits it", source)
 
 
+def wrapper_diagnostic(location: Location, source: str, fix: str) -> Diagnostic:
+    """Build the diagnostic for an env.py that may have the inbox's metadata, but needs `with_inbox`."""
+    what = "Alembic's target_metadata does not use the inbox's `with_inbox`"
+    why = (
+        "the table was adopted or renamed, and `alembic revision --autogenerate` would drop any columns and "
+        "constraints that its model lacks, or the whole table if target_metadata omits it"
+    )
+    return Diagnostic(location, _MISSING_METADATA, what, why, fix, source)
+
+
 def metadata_diagnostic(location: Location, source: str, fix: str) -> Diagnostic:
     """Build the diagnostic for an env.py that omits the inbox's metadata."""
     what = "the inbox table is missing from Alembic's target_metadata"

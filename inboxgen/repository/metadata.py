@@ -8,10 +8,10 @@ from __future__ import annotations
 import ast
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from inboxgen.diagnostics import Diagnostic, Location
-from inboxgen.repository.diagnostics import metadata_diagnostic
+from inboxgen.repository.diagnostics import metadata_diagnostic, wrapper_diagnostic
 from inboxgen.repository.env_script import ENV, mentions_package
 from inboxgen.repository.flask_alembic import extension_module
 from inboxgen.repository.project import project_folders, source_files
@@ -39,12 +39,14 @@ def missing_metadata(
     The fix adds the inbox only for the INI `sections`, if there are any, and only for `database`, if there is one.
     """
     path = f"{script_folder}/{ENV}"
+    diagnostic = wrapper_diagnostic if needs_wrapper else metadata_diagnostic
     if repository.locate(script_folder).is_dir() and not repository.locate(path).exists():
         return _missing_without_script(
             repository,
             script_folder,
             module,
             database,
+            diagnostic,
             separate_schema=separate_schema,
             import_suffices=import_suffices,
         )
@@ -54,7 +56,7 @@ def missing_metadata(
     if separate_schema and "include_schemas" not in text:
         return None
     if import_suffices:
-        return metadata_diagnostic(Location(repository.shown(path)), "", f"add `{models_import(module)}`")
+        return diagnostic(Location(repository.shown(path)), "", f"add `{models_import(module)}`")
     statement = wrapper_import(module)
     script = parse_or_empty(text)
     condition = inbox_condition(script, sections, database)
@@ -62,14 +64,14 @@ def missing_metadata(
     if current is None and condition is not None and (argument := _metadata_argument(script)):
         value = wrapped(ast.unparse(argument), module, condition)
         fix = f"`{statement}`, then pass `target_metadata={value}` to each `context.configure`"
-        return metadata_diagnostic(Location(repository.shown(path)), "", fix)
+        return diagnostic(Location(repository.shown(path)), "", fix)
     if current is None or condition is None or isinstance(current, ast.Dict):  # A dict has metadata per database.
         value = wrapped("your_metadata", module, inbox_condition(script, sections, None) or {})
         fix = f"`{statement}`, then pass `{value}` to `context.configure` for {_describe(database)}"
-        return metadata_diagnostic(Location(repository.shown(path)), "", fix)
+        return diagnostic(Location(repository.shown(path)), "", fix)
     fix = f"`{statement}`, then `target_metadata = {wrapped(ast.unparse(current), module, condition)}`"
     source = text.split("\n")[current.lineno - 1]
-    return metadata_diagnostic(Location(repository.shown(path), current.lineno, current.col_offset + 1), source, fix)
+    return diagnostic(Location(repository.shown(path), current.lineno, current.col_offset + 1), source, fix)
 
 
 def _missing_without_script(
@@ -77,6 +79,7 @@ def _missing_without_script(
     script_folder: str,
     module: str,
     database: str | None,
+    diagnostic: Callable[[Location, str, str], Diagnostic],
     *,
     separate_schema: bool,
     import_suffices: bool,
@@ -99,7 +102,7 @@ def _missing_without_script(
     if import_suffices:
         if re.search(rf"\bimport [\w.]*\b{package_name}\.models\b", text):
             return None
-        return metadata_diagnostic(location, "", f"add `{models_import(module)}` where your code imports its models")
+        return diagnostic(location, "", f"add `{models_import(module)}` where your code imports its models")
     if extension:
         step = f"pass `metadatas={wrapper_name(module)}(db.metadata)` to `Alembic()`"
         if database is not None:
@@ -108,7 +111,7 @@ def _missing_without_script(
         step = f"pass `{wrapper_name(module)}(your_metadata)` where your code sets Alembic's `target_metadata`"
         if database is not None:
             step += f" for {_describe(database)}"
-    return metadata_diagnostic(location, "", f"`{wrapper_import(module)}`, then {step}")
+    return diagnostic(location, "", f"`{wrapper_import(module)}`, then {step}")
 
 
 def _describe(database: str | None) -> str:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from inboxgen.model import Api, FileKind, Inbox, RenderedFile
-from inboxgen.targets.package.standalone.models import StandaloneModelsContext
 from inboxgen.targets.rendering.render import render
 
 INI = "alembic.ini"
@@ -27,11 +26,14 @@ class AlembicContext:
     import_suffices: bool
 
 
+def needs_wrapper(inbox: Inbox) -> bool:
+    """Return whether only `with_inbox` keeps autogenerate from dropping columns that the model lacks."""
+    return inbox.standalone and bool(inbox.table.was)
+
+
 def import_suffices(inbox: Inbox) -> bool:
-    """Return whether env.py only has to import the models. Standalone ones add their listeners in `with_inbox`."""
-    models = StandaloneModelsContext(inbox)
-    needs_listeners = inbox.standalone and (models.hides_identity or models.keeps_existing_objects)
-    return bool(inbox.app_metadata) and not needs_listeners
+    """Return whether env.py only has to import the models."""
+    return bool(inbox.app_metadata) and not needs_wrapper(inbox)
 
 
 def init_files(inbox: Inbox) -> tuple[RenderedFile, ...]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import re
 import sys
 from importlib import import_module
 from types import SimpleNamespace
@@ -114,19 +115,30 @@ def test_env_py_follows_the_key_without_a_migration(shop, sqlite_url, spec):
     assert len(list(shop.root.glob("migrations/versions/*.py"))) == 1
 
 
-@pytest.mark.parametrize(
-    "spec",
-    [STANDALONE.replace("[sqlite]", "[sqlite, postgresql]"), STANDALONE + "table: {name: seen, was: inbox}\n"],
-    ids=["mixed-dialects", "renamed"],
-)
-def test_standalone_models_with_listeners_need_the_wrapper(shop, sqlite_url, spec):
-    shop.new(spec.partition("table:")[0] + KEY)
+def test_import_suffices_for_standalone_models_with_mixed_dialects(shop, engine_url):
+    env = shop.root / "migrations/env.py"
+    shop.new(STANDALONE.replace("[sqlite]", SERVERS) + KEY, "--configure")
+    assert "import orders_inbox.models" in env.read_text()
+    assert "with_inbox" not in env.read_text()
+    assert shop.inboxgen("check").code == 0
+    ini = shop.root / "alembic.ini"
+    url = engine_url.render_as_string(hide_password=False).replace("%", "%%")
+    ini.write_text(re.sub(r"(?m)^sqlalchemy\.url.*", lambda _: f"sqlalchemy.url = {url}", ini.read_text()))
+    assert_no_drift(shop, engine_url)
+
+
+def test_renamed_standalone_table_needs_the_wrapper(shop, sqlite_url):
+    spec = f"{STANDALONE}table: {{name: seen, was: inbox}}\n{KEY}"
+    shop.new(STANDALONE + KEY)
     env = shop.root / "migrations/env.py"
     env.write_text("import orders_inbox.models\n" + env.read_text())
-    made = shop.new(spec + KEY)
+    made = shop.new(spec)
     assert made.code == 0, made.output
-    assert "S308" in shop.inboxgen("check").output
-    shop.new(spec + KEY, "--configure")
+    assert "can drop the inbox or some of its columns" in made.output
+    checked = shop.inboxgen("check").output
+    assert "[S308]: Alembic's target_metadata does not use the inbox's `with_inbox`" in checked
+    assert "columns and constraints that its model lacks" in checked
+    shop.new(spec, "--configure")
     assert "with_orders_inbox(" in env.read_text()
     assert_no_drift(shop, sqlite_url)
 
