@@ -24,8 +24,8 @@ def detected_settings(application: Application, name: str) -> dict[str, str]:
         settings["tests"] = _yaml_string(application.tests)
     if len(application.alembic_folders) == 1:
         settings["migrations"] = _migrations(application.alembic_folders[0])
-    if application.app:
-        entries = ", ".join(f'{key}: "{value}"' for key, value in application.app.items())
+    if app := application.app | ({"metadata": application.metadata} if application.metadata else {}):
+        entries = ", ".join(f'{key}: "{value}"' for key, value in app.items())
         settings["app"] = f"{{{entries}}}"
     return settings
 

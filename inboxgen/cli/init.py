@@ -28,8 +28,8 @@ STANDALONE_STARTER = STARTER.with_name("standalone_starter.yaml")
 def init(spec: str, producer: str | None, standalone: bool) -> None:
     """Write a commented starter spec to SPEC, which must not exist yet.
 
-    The databases, sync or async, the sessions, the Alembic environment and the locations of the package and the test
-    are filled in from the repository's files.
+    The databases, sync or async, the sessions, the metadata, the Alembic environment and the locations of the package
+    and the test are filled in from the repository's files.
     """
     from inboxgen.cli.detected_settings import detected_settings, fill_in
     from inboxgen.cli.output import print_message, print_result
@@ -46,12 +46,12 @@ def init(spec: str, producer: str | None, standalone: bool) -> None:
         application = Application()
     if standalone:  # The application passes its sessions to each call.
         application = replace(application, app={}, app_candidates=())
-    settings = detected_settings(application, name)
     starter = _starter(name, producer, is_async=application.is_async, standalone=standalone)
+    if producer and ("\napi: async" in starter) != application.is_async:
+        application = replace(application, app={})
+    settings = detected_settings(application, name)
     if producer:
         settings.pop("api", None)  # The starter has the API of its client library.
-        if ("\napi: async" in starter) != application.is_async:
-            settings.pop("app", None)
     option = "--configure" if application.alembic_folders else "--init-alembic"
     generate = f"inboxgen new {quote(spec)} {option}"
     fix = f"choose another name, or edit the file and run `{generate}`"
@@ -59,14 +59,22 @@ def init(spec: str, producer: str | None, standalone: bool) -> None:
     print_result(f"create {spec}\n")
     for key, value in settings.items():
         print_message(f"detected {key}: {value}\n")
+    if unused := ", ".join(application.unused_dialects):
+        print_message(
+            f"found a driver but no URL for {unused}: add a database to `dialects` if the inbox will use it\n"
+        )
     if application.unnamed_module:
         print_message(
             f"could not find the import name of {application.unnamed_module}: set `package` in the spec to the "
             f"inbox's directory, and `import_name` to its dotted name, such as shop.{name}_inbox\n"
         )
-    if candidates := ", ".join(application.app_candidates):
-        amount = "several candidates" if len(application.app_candidates) > 1 else "a candidate"
-        print_message(f"found {amount} for `app` ({candidates}): set it in the spec to use your sessions\n")
+    for key, candidates, purpose in (
+        ("app", application.app_candidates, "use your sessions"),
+        ("app.metadata", application.metadata_candidates, "declare the inbox on your metadata"),
+    ):
+        if candidates:
+            amount = "several candidates" if len(candidates) > 1 else "a candidate"
+            print_message(f"found {amount} for `{key}` ({', '.join(candidates)}): set it in the spec to {purpose}\n")
     if len(application.alembic_folders) > 1:
         print_message("found several Alembic environments: choose one at the end of the spec\n")
     if not application.alembic_folders:

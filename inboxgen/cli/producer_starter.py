@@ -42,7 +42,7 @@ _STARTER = """\
 # Run `inboxgen new` on this file after each edit. `inboxgen schema` lists all keys and values.
 inbox: {name}
 
-# The databases to support: postgresql, mssql, sqlite, mysql, mariadb.
+# The databases of production and of your tests: postgresql, mssql, sqlite, mysql, mariadb.
 dialects: [postgresql, sqlite]
 api: {client.api}
 broker: {{kind: {client.broker}, client: {client.name}}}

@@ -4,7 +4,7 @@ inbox: orders
 # A short package that needs only SQLAlchemy. See `inboxgen explain standalone`.
 runtime: none
 
-# The databases to support: postgresql, mssql, sqlite, mysql, mariadb.
+# The databases of production and of your tests: postgresql, mssql, sqlite, mysql, mariadb.
 dialects: [postgresql, sqlite]
 
 # Each consumer processes each message once.
@@ -18,3 +18,5 @@ consumers: [orders_consumer]
 # package: src/orders_inbox       # default: orders_inbox next to this file
 # tests: tests/integration        # the directory of the generated test; default: tests
 # migrations: none                # SQL scripts only; default: use the nearest Alembic environment
+
+# With `transaction: caller`, the generated test runs none of your code. Set `tests: false` to omit it.

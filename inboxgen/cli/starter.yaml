@@ -2,7 +2,7 @@
 # Run `inboxgen new` on this file after each edit. `inboxgen schema` lists all keys and values.
 inbox: orders
 
-# The databases to support: postgresql, mssql, sqlite, mysql, mariadb.
+# The databases of production and of your tests: postgresql, mssql, sqlite, mysql, mariadb.
 dialects: [postgresql, sqlite]
 
 # Each consumer has a handler and processes each message once.

@@ -33,7 +33,7 @@ def detect_app(sources: Mapping[Path, str], names: Mapping[Path, str], *, is_asy
     found: dict[str, list[str]] = defaultdict(list)
     for path, text in sources.items():
         if _CANDIDATE.search(text) and path.stem.isidentifier():
-            for variable, function in _assigned_calls(text):
+            for variable, function in assigned_calls(text):
                 found[function].append(f"{names[path]}:{variable}")
     if found["SQLAlchemy"] and not is_async:
         modules = {names[path]: text for path, text in sources.items() if path.stem.isidentifier()}
@@ -55,7 +55,7 @@ def _choose(found: Mapping[str, list[str]], sources: Mapping[Path, str], *, is_a
     return DetectedApp(settings)
 
 
-def _assigned_calls(text: str) -> Iterator[tuple[str, str]]:
+def assigned_calls(text: str) -> Iterator[tuple[str, str]]:
     """Yield the variable and function names of each `variable = function(...)`."""
     for statement in parse_or_empty(text).body:
         match statement:

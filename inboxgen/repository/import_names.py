@@ -23,7 +23,7 @@ def top_levels(modules: Collection[Path], texts: Iterable[str], project: Path, r
 
     The imports in `texts` decide. Where they allow several names or none, the project's layout does.
     """
-    imports = {name for text in texts for name in _imported_names(text)}
+    imports = {name for text in texts for name in imported_names(text)}
     candidates = {module: _candidates(module, root) for module in modules}
     imported = {top for module, tops in candidates.items() for top in tops if dotted_name(module, top) in imports}
     project_name = _project_name(project)
@@ -41,7 +41,7 @@ def dotted_name(path: Path, top_level: Path) -> str:
     return ".".join(path.relative_to(top_level.parent).with_suffix("").parts).removesuffix(".__init__")
 
 
-def _imported_names(text: str) -> Iterator[str]:
+def imported_names(text: str) -> Iterator[str]:
     """Yield each dotted name that an absolute import may refer to."""
     for statement in _IMPORT.findall(text):
         match parse_or_empty(statement).body:

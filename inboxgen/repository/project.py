@@ -13,8 +13,9 @@ from inboxgen.repository.tree import read_file, walk_repository
 from inboxgen.spec.paths import folders_up_to_root
 
 _PROJECT_FILES = ("pyproject.toml", "setup.py", "setup.cfg", "requirements.txt", "Pipfile")
+_TEST_FOLDERS = frozenset({"test", "tests"})
 # These can hold copies of the application, or environments that are not its own.
-_NOT_APPLICATION_CODE = frozenset({"docs", "examples", "test", "tests"})
+_NOT_APPLICATION_CODE = _TEST_FOLDERS | {"docs", "examples"}
 _REQUIREMENT = re.compile(r"\s*(?P<name>\w[\w.-]*)\s*(\[.*?\])?(?P<version>[^;#\\]*)")
 
 
@@ -38,6 +39,14 @@ def source_files(root: Path, suffix: str = ".py") -> Iterator[Path]:
     for folder, names, files in walk_repository(root):
         names[:] = [name for name in names if name not in _NOT_APPLICATION_CODE]
         yield from (folder / name for name in files if name.endswith(suffix))
+
+
+def files_of_tests(root: Path) -> Iterator[Path]:
+    """Yield the modules in the test directories under `root`, which `source_files` skips."""
+    for folder, names, files in walk_repository(root):
+        names[:] = [name for name in names if name not in _NOT_APPLICATION_CODE - _TEST_FOLDERS]
+        if _TEST_FOLDERS.intersection(folder.relative_to(root).parts):
+            yield from (folder / name for name in files if name.endswith(".py"))
 
 
 def read_section(path: Path, section: str) -> Mapping[str, Any] | None:
