@@ -41,7 +41,8 @@ def create_all_steps(inbox: Inbox, plan: Plan) -> list[str]:
     if not inbox.app_metadata:
         step += "\n     or declare the tables on your metadata, with `app: {metadata: MODULE:NAME}` in the spec"
     if inbox.table.hash_column:
-        step += "\n     create_all() does not partition or distribute the table, so in production run schema.sql first"
+        source = "schema.sql" if inbox.layout.has_golden else "the migrations"
+        step += f"\n     create_all() does not partition or distribute the table, so in production run {source} first"
     return [step]
 
 

@@ -125,6 +125,8 @@ def purge_probes(inbox: Inbox, database: Database) -> Iterator[Check]:
     if inbox.retention:
         yield _old_markers(inbox, database, int(inbox.retention.window.total_seconds()))
         fix = f"Reinstall {inbox.golden_folder}/{database.dialect}/purge.sql"
+        if not inbox.layout.has_golden:
+            fix = "Remove it, or reinstall purge.sql. If you have no such file, remove `golden: false` and regenerate"
     else:
         fix = "Remove it: the spec has no retention period"
     if query := _outdated_scripts(inbox, database, script_table):

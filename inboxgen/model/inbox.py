@@ -119,6 +119,8 @@ class Layout:
         tests: The directory of the generated test, relative to the spec's directory.
         golden: The directory of the golden SQL, relative to the spec's directory.
         spec_folder: The spec's directory in the repository. It is set only if `tests` is outside that directory.
+        has_test: False with `tests: false`. `tests` then has its default value.
+        has_golden: False with `golden: false`. `golden` then has its default value.
     """
 
     parent_package: str = ""
@@ -126,6 +128,8 @@ class Layout:
     tests: str = "tests"
     golden: str = "golden"
     spec_folder: str = ""
+    has_test: bool = True
+    has_golden: bool = True
 
 
 DEFAULT_LAYOUT = Layout()

@@ -28,6 +28,7 @@ from inboxgen.repository.orphans import lock_left_behind
 from inboxgen.repository.placement import (
     check_database,
     check_history,
+    reject_script_as_parent,
     unnamed_database_warning,
     with_current_database,
 )
@@ -36,6 +37,7 @@ from inboxgen.repository.renames import renamed_revisions, with_paths, with_reco
 from inboxgen.repository.revisions import AlembicEnvironment, find_environment
 from inboxgen.repository.revisions.command import AlembicCommand
 from inboxgen.repository.revisions.discovery import reject_unlisted_revisions
+from inboxgen.repository.scripts import without_deleted_scripts, without_migration_scripts
 from inboxgen.repository.squashed import after_squash
 from inboxgen.spec import from_normal_form, load_tolerating
 from inboxgen.spec.normal import parse_history
@@ -87,8 +89,13 @@ def prepare(
             after = after or _pending_parent(environment, lock)
         if squashed:
             lock = _after_squash(workspace, inbox, lock, environment, after)
+        if lock:
+            reject_script_as_parent(inbox, lock, environment, spec)
         databases = environment.databases if environment else None
         check_database(inbox, databases, has_revisions=bool(lock and lock.head))
+        before = lock
+        if lock and not inbox.layout.has_golden:
+            lock = without_deleted_scripts(lock, workspace.repository)
         recorded = lock
         if lock and lock.head and environment:
             recorded = with_current_database(inbox, lock, environment, options.accept, workspace.repository, spec)
@@ -123,6 +130,8 @@ def prepare(
         notes += replaced(lock, tree.head, tree.leading, environment.command if environment else AlembicCommand())
     if lock and tree.head != lock.head:
         notes += unnamed_database_warning(inbox, databases, spec)
+        if not inbox.layout.has_golden:
+            lock = without_migration_scripts(lock)
     plan = make_plan(
         [replace(file, path=renamed.get(file.path, file.path)) for file in tree.files],
         wanted,
@@ -137,7 +146,8 @@ def prepare(
         missing_metadata=metadata_problem,
         order=tree.order,
     )
-    plan = replace(with_recorded_paths(plan, renamed), leading=tree.leading, environment=environment)
+    # `before` still lists the scripts that are no longer tracked, so that the lock file counts as changed.
+    plan = with_recorded_paths(replace(plan, before=before, leading=tree.leading, environment=environment), renamed)
     if squashed:  # Compare with the original lock file, so that it is updated even if no other file changes.
         note = f"the squashed revision has to create the table {inbox.table.name} as the original revisions did"
         plan = replace(plan, before=workspace.lock, notes=(*plan.notes, note))

@@ -155,7 +155,8 @@ def _patterns(inbox: Inbox, plan: Plan, tool: _Tool) -> list[str]:
         patterns = [f"{folder}/*.py" for folder in sorted(folders) if not folder.is_relative_to(core)]
         if not inbox.installed_runtime:
             patterns.append(f"{core}/**")
-    patterns.append(inbox.test_path)
+    if inbox.layout.has_test:
+        patterns.append(inbox.test_path)
     if version_folder := next((path.parent for path, kind in modules.items() if kind == FileKind.IMMUTABLE), None):
         # Match the id exactly, or the pattern would include a user's `..._add_orders_table.py`.
         patterns.append(f"{version_folder}/????????????_{snake_case(inbox.name)}_*.py")

@@ -12,6 +12,7 @@ from inboxgen.repository.diagnostics import rejection
 from inboxgen.repository.lock import NOTHING_EARLIER, Entry, Lock, PendingRevision
 from inboxgen.repository.revisions import AlembicEnvironment, Revision
 from inboxgen.repository.revisions.command import AlembicCommand
+from inboxgen.repository.scripts import scripted_revisions
 from inboxgen.spec import with_schema_of
 
 
@@ -110,4 +111,6 @@ def replaced(lock: Lock, head: str, leading: Sequence[PendingRevision], command:
         summary = f"revisions {old_ids} were {outcome}: if a database has applied any of them"
         scripts = "their .down.sql scripts, newest first"
     downgrade = command.phrase("downgrade", old[0].parent or "base")
-    return (f"{summary}, first downgrade with the old files: {downgrade} or {scripts}",)
+    if all(revision.revision in scripted_revisions(lock) for revision in old):
+        downgrade += f" or {scripts}"
+    return (f"{summary}, first downgrade with the old files: {downgrade}",)

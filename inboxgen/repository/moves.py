@@ -101,9 +101,11 @@ class _Search:
     def required_settings(self, origin: _Origin) -> dict[str, str]:
         """Return the paths, by key, that the spec needs to reach what it left behind."""
         settings = {}
+        layout = self.inbox.layout
+        is_generated = {"package": True, "golden": layout.has_golden, "tests": layout.has_test}
         for output in _outputs(self.recorded):
             folder = origin.locate(output.folder)
-            is_left_behind = output in self.lost and self._is_at(output, origin)
+            is_left_behind = is_generated[output.key] and output in self.lost and self._is_at(output, origin)
             if folder and is_left_behind and not self._spec_points_at(output.key, folder):
                 settings[output.key] = self._as_setting(folder)
         if alembic := self._required_alembic(origin):

@@ -13,6 +13,7 @@ from inboxgen.repository.lock import Lock
 from inboxgen.repository.renames import recorded_revisions
 from inboxgen.repository.revisions import AlembicEnvironment
 from inboxgen.repository.revisions.databases import Databases
+from inboxgen.repository.scripts import scripted_revisions
 from inboxgen.repository.tree import Presence, Repository
 from inboxgen.runtime.shell import quote
 from inboxgen.spec import from_normal_form, normal_form
@@ -113,6 +114,28 @@ def check_history(inbox: Inbox, lock: Lock, environment: AlembicEnvironment, rep
             "restore `section` and `alembic` under `migrations`, and the `version_locations` that they select; "
             "or move the inbox's revisions into this history",
         )
+
+
+def reject_script_as_parent(inbox: Inbox, lock: Lock, environment: AlembicEnvironment | None, spec: str) -> None:
+    """Raise RepositoryError (R519) if the spec now uses Alembic, but its last revision exists only as SQL scripts."""
+    if not inbox.migrations.enabled or lock.head not in scripted_revisions(lock):
+        return
+    if lock.head in recorded_revisions(lock).values() or (environment and lock.head in environment.revisions):
+        return
+    if from_normal_form(lock.spec).migrations.enabled:
+        return
+    rerun = Rerun(spec, omitted=("--amend", "--init-alembic"))
+    raise _error(
+        inbox,
+        "R519",
+        f"revision {lock.head} was generated with `migrations: none`, so Alembic does not have it",
+        "the next revision must descend from one that leaves the database with the inbox's current schema",
+        format_fix(
+            "restore `migrations: none`; or write an Alembic revision that makes the scripts' changes, then run "
+            "`{squashed}`. See `inboxgen explain R519`",
+            squashed=rerun.adding("--squashed"),
+        ),
+    )
 
 
 def _quoted(name: str | None) -> str:

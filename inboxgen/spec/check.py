@@ -191,6 +191,8 @@ _SYNTAX_EXAMPLES = {
     ("limits",): "`limits: {{body: 32MiB}}`",
     ("names",): "`names: {{received_at: arrived}}`",
     ("migrations",): "`migrations: none` or `migrations: {{alembic: db/alembic.ini}}`",
+    ("tests",): "`tests: tests/integration` or `tests: false`",
+    ("golden",): "`golden: db/golden` or `golden: false`",
     ("broker",): "`broker: {{kind: rabbitmq}}`",
     ("outbox",): "`outbox: {{publishes: {{Credited: {{to: credits}}}}}}`",
     ("outbox", "publishes"): "`publishes: {{Credited: {{to: credits}}}}`",

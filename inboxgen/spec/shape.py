@@ -456,6 +456,10 @@ MigrationsForm = Annotated[
     Annotated[str, Choice("none"), Tag(TEXT)] | Annotated[Migrations, Tag(MAP)],
     _by_yaml_type("`none`, or a mapping with `alembic` and `branch`"),
 ]
+OutputFolder = Annotated[
+    Annotated[Text, Tag(TEXT)] | Annotated[bool, Tag(BOOLEAN)],
+    _by_yaml_type("a directory, true or false"),
+]
 DeadLettersForm = Annotated[
     Annotated[bool, Tag(BOOLEAN)] | Annotated[DeadLetters, Tag(MAP)],
     _by_yaml_type("true, false, or a mapping with `max_failures`"),
@@ -512,10 +516,11 @@ class Spec(Section):
     import_name: Text | None = None
     """The dotted name of the generated package. By default, it includes each parent directory that has an
     `__init__.py`. Set it for a namespace package."""
-    tests: Text = "tests"
-    """The directory of the generated test, relative to the spec."""
-    golden: Text = "golden"
-    """The directory of the golden SQL files, relative to the spec."""
+    tests: OutputFolder = "tests"
+    """The directory of the generated test, relative to the spec. `false` omits the test."""
+    golden: OutputFolder = "golden"
+    """The directory of the golden SQL files, relative to the spec. `false` omits them, keeps any existing scripts, and
+    cannot be combined with `migrations: none`."""
     python: Annotated[str, Field(pattern=formats.PYTHON.pattern)] = "3.11"
     """The minimum Python version for the generated code, as a quoted string."""
     migrations: MigrationsForm | None = None

@@ -15,6 +15,8 @@ from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.shape import Spec
 
 _RESERVED_PACKAGES = {*sys.stdlib_module_names, "alembic", "inboxgen", "sqlalchemy", "tests", "golden"}
+# `none` turns off `runtime` and `migrations`, and YAML 1.1 reads the others as false.
+_WORDS_FOR_OFF = ("none", "no", "off")
 
 
 def check_duplicates(report: Report, *loc: str) -> None:
@@ -131,10 +133,16 @@ def layout(spec: Spec, report: Report, package_path: PurePosixPath) -> Layout:
     folder = Path(report.path).parent
     root = repository_root(folder)
     package_folder = absolute(folder / package_path)
-    tests = spec.tests.removesuffix("/")
-    golden = spec.golden.removesuffix("/")
-    _check_path(tests, ("tests",), report)
-    _check_path(golden, ("golden",), report)
+    tests = _output_folder("tests", spec.tests, report)
+    golden = _output_folder("golden", spec.golden, report)
+    if spec.golden is False and spec.migrations == "none":
+        report.value(
+            ("golden",),
+            "E326",
+            "`golden: false` cannot be combined with `migrations: none`",
+            why="without Alembic, the SQL scripts are the only migrations",
+            fix="remove `golden: false`",
+        )
     if spec.import_name is not None:
         _check_import_name(spec.import_name, relative(root, package_folder), report)
     return Layout(
@@ -143,7 +151,21 @@ def layout(spec: Spec, report: Report, package_path: PurePosixPath) -> Layout:
         tests=tests,
         golden=golden,
         spec_folder=relative(root, folder) if tests.startswith("../") else "",
+        has_test=spec.tests is not False,
+        has_golden=spec.golden is not False,
     )
+
+
+def _output_folder(key: str, value: str | bool, report: Report) -> str:
+    """Validate and return the directory in `tests` or `golden`. Its default has the name of the key."""
+    if isinstance(value, bool):
+        return key
+    folder = value.removesuffix("/")
+    _check_path(folder, (key,), report)
+    if value.lower() in _WORDS_FOR_OFF:
+        what = f"`{key}: {value}` names a directory"
+        report.warn("E324", what, f"write `{key}: false` to omit its files, or `{key}: {value}/` to keep it")
+    return folder
 
 
 def _check_import_name(name: str, package_path: str, report: Report) -> None:

@@ -11,6 +11,7 @@ from inboxgen.model.upgrades import BEHAVIOR_CHANGES, SCHEMA_UPGRADES
 from inboxgen.names import CORE_FOLDER
 from inboxgen.repository.lock import NO_FEATURES, NOTHING_EARLIER, Earlier, Features, Lock, PendingRevision
 from inboxgen.repository.revisions import AlembicEnvironment, new_environment
+from inboxgen.repository.scripts import is_migration_script
 from inboxgen.spec import normal_form
 from inboxgen.spec.normal import format_history
 from inboxgen.targets import alembic
@@ -24,8 +25,7 @@ from inboxgen.targets.revision import render_revision
 from inboxgen.targets.revision.recorded import earlier_schema, removed_dialect_entries
 from inboxgen.targets.runtime_removal import reject_runtime_removal
 from inboxgen.targets.sql import scripts
-from inboxgen.targets.sql.purge import purge_scripts
-from inboxgen.targets.sql.seed import seed_scripts
+from inboxgen.targets.sql.selection import current_sql_files, script_notes, writes_migration_scripts
 from inboxgen.targets.tests.concurrency import concurrency_test_files
 
 
@@ -77,16 +77,16 @@ def render_tree(
     revision = render_revision(inbox, lock, environment, after=after, settled=settled)
     inbox = without_dropped_versions(with_key_history(revision, lock))
     reject_shared_names(inbox)
+    has_scripts = writes_migration_scripts(inbox, lock)
     files = (
         *package_files(inbox),
-        *scripts.golden_files(inbox),
-        *purge_scripts(inbox),
-        *seed_scripts(inbox),
+        *current_sql_files(inbox, lock),
         *concurrency_test_files(inbox),
-        *revision.files,
+        *(file for file in revision.files if has_scripts or not is_migration_script(file.path)),
         *(alembic.init_files(inbox) if creates_environment else ()),
     )
     spec = normal_form(replace(inbox, leftover=None))
+    notes = revision.notes + broker_notes(inbox, lock) + (key_notes(inbox) if revision.files else ())
     return Tree(
         # The package and its test share some of the runtime's modules.
         tuple(scripts.with_encoding(_with_header(file, inbox), inbox) for file in dict.fromkeys(files)),
@@ -94,7 +94,7 @@ def render_tree(
         revision.id,
         revision.parent,
         revision.unsettled,
-        revision.notes + broker_notes(inbox, lock) + (key_notes(inbox) if revision.files else ()),
+        notes + script_notes(inbox, lock),
         revision.earlier,
         removed_dialect_entries(inbox, lock) if lock else (),
         revision.order,

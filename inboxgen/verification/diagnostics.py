@@ -111,7 +111,9 @@ def _describe_pending(difference: Difference, deployed: Deployed, spec: Location
 def _describe(difference: Difference, inbox: Inbox, database: Database, spec: Location) -> Diagnostic:
     if difference.kind is Drift.EXTRA:
         return Diagnostic(spec, "W702", difference.description, "Migrations and autogenerate may not preserve it")
-    script = PurePosixPath(spec.path).parent / inbox.golden_folder / database.dialect / "schema.sql"
+    script = str(PurePosixPath(spec.path).parent / inbox.golden_folder / database.dialect / "schema.sql")
+    if not inbox.layout.has_golden:
+        script = f"schema.sql (remove `golden: false`, and `inboxgen diff {quote(spec.path)}` shows it)"
     if repair := _REPAIRS.get(difference.kind):
         return Diagnostic(spec, "V702", difference.description, _NOT_OURS, repair.format(script=script))
     fix = (

@@ -33,6 +33,7 @@ from inboxgen.model import Dialect, FileKind, Inbox, RenderedFile
 from inboxgen.model.upgrades import SCHEMA_UPGRADES
 from inboxgen.repository.lock import NOTHING_EARLIER, Earlier, Lock, PendingRevision
 from inboxgen.repository.revisions import AlembicEnvironment
+from inboxgen.repository.scripts import revision_count, scripted_revisions
 from inboxgen.spec import from_normal_form, normal_form, schema_of
 from inboxgen.targets.behaviors import awaits_settling
 from inboxgen.targets.revision.module import Destination, revision_file, revision_id, revision_name
@@ -88,7 +89,7 @@ def render_revision(
     )
     parent = environment.head_after(lock.head, generated=generated) if environment else lock.head
     destination = _destination(inbox, environment, parent)
-    number = _revision_count(lock) + 1
+    number = revision_count(lock) + 1
     lock = restore_dialects_to_upgrade(inbox, lock)
     lock = reserve_spec_names(inbox, lock)
     upgrade = _upgrade_revision(inbox, lock, parent, destination, number)
@@ -223,7 +224,7 @@ def _reject_revert(inbox: Inbox, lock: Lock, head: str, environment: AlembicEnvi
     if not change.expand:
         fix = REVERT_WITHOUT_REVISION
     elif head == lock.head and lock.earlier.spec == lock.unsettled:
-        downgrade = f"the .down.sql script of {head}"
+        downgrade = f"the .down.sql script of {head}" if head in scripted_revisions(lock) else "Alembic's downgrade"
         if environment:
             downgrade = environment.command.phrase("downgrade", f"{head}-1")
         fix = REVERT_REVISION.format(downgrade=downgrade)
@@ -259,12 +260,6 @@ def _without_readded_dialects(change: Change, lock: Lock) -> Change | None:
     if outdated := [dialect for dialect in readded if hashes[dialect] != schema_hash(lock, dialect)]:
         raise RepositoryError([rejection("R613", change.new, ", ".join(outdated))])
     return detect(replace(change.old, dialects=(*change.old.dialects, *readded)), change.new)
-
-
-def _revision_count(lock: Lock) -> int:
-    """Return the number of revisions generated so far."""
-    paths = [PurePosixPath(entry.path) for entry in lock.entries if entry.kind == FileKind.IMMUTABLE]
-    return max((int(path.name.partition("_")[0]) for path in paths if path.suffix == ".sql"), default=0)
 
 
 def _first_migration(inbox: Inbox) -> Migration:

@@ -99,15 +99,17 @@ def golden_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
 
 def with_encoding(file: RenderedFile, inbox: Inbox) -> RenderedFile:
     """Add a byte order mark to T-SQL that is not ASCII. Without one, sqlcmd reads it in the current code page."""
-    if file.text.isascii() or not file.path.startswith(f"{inbox.golden_folder}/{Dialect.MSSQL}/"):
+    is_tsql = file.path.endswith(".sql") and f"/{inbox.name}/{Dialect.MSSQL}/" in file.path
+    if file.text.isascii() or not is_tsql:
         return file
     return replace(file, text=f"\N{BYTE ORDER MARK}{file.text}")
 
 
 def _schema_script(inbox: Inbox, dialect: Dialect) -> str:
+    database = DATABASES[dialect]
     header = _paragraphs(
-        f"Schema of the inbox {inbox.name} on {DATABASES[dialect].title} {DATABASES[dialect].oldest_version} or later",
-        _table_description(inbox, dialect),
+        f"Schema of the inbox {inbox.name} on {database.title} {database.oldest_version} or later",
+        "" if inbox.standalone else _table_description(inbox, dialect),
         _consumer_privileges(inbox, dialect),
         _operator_privileges(inbox, dialect),
         _relay_privileges(inbox, dialect),
@@ -181,11 +183,12 @@ def _table_description(inbox: Inbox, dialect: Dialect) -> str:
     retention = f" ({inbox.retention.arithmetic})" if inbox.retention else ""
     if dialect is Dialect.MSSQL:  # An ASCII file needs no byte order mark.
         retention = retention.replace("\N{MULTIPLICATION SIGN}", "*")
+    exception = "" if inbox.standalone else ", or for an external effect NULL until it completes"
     lines = [
         "Each row is a marker: it records that a consumer has processed a message. Keep it for as long as the message",
         f"can be redelivered{retention}, or the message may be processed twice.",
         f"{table.id}: a surrogate key that keeps inserts sequential. The unique key rejects duplicates.",
-        f"{table.processed_at}: equal to {table.received_at}, or for an external effect NULL until it completes.",
+        f"{table.processed_at}: equal to {table.received_at}{exception}.",
     ]
     if table.hash_column:
         lines.append(DATABASES[dialect].layout_note(inbox))
@@ -205,7 +208,7 @@ def _consumer_privileges(inbox: Inbox, dialect: Dialect) -> str:
 
 def _operator_privileges(inbox: Inbox, dialect: Dialect) -> str:
     grants = "\n".join(f"{grant} TO operator_user;" for grant in DATABASES[dialect].operator_grants(inbox))
-    # This does not depend on `runtime`, so that changing it leaves schema.sql as it is.
+    # This does not depend on `runtime`, so that changing it leaves the grants as they are.
     has_other_commands = inbox.has_cli and inbox.needs_commands
     if not has_other_commands and inbox.retention and grants:
         return f"A separate database user can call `{inbox.module}.purge()`, with these privileges:\n{grants}"

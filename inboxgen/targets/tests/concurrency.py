@@ -53,6 +53,8 @@ class ConcurrencyContext(SharedContext):
 
 def concurrency_test_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
     """Render `tests/test_<package>.py`, and copy the runtime modules that it imports."""
+    if not inbox.layout.has_test:
+        return ()
     template = "caller" if inbox.caller_transaction else "concurrency"
     if inbox.standalone:
         template = "standalone"
