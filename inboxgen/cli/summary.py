@@ -23,7 +23,6 @@ from inboxgen.repository.import_cycle import circular_import
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.revisions.command import command_for_file
 from inboxgen.runtime.shell import quote
-from inboxgen.spec import from_normal_form
 from inboxgen.targets.alembic import INI, needs_wrapper
 from inboxgen.targets.package.webhook import has_verify_module
 
@@ -136,17 +135,15 @@ def _test_steps(inbox: Inbox, plan: Plan, handlers: list[str]) -> list[str]:
     """Describe how to run the generated test, which needs a fixture for each of the new `handlers`."""
     if not inbox.layout.has_test:
         return []
-    if plan.before and plan.before.spec and not from_normal_form(plan.before.spec).layout.has_test:
-        is_new = True
-        handlers = [] if inbox.caller_transaction else [f"{consumer.identifier}.py" for consumer in inbox.consumers]
-    else:
-        is_new = plan.before is None
+    was_omitted = plan.before is not None and "layout.has_test=false" in plan.before.spec
+    if was_omitted and not inbox.caller_transaction:
+        handlers = [f"{consumer.identifier}.py" for consumer in inbox.consumers]
     step = (
         f"run pytest {quote(plan.repository.shown(inbox.test_path))} locally and in CI, "
         f"with {inbox.test_variable} set to the URL of a migrated database"
     )
     if not handlers or inbox.standalone:
-        return [step] if is_new else []
+        return [step] if plan.before is None or was_omitted else []
     fixtures = [f"{PurePosixPath(path).stem}_message" for path in handlers]
     names = ", ".join(fixtures) if len(fixtures) <= MAX_LISTED_HANDLERS else "CONSUMER_message"
     return [f"{step}\n     It needs a fixture in conftest.py that returns a message for each handler: {names}"]
@@ -178,7 +175,7 @@ def _exclusion_steps(inbox: Inbox, plan: Plan) -> list[str]:
 
 def _seed_steps(inbox: Inbox, plan: Plan) -> list[str]:
     """Describe the cutover when `seed` is new in the spec."""
-    had_seed = plan.before and plan.before.spec and from_normal_form(plan.before.spec).seed
+    had_seed = plan.before and any(line.startswith("seed=") for line in plan.before.spec)
     if not inbox.seed or had_seed:
         return []
     seed = f"call {inbox.module}.seed(sessions)" if inbox.caller_transaction else f"run python -m {inbox.module} seed"
