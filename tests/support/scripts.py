@@ -33,3 +33,10 @@ def body(script: str, dialect: Dialect) -> str:
     boundaries = [line.split()[0] for line in _TRANSACTION.findall(script)]
     assert boundaries == ["BEGIN", "COMMIT"] * (len(boundaries) // 2), script
     return _TRANSACTION.sub("", script).replace("SET client_encoding = 'UTF8';\n", "")
+
+
+def without_table_description(path: str, text: str) -> str:
+    """Remove from a schema.sql the comment that explains the table, which a standalone inbox omits."""
+    if not path.endswith("schema.sql"):
+        return text
+    return re.sub(r"-- Each row is a marker.*\n(?:-- .*\n)*--\n", "", text)

@@ -36,13 +36,25 @@ def tree(example: str) -> Path:
     return shared_folder(example, partial(generate, spec.read_bytes(), spec.name))
 
 
-def generate(spec: bytes, name: str, folder: Path) -> None:
+def tree_with_scripts(example: str) -> Path:
+    """Return the example's tree, or for a standalone example that of an inbox which already had migration scripts."""
+    if not inbox(example).standalone:
+        return tree(example)
+    return shared_folder(f"with_scripts/{example}", partial(_amend_to_standalone, SPECS / f"{example}.yaml"))
+
+
+def _amend_to_standalone(spec: Path, folder: Path) -> None:
+    generate(spec.read_bytes().replace(b"runtime: none", b"runtime: copy"), spec.name, folder)
+    generate(spec.read_bytes(), spec.name, folder, "--amend")
+
+
+def generate(spec: bytes, name: str, folder: Path, *options: str) -> None:
     """Write `spec` to `folder`, creating it if needed, and run `inboxgen new NAME --init-alembic` there."""
     folder.mkdir(parents=True, exist_ok=True)
     (folder / name).write_bytes(spec)
     output = io.StringIO()
     with contextlib.chdir(folder), contextlib.redirect_stderr(output), contextlib.redirect_stdout(output):
-        code = run(["new", name, "--init-alembic"])
+        code = run(["new", name, "--init-alembic", *options])
     assert code == 0, output.getvalue()
 
 

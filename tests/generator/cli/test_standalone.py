@@ -13,6 +13,7 @@ from tests.generator.spec.specs import load_text
 from tests.product.upgrades.trees import CALLER, KEY_CHANGE, WEBHOOK_EACH, Tree
 from tests.support.generated import environment
 from tests.support.library import LIBRARY, runtime_folder
+from tests.support.scripts import without_table_description
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 NONE = "runtime: none\n"
@@ -69,7 +70,11 @@ def tree(tmp_path):
 
 
 def schema_files(tree):
-    return {path: text for path, text in tree.files().items() if re.search(r"schema\.sql|/000|/versions/", path)}
+    return {
+        path: without_table_description(path, text)
+        for path, text in tree.files().items()
+        if re.search(r"schema\.sql|/000|/versions/", path)
+    }
 
 
 def test_starter_is_valid_with_every_option(tree, tmp_path):

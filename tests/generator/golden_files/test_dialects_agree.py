@@ -16,7 +16,7 @@ from inboxgen.dialects import DATABASES
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Effect, Inbox, KeyType, Kind, OptionalColumn, Uniqueness
 from tests.support.scripts import body, without_defaults
 from tests.support.sql_reader import Column, Key, Shape, Table, UnreadableSql, parse, read_shape, read_tables, split
-from tests.support.trees import EXAMPLES, inbox, tree
+from tests.support.trees import EXAMPLES, inbox, tree, tree_with_scripts
 
 POSTGRESQL, MSSQL, SQLITE, MYSQL, MARIADB = Dialect
 # These queries have no table, so they have no shape.
@@ -361,7 +361,7 @@ def expected_comparison(table: str, dialect: Dialect) -> list[Shape]:
 
 
 def script(example: str, dialect: Dialect, name: str) -> str:
-    (path,) = (tree(example) / "golden" / inbox(example).name / dialect).glob(name)
+    (path,) = (tree_with_scripts(example) / "golden" / inbox(example).name / dialect).glob(name)
     return body(path.read_text(encoding="utf-8"), dialect)
 
 

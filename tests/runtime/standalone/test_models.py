@@ -15,6 +15,7 @@ from tests.generator.changes.repositories import Repository, execute
 from tests.generator.changes.upgrading import SILENT, up
 from tests.runtime.standalone.specs import ALL_TYPES, SERVERS
 from tests.support.generated import generated, packages_folder
+from tests.support.scripts import without_table_description
 
 STANDALONE = "runtime: none\n"
 REVISION_ID = re.compile(r"\b[0-9a-f]{12}(?![0-9a-f])")
@@ -58,9 +59,9 @@ def schema_files(root, specs):
     for spec in later:
         answers += [repository.new(spec), repository.new(spec, "--settled")]
     assert all(answer.code == 0 for answer in answers), answers
-    # A revision's id is a hash of the whole spec, so it is the one difference.
+    # A revision's id is a hash of the whole spec, so it differs.
     return {
-        REVISION_ID.sub("ID", path): REVISION_ID.sub("ID", text)
+        REVISION_ID.sub("ID", path): REVISION_ID.sub("ID", without_table_description(path, text))
         for path, text in repository.files().items()
         if "versions/" in path or path.endswith("schema.sql")
     }
