@@ -124,7 +124,6 @@ def reject_script_as_parent(inbox: Inbox, lock: Lock, environment: AlembicEnviro
         return
     if from_normal_form(lock.spec).migrations.enabled:
         return
-    rerun = Rerun(spec, omitted=("--amend", "--init-alembic"))
     raise _error(
         inbox,
         "R519",
@@ -133,7 +132,7 @@ def reject_script_as_parent(inbox: Inbox, lock: Lock, environment: AlembicEnviro
         format_fix(
             "restore `migrations: none`; or write an Alembic revision that makes the scripts' changes, then run "
             "`{squashed}`. See `inboxgen explain R519`",
-            squashed=rerun.adding("--squashed"),
+            squashed=Rerun(spec).adding("--squashed"),
         ),
     )
 
