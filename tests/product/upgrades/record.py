@@ -51,6 +51,8 @@ EXAMPLES = [
     "routing",
     "seeded",
     "sqs_lambda",
+    "standalone",
+    "standalone_managed",
     "telemetry",
     "webhook",
 ]
@@ -96,7 +98,7 @@ def record_runtime(source, target, installed):
 
 def record_release(checkout, trees, target):
     for tree in trees:
-        record_tree(sorted((HERE / "specs" / tree).glob("*.yaml")), target / tree)
+        record_tree(HERE / "specs" / tree, target / tree)
     specs = {path.stem: path.read_text() for path in checkout.glob("examples/*.yaml")}
     packages = {name: describe_package(specs[name]) for name in EXAMPLES if name in specs}
     # `--schema` exists only where a per-tenant inbox has a command line.
@@ -107,20 +109,25 @@ def record_release(checkout, trees, target):
 
 
 @contextlib.contextmanager
-def generated_tree(specs):
-    """Generate each spec in turn with the release, in a temporary directory."""
+def generated_tree(specs, application=None):
+    """Generate each spec in turn with the release, in a temporary directory that starts with an application's files."""
     from inboxgen.cli import run
 
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(folder):
+        first_options = ["--init-alembic"]
+        if application:
+            shutil.copytree(application, folder, dirs_exist_ok=True)
+            first_options.append("--configure")
         for number, spec in enumerate(specs):
             Path("orders.yaml").write_text(spec)
-            if code := run(["new", "orders.yaml", *([] if number else ["--init-alembic"])]):
+            if code := run(["new", "orders.yaml", *([] if number else first_options)]):
                 sys.exit(code)
         yield Path(folder)
 
 
-def record_tree(paths, target):
-    with generated_tree(path.read_text() for path in paths) as folder:
+def record_tree(source, target):
+    specs = [path.read_text() for path in sorted(source.glob("*.yaml"))]
+    with generated_tree(specs, next(source.glob("application"), None)) as folder:
         for handler in folder.glob("orders_inbox/handlers/[a-z]*.py"):
             skeleton = handler.read_text().partition("\n    raise ")[0]
             handler.write_text(f"{skeleton}\n    {HANDLER_BODIES[handler.stem]}\n\n\nCALLS = []\n")

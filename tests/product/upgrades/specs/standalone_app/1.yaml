@@ -1,0 +1,8 @@
+inbox: orders
+dialects: [postgresql, sqlite]
+runtime: none
+transaction: caller
+app: {metadata: "shop.models:Base.metadata"}
+key: {message_id: string(100)}
+consumers: [credit]
+retention: 30d

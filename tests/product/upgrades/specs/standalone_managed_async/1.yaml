@@ -1,0 +1,7 @@
+inbox: orders
+dialects: [postgresql, mssql, sqlite, mysql, mariadb]
+runtime: none
+api: async
+key: {message_id: string(100)}
+consumers: [credit]
+retention: 30d
