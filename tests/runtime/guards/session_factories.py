@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from sqlalchemy import Engine, Select, create_engine
+from sqlalchemy import Engine, Select, create_engine, event
 from sqlalchemy.orm import Session, sessionmaker
+from sqlalchemy.schema import CreateTable
 
 from tests.runtime.guards.conftest import DriverCase
 from tests.runtime.guards.delivery import Counter, DeliveryResult
@@ -33,6 +35,14 @@ def sessions(driver_case: DriverCase, **options: object) -> sessionmaker[Session
 def other_database(tmp_path: Path, counter: Counter) -> Iterator[Engine]:
     """Create a second database with the same tables."""
     other = create_engine(f"sqlite:///{tmp_path / 'other.sqlite'}")
+
+    @event.listens_for(other, "connect")
+    def add_collations(driver_connection: Any, _record: object) -> None:
+        # The model of a package without SQLite names the collations of its own database.
+        definition = str(CreateTable(counter.package.Marker.__table__).compile(other))
+        for collation in re.findall(r'COLLATE "?(\w+)', definition):
+            driver_connection.create_collation(collation, lambda left, right: (left > right) - (left < right))
+
     with other.begin() as connection:
         shop.create_tables(connection, counter.package)
     yield other
