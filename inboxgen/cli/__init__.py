@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import errno
 import gc
+import io
 import os
 import sys
+from contextlib import suppress
 
 import click
 
@@ -84,7 +86,9 @@ def _is_closed_windows_pipe(error: OSError) -> bool:
 
 def _end_after_broken_pipe() -> int:
     """Discard buffered output, or the interpreter reports another broken pipe when it exits."""
-    os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+    with suppress(AttributeError, io.UnsupportedOperation):  # A program may have redirected stdout to a non-file.
+        descriptor = sys.stdout.fileno()
+        os.dup2(os.open(os.devnull, os.O_WRONLY), descriptor)
     return Exit.BROKEN_PIPE
 
 

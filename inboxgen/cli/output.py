@@ -24,7 +24,9 @@ format_option = click.option(
 def has_color(err: bool = False) -> bool:
     """Return whether the stream is a color terminal and NO_COLOR (https://no-color.org) is not set."""
     stream = sys.stderr if err else sys.stdout
-    return stream.isatty() and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
+    # A program's replacement for a stream may have only `write` and `flush`.
+    is_terminal = hasattr(stream, "isatty") and stream.isatty()
+    return is_terminal and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
 
 
 def use_utf8_when_redirected() -> None:
@@ -50,5 +52,5 @@ def print_message(text: str) -> None:
 
 def _encodable(text: str, stream: TextIO) -> str:
     """Escape characters that the stream cannot encode, such as those in a file name that is not UTF-8."""
-    encoding = stream.encoding or "utf-8"
+    encoding = getattr(stream, "encoding", None) or "utf-8"
     return text.encode(encoding, "backslashreplace").decode(encoding)

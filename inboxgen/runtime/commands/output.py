@@ -30,9 +30,18 @@ def print_result(result: CommandResult, *, as_json: bool) -> None:
     if as_json:
         write_now(sys.stdout, exact_json.dumps(result.data, indent=2) + "\n")
     elif result.raw is not None:
-        write_now(sys.stdout.buffer if sys.stdout else None, result.raw)
+        _print_bytes(result.raw)
     else:
         write_now(sys.stdout, result.text + "\n")
+
+
+def _print_bytes(content: bytes) -> None:
+    if hasattr(sys.stdout, "buffer"):
+        write_now(sys.stdout.buffer, content)
+    else:
+        # A program has redirected the output to a stream such as io.StringIO. It can
+        # restore the exact bytes by encoding the text with the same error handler.
+        write_now(sys.stdout, content.decode(errors="surrogateescape"))
 
 
 def print_note(line: str) -> None:
@@ -51,15 +60,24 @@ def write_now(stream: IO[AnyStr] | None, content: AnyStr) -> None:
         # Windows reports a closed pipe, as in `| head`, as an invalid argument.
         if not isinstance(error, BrokenPipeError) and error.errno != errno.EINVAL:
             raise
-        # Discard further output. Otherwise Python's flush at exit would fail too.
-        null_device = os.open(os.devnull, os.O_WRONLY)
-        os.dup2(null_device, stream.fileno())
-        os.close(null_device)
+        _discard_output(stream)
+
+
+def _discard_output(stream: IO[AnyStr]) -> None:
+    """Discard a closed pipe's further output, or Python's flush at exit would fail."""
+    try:
+        descriptor = stream.fileno()
+    except (AttributeError, io.UnsupportedOperation):  # The stream is not a file.
+        return
+    null_device = os.open(os.devnull, os.O_WRONLY)
+    os.dup2(null_device, descriptor)
+    os.close(null_device)
 
 
 def is_terminal(stream: IO[str] | None) -> bool:
     """Return whether a standard stream exists and is a terminal."""
-    return stream is not None and stream.isatty()
+    # A program's replacement for a stream may have only `write` and `flush`.
+    return stream is not None and hasattr(stream, "isatty") and stream.isatty()
 
 
 def show_progress(line: str) -> None:

@@ -137,6 +137,13 @@ def _read_body(file: str | None) -> bytes:
     if file is None:  # a tombstone
         return b""
     try:
-        return sys.stdin.buffer.read() if file == "-" else Path(file).read_bytes()
+        return _read_standard_input() if file == "-" else Path(file).read_bytes()
     except OSError as error:
         raise UsageError(f"cannot read {printable(file)}: {error.strerror}") from None
+
+
+def _read_standard_input() -> bytes:
+    if hasattr(sys.stdin, "buffer"):
+        return sys.stdin.buffer.read()
+    # A program has replaced the input with a stream such as io.StringIO.
+    return sys.stdin.read().encode(errors="surrogateescape")

@@ -3,6 +3,7 @@
 import sys
 from argparse import SUPPRESS, ArgumentParser, Namespace
 
+from ..output import is_terminal
 from ..results import UsageError
 from ..times import parse_time
 
@@ -173,7 +174,7 @@ def _check_raw(options: Namespace) -> None:
         raise UsageError("--raw cannot hide fields. Use --body with --redact.")
     if len(options.ids) > 1 and not options.json:
         raise UsageError("--raw writes a single body. Pass one ID, or add --json.")
-    if sys.stdout.isatty() and not options.json:
+    if is_terminal(sys.stdout) and not options.json:
         raise UsageError(
             "--raw output can contain terminal control codes. "
             "Redirect it, or use --body."

@@ -13,7 +13,7 @@ from ...deliveries.stored_errors import split_location
 from ...letters.headers import stored_headers, write_headers
 from ...letters.letter import Row, has_body
 from ...text import printable
-from ..output import print_note, table
+from ..output import is_terminal, print_note, table
 from ..results import EXIT_UNHEALTHY, CommandError, CommandResult
 from ..status.with_letters import MessagesWithLetters
 from .arguments import given_filters
@@ -51,7 +51,7 @@ class LetterViews:
     ) -> CommandResult:
         """Return a table of the failed messages that match the filters."""
         ids = Selection(connection, self._messages, options).ids(connection)
-        is_limited = sys.stdout.isatty() and not (options.json or options.all)
+        is_limited = is_terminal(sys.stdout) and not (options.json or options.all)
         listed_ids = ids[:_ROWS_ON_TERMINAL] if is_limited else ids
         rows: list[dict[str, Any]] = []
         for page in pages(listed_ids):

@@ -4,7 +4,7 @@ import sys
 import time
 from argparse import Namespace
 
-from ..output import show_progress
+from ..output import is_terminal, show_progress
 from .seeder import Seeded
 
 _LOG_INTERVAL_SECONDS = 10
@@ -22,7 +22,7 @@ class Progress:
         """Update the line on a terminal, or occasionally add one to a log."""
         self.rows = self._skipped + total.rows
         line = f"{self.rows} rows read"
-        if sys.stderr.isatty():
+        if is_terminal(sys.stderr):
             show_progress(line)
         elif time.monotonic() - self._logged_at >= _LOG_INTERVAL_SECONDS:
             print(line, file=sys.stderr)
