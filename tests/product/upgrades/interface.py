@@ -19,6 +19,8 @@ from unittest import mock
 import click
 import sqlalchemy
 
+from tests.support.library import RUNTIME_PACKAGE
+
 # Names that released documentation, `inboxgen new` and the user-owned skeletons tell users to import from submodules.
 # All classes of `messages` are public too.
 SUBMODULE_NAMES = {
@@ -81,11 +83,11 @@ def _spec_keys(node, definitions, path):
 
 def of_package(package):
     """Describe the names, signatures, subcommands and flags of a generated package."""
-    public = _defined_in(package, package)
+    public = defined_in(package, package)
     interface = {f"__all__ {name}": [] for name in getattr(package, "__all__", ())}
     modules = {module.name for module in pkgutil.iter_modules(package.__path__)}
     if "messages" in modules:
-        public |= {f"messages.{name}": value for name, value in _defined_in(package.messages, package).items()}
+        public |= {f"messages.{name}": value for name, value in defined_in(package.messages, package).items()}
     for path, names in SUBMODULE_NAMES.items():
         if module := _submodule(package, path):
             public |= {f"{path}.{name}": getattr(module, name) for name in names if hasattr(module, name)}
@@ -107,11 +109,13 @@ def _submodule(package, path):
         raise
 
 
-def _defined_in(module, package):
+def defined_in(module, package):
+    """Return the module's public classes and functions that come from the package, or from its installed runtime."""
+    sources = (package.__name__, RUNTIME_PACKAGE)
     return {
         name: value
         for name, value in vars(module).items()
-        if not name.startswith("_") and getattr(value, "__module__", "").startswith(package.__name__)
+        if not name.startswith("_") and getattr(value, "__module__", "").startswith(sources)
     }
 
 

@@ -165,6 +165,15 @@ def leave_messages_waiting(inbox, sessions):
     return attempts[-1]
 
 
+def leave_traced_messages_waiting(inbox, sessions):
+    """Do the same during a trace that has baggage."""
+    from opentelemetry import baggage, context, trace
+
+    span = trace.NonRecordingSpan(trace.SpanContext(trace_id=1, span_id=2, is_remote=False))
+    context.attach(baggage.set_baggage("tenant", "north", trace.set_span_in_context(span)))
+    return leave_messages_waiting(inbox, sessions)
+
+
 def relay_waiting_messages(inbox, sessions, failed_attempt):
     """Check that the rows from `leave_messages_waiting` are sent once, unchanged and in order."""
     row = inbox.models.OutboxRow

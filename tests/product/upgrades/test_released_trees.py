@@ -1,5 +1,7 @@
 """Trees and data from released versions are upgraded, and the released code keeps working next to the new code."""
 
+import re
+
 import pytest
 import sqlalchemy as sa
 
@@ -7,6 +9,7 @@ from tests.product.upgrades.programs import (
     deliver,
     deliver_in_own_transaction,
     leave_messages_waiting,
+    leave_traced_messages_waiting,
     post,
     relay_waiting_messages,
     replay_all,
@@ -20,24 +23,34 @@ from tests.product.upgrades.trees import (
     ALL_TABLES_0_3,
     ALL_TABLES_0_4,
     ALL_TABLES_0_5,
+    ALL_TABLES_0_6,
     CALLER,
     CALLER_0_4,
     CALLER_0_5,
+    CALLER_0_6,
     COLUMN_RENAME,
     KEY_CHANGE,
     KEY_CHANGE_0_3,
     KEY_CHANGE_0_4,
     KEY_CHANGE_0_5,
+    KEY_CHANGE_0_6,
     LIBRARY_0_5,
+    LIBRARY_0_6,
     OUTBOX_0_5,
+    OUTBOX_0_6,
+    OUTBOX_TRACED_0_6,
     RUNTIME_0_5,
+    RUNTIME_0_6,
+    STANDALONE_KEY_CHANGE_0_6,
     TABLE_RENAME,
     WEBHOOK_EACH,
     WEBHOOK_EACH_0_4,
     WEBHOOK_EACH_0_5,
+    WEBHOOK_EACH_0_6,
     WEBHOOK_OWN_DECODER,
     WEBHOOK_OWN_DECODER_0_4,
     WEBHOOK_OWN_DECODER_0_5,
+    WEBHOOK_OWN_DECODER_0_6,
     Tree,
     released_tree,
 )
@@ -77,6 +90,10 @@ def upgrade(tree, url):
         (KEY_CHANGE_0_4, ["settle_tenant"], "mariadb"),
         (KEY_CHANGE_0_4, ["settle_tenant"], "sqlite"),
         (KEY_CHANGE_0_5, ["settle_tenant"], "postgresql"),
+        (KEY_CHANGE_0_6, ["settle_tenant"], "postgresql"),
+        (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "postgresql"),
+        (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "mysql"),
+        (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "sqlite"),
         (TABLE_RENAME, ["drop_old_name"], "mariadb"),
     ],
     indirect=["url"],
@@ -97,7 +114,13 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
 
 @pytest.mark.parametrize(
     ("released", "shares_count"),
-    [(ALL_TABLES, False), (ALL_TABLES_0_3, True), (ALL_TABLES_0_4, True), (ALL_TABLES_0_5, True)],
+    [
+        (ALL_TABLES, False),
+        (ALL_TABLES_0_3, True),
+        (ALL_TABLES_0_4, True),
+        (ALL_TABLES_0_5, True),
+        (ALL_TABLES_0_6, True),
+    ],
 )
 @pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
 def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, url, tmp_path):
@@ -111,7 +134,7 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
     run(use_rows, released_tree(released), url, "after", idempotency_key, shares_count)
 
 
-@pytest.mark.parametrize("released", [CALLER, CALLER_0_4, CALLER_0_5])
+@pytest.mark.parametrize("released", [CALLER, CALLER_0_4, CALLER_0_5, CALLER_0_6])
 @pytest.mark.reduced_matrix("sqlite-*")
 def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -133,6 +156,7 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
         (WEBHOOK_EACH_0_4, "sqlite"),
         (WEBHOOK_EACH_0_4, "mariadb"),
         (WEBHOOK_EACH_0_5, "sqlite"),
+        (WEBHOOK_EACH_0_6, "sqlite"),
     ],
     indirect=["url"],
 )
@@ -167,7 +191,7 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
 
 
 @pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
-@pytest.mark.parametrize("released", [WEBHOOK_OWN_DECODER_0_4, WEBHOOK_OWN_DECODER_0_5])
+@pytest.mark.parametrize("released", [WEBHOOK_OWN_DECODER_0_4, WEBHOOK_OWN_DECODER_0_5, WEBHOOK_OWN_DECODER_0_6])
 @pytest.mark.reduced_matrix(f"{WEBHOOK_OWN_DECODER_0_4}-*")
 def test_items_that_share_a_body_are_replayed_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -188,10 +212,12 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
     assert run(stored_letters, tree.root, url) == []
 
 
-def test_waiting_outbox_rows_are_sent_by_either_release(url, tmp_path):
-    tree = Tree.copy_of(OUTBOX_0_5, tmp_path)
+@pytest.mark.parametrize("released", [OUTBOX_0_5, OUTBOX_0_6])
+@pytest.mark.reduced_matrix(f"*-{OUTBOX_0_5}")
+def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path):
+    tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
-    old = released_tree(OUTBOX_0_5)
+    old = released_tree(released)
     failed_attempt = run(leave_messages_waiting, old, url)
     upgrade(tree, url)
     run(relay_waiting_messages, tree.root, url, failed_attempt)
@@ -199,17 +225,35 @@ def test_waiting_outbox_rows_are_sent_by_either_release(url, tmp_path):
     run(relay_waiting_messages, old, url, failed_attempt)
 
 
+def test_stored_trace_headers_are_sent_by_either_release(sqlite_url, tmp_path):
+    pytest.importorskip("opentelemetry.trace")
+    tree = Tree.copy_of(OUTBOX_TRACED_0_6, tmp_path)
+    tree.migrate(sqlite_url, "upgrade head")
+    upgrade(tree, sqlite_url)
+    old = released_tree(OUTBOX_TRACED_0_6)
+    for publisher, relay in ((old, tree.root), (tree.root, old)):
+        failed_attempt = run(leave_traced_messages_waiting, publisher, sqlite_url)
+        headers = failed_attempt["headers"]
+        assert (headers["traceparent"], headers["baggage"]) == (f"00-{1:032}-{2:016}-00", "tenant=north")
+        run(relay_waiting_messages, relay, sqlite_url, failed_attempt)
+
+
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
-def test_a_library_tree_is_upgraded_with_its_runtime(url, tmp_path):
-    old = Tree.copy_of(LIBRARY_0_5, tmp_path / "old")
-    install_runtime(old.root, source=RUNTIME_0_5)
+@pytest.mark.parametrize(
+    ("released", "runtime", "version"),
+    [(LIBRARY_0_5, RUNTIME_0_5, "0.5.0"), (LIBRARY_0_6, RUNTIME_0_6, "0.6.0")],
+    ids=["0.5", "0.6"],
+)
+def test_a_library_tree_is_upgraded_with_its_runtime(released, runtime, version, url, tmp_path):
+    old = Tree.copy_of(released, tmp_path / "old")
+    install_runtime(old.root, source=runtime)
     old.migrate(url, "upgrade head")
     idempotency_key = run(store_rows, old.root, url, "before")
     failed_attempt = run(leave_messages_waiting, old.root, url)
 
-    new = Tree.copy_of(LIBRARY_0_5, tmp_path / "new")
+    new = Tree.copy_of(released, tmp_path / "new")
     install_runtime(new.root)
-    with pytest.raises(RuntimeError, match=r"ImportError: orders_inbox needs inboxgen's runtime 0\.5\.0\+"):
+    with pytest.raises(RuntimeError, match=re.escape(f"ImportError: orders_inbox needs inboxgen's runtime {version}+")):
         run(deliver, new.root, url, "a")
     upgrade(new, url)
     run(use_rows, new.root, url, "before", idempotency_key)

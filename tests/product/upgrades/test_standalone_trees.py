@@ -1,0 +1,124 @@
+"""A standalone tree from release 0.6 keeps its history, its names and its markers, with every runtime."""
+
+import re
+
+import pytest
+from sqlalchemy import make_url
+
+from tests.generator.changes.repositories import count
+from tests.product.upgrades.interface import breaks
+from tests.product.upgrades.programs import run
+from tests.product.upgrades.standalone_programs import (
+    ASYNC_DRIVERS,
+    create_application_tables,
+    public_interface,
+    receive,
+)
+from tests.product.upgrades.trees import (
+    STANDALONE_APP_0_6,
+    STANDALONE_CALLER_0_6,
+    STANDALONE_CALLER_ASYNC_0_6,
+    STANDALONE_KEY_CHANGE_0_6,
+    STANDALONE_MANAGED_0_6,
+    STANDALONE_MANAGED_ASYNC_0_6,
+    STANDALONE_SQL_FILES_0_6,
+    Tree,
+    released_tree,
+)
+from tests.support.library import install_runtime
+
+MODES = [STANDALONE_CALLER_0_6, STANDALONE_CALLER_ASYNC_0_6, STANDALONE_MANAGED_0_6, STANDALONE_MANAGED_ASYNC_0_6]
+TREES = [*MODES, STANDALONE_APP_0_6, STANDALONE_KEY_CHANGE_0_6, STANDALONE_SQL_FILES_0_6]
+RUNTIMES = ["none", "copy", "library"]
+NO_DATABASE = make_url("sqlite://")
+REVISION_OR_SCRIPT = re.compile(r"^migrations/versions/|^golden/.*/\d{4}_[^/]*\.sql$")
+TENANT = "message_id: string(100), tenant: {type: string(40), backfill: main}"
+
+
+def history(tree):
+    """Return the revisions and their scripts. They are found by path, in case the lock file forgets one."""
+    return {path: text for path, text in tree.files().items() if REVISION_OR_SCRIPT.search(path)}
+
+
+def user_owned(tree):
+    files = tree.files()
+    return {entry.path: files[entry.path] for entry in tree.lock.entries if entry.kind == "yours"}
+
+
+def change_runtime(tree, runtime):
+    tree.generate(spec=re.sub(r"(?m)^runtime: \w+$", f"runtime: {runtime}", tree.spec))
+    if runtime == "library" and not (tree.root / "inboxgen_runtime").exists():
+        install_runtime(tree.root)
+
+
+@pytest.mark.parametrize("runtime", RUNTIMES)
+@pytest.mark.parametrize("released", TREES)
+@pytest.mark.reduced_matrix("*-none")
+def test_regenerating_keeps_the_history_and_the_public_names(released, runtime, tmp_path):
+    old = Tree(released_tree(released))
+    tree = Tree.copy_of(released, tmp_path)
+    change_runtime(tree, runtime)
+    assert history(tree) == history(old) != {}
+    assert (tree.lock.head, tree.lock.unsettled) == (old.lock.head, old.lock.unsettled)
+    assert user_owned(old).items() <= tree.files().items()
+    assert tree.inboxgen("check").code == 0
+    names = run(public_interface, old.root, NO_DATABASE)
+    assert {"MessageKey", "classify", "Verdict.TRANSIENT", "orders_inbox.models.Base"} <= names.keys()
+    assert breaks(names, run(public_interface, tree.root, NO_DATABASE)) == []
+
+
+@pytest.mark.parametrize("released", MODES)
+@pytest.mark.reduced_matrix("sqlite-*")
+def test_markers_stay_duplicates_with_every_runtime(released, url, tmp_path):
+    old = Tree(released_tree(released))
+    if "api: async" in old.spec:
+        pytest.importorskip(ASYNC_DRIVERS[url.get_backend_name()])
+    tree = Tree.copy_of(released, tmp_path)
+    tree.migrate(url, "upgrade head")
+    seen = ["released"]
+    assert run(receive, old.root, url, *seen) == seen
+    for step, runtime in enumerate([*RUNTIMES, "none"]):
+        change_runtime(tree, runtime)
+        assert history(tree) == history(old)
+        tree.migrate(url, "check")
+        name = f"{runtime} {step}"
+        assert run(receive, tree.root, url, *seen, name) == [name]
+        seen.append(name)
+    # During a rolling deployment, the released code also gets the markers that the new code wrote.
+    assert run(receive, old.root, url, *seen, "last") == ["last"]
+    assert count(url, "inbox") == len(seen) + 1
+
+
+@pytest.mark.parametrize("runtimes", [["none"], ["copy", "none"]], ids="-".join)
+@pytest.mark.parametrize("released", [STANDALONE_CALLER_0_6, STANDALONE_SQL_FILES_0_6])
+def test_a_later_revision_gets_scripts_too(released, runtimes, tmp_path):
+    tree = Tree.copy_of(released, tmp_path)
+    before = history(tree)
+    for runtime in runtimes:
+        change_runtime(tree, runtime)
+    tree.generate(spec=tree.spec.replace("message_id: string(100)", TENANT))
+    after = history(tree)
+    assert before.items() <= after.items()
+
+    def folders(paths):
+        return sorted(path.rpartition("/")[0] for path in paths)
+
+    assert folders(after.keys() - before.keys()) == folders(before)
+
+
+@pytest.mark.parametrize("runtime", RUNTIMES)
+def test_the_applications_metadata_still_creates_the_table(runtime, sqlite_url, tmp_path):
+    tree = Tree.copy_of(STANDALONE_APP_0_6, tmp_path)
+    change_runtime(tree, runtime)
+    run(create_application_tables, tree.root, sqlite_url)
+    assert run(receive, released_tree(STANDALONE_APP_0_6), sqlite_url, "a") == ["a"]
+    assert run(receive, tree.root, sqlite_url, "a", "b") == ["b"]
+
+
+def test_configuring_again_keeps_the_linters_exclusions(tmp_path):
+    tree = Tree.copy_of(STANDALONE_APP_0_6, tmp_path)
+    before = {path: tree.files()[path] for path in ("pyproject.toml", "migrations/env.py")}
+    assert "extend-exclude" in before["pyproject.toml"]
+    tree.generate("--configure")
+    assert before.items() <= tree.files().items()
+    assert tree.inboxgen("check").code == 0
