@@ -37,6 +37,7 @@ from inboxgen.repository.scripts import revision_count, scripted_revisions
 from inboxgen.spec import from_normal_form, normal_form, schema_of
 from inboxgen.targets.behaviors import awaits_settling
 from inboxgen.targets.revision.module import Destination, revision_file, revision_id, revision_name
+from inboxgen.targets.revision.plain import plain_revision_file
 from inboxgen.targets.revision.recorded import (
     missing_upgrades,
     removed_dialect_hashes,
@@ -47,6 +48,7 @@ from inboxgen.targets.revision.recorded import (
 )
 from inboxgen.targets.sql.scripts import revision_scripts
 
+_CREATE_INBOX = "create_inbox"
 _SEVERAL_REVISIONS = "Migrate first, then deploy the code. Apply all the new revisions before you deploy."
 
 
@@ -275,7 +277,7 @@ def _first_migration(inbox: Inbox) -> Migration:
 
 def _create(inbox: Inbox) -> Migration:
     return Migration(
-        "create_inbox",
+        _CREATE_INBOX,
         order.CREATE,
         {dialect: create_inbox(inbox, dialect) for dialect in inbox.dialects},
         {dialect: drop_inbox(inbox, dialect) for dialect in inbox.dialects},
@@ -311,5 +313,6 @@ def _render_files(
     path = PurePosixPath(destination.folder) / revision_name(inbox, revision, migration.slug)
     begins_branch = inbox.migrations.branch and number == 1 and parent is None
     branch = inbox.migrations.branch if begins_branch else ""
-    text = revision_file(inbox, migration, destination, revision=revision, parent=parent, branch=branch)
+    module_text = plain_revision_file if inbox.standalone and migration.slug == _CREATE_INBOX else revision_file
+    text = module_text(inbox, migration, destination, revision=revision, parent=parent, branch=branch)
     return (*files, RenderedFile(path.as_posix(), text, FileKind.IMMUTABLE))

@@ -26,7 +26,7 @@ _LOCK_TIMEOUTS = {
     Dialect.MYSQL: "short_lock_wait_timeout",
     Dialect.MARIADB: "short_lock_wait_timeout",
 }
-_CURRENT_SCHEMA = {
+CURRENT_SCHEMA = {
     Dialect.POSTGRESQL: "current_schema()",
     Dialect.SQLITE: "'main'",
     Dialect.MSSQL: "SCHEMA_NAME()",
@@ -71,12 +71,12 @@ class BodyWriter:
         overrides = self._overrides(sql for steps in branches.values() for sql in steps.statements if not _group(sql))
         if len(branches) == 1:
             ((dialects, steps),) = branches.items()
-            lines = [f"if {self.dialect_name} {_comparison(dialects, '!=', 'not in')}:", f"{INDENT}return", *overrides]
+            lines = [f"if {self.dialect_name} {comparison(dialects, '!=', 'not in')}:", f"{INDENT}return", *overrides]
             lines += self._branch(dialects[0], steps, depth=1)
         else:
             lines = [f"dialect = {self.dialect_name}", *overrides]
             for number, (dialects, steps) in enumerate(branches.items()):
-                header = f"{'elif' if number else 'if'} dialect {_comparison(dialects, '==', 'in')}:"
+                header = f"{'elif' if number else 'if'} dialect {comparison(dialects, '==', 'in')}:"
                 lines += _suite(header, self._branch(dialects[0], steps, depth=2))
         return textwrap.indent("\n".join(lines), INDENT)
 
@@ -98,7 +98,7 @@ class BodyWriter:
     def _branch(self, dialect: Dialect, steps: Steps, depth: int) -> list[str]:
         lines = []
         if self.checks_schema:
-            argument = "" if self.names_schema else python_literal(_CURRENT_SCHEMA[dialect])
+            argument = "" if self.names_schema else python_literal(CURRENT_SCHEMA[dialect])
             lines.append(f"require_untranslated_schema({argument})")
         if any(isinstance(sql, OutsideTransaction) for sql in steps.statements):
             lines.append("require_own_transaction()")
@@ -159,7 +159,8 @@ def _function(dialect: Dialect, sql: str) -> str:
     return "execute_result" if isinstance(sql, Choice) else "op.execute"
 
 
-def _comparison(dialects: Sequence[Dialect], with_one: str, with_several: str) -> str:
+def comparison(dialects: Sequence[Dialect], with_one: str, with_several: str) -> str:
+    """Return the operator and the right operand that compare a dialect's name with `dialects`."""
     if len(dialects) == 1:
         return f"{with_one} {python_literal(dialects[0])}"
     return f"{with_several} {python_literal(tuple(dialects))}"

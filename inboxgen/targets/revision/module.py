@@ -84,9 +84,14 @@ def revision_file(
         refusals={kind for shared, steps in all_branches for kind in refusals_in(shared[0], steps.statements)},
         locks_tables=any(sql == "UNLOCK TABLES" for _, steps in all_branches for sql in steps.statements),
         has_unicode_tsql=not all(sql.isascii() for sql in tsql),
-        unlisted=_unlisted_dialect(inbox, migration),
+        unlisted=unlisted_dialect(inbox, migration),
         added_dialects=_added_dialects(migration),
     )
+
+
+def paragraphs_of(text: str) -> list[str]:
+    """Return each paragraph of `text` as one line."""
+    return [" ".join(paragraph.split()) for paragraph in text.split("\n\n")]
 
 
 def _notes(migration: Migration) -> list[str]:
@@ -96,13 +101,13 @@ def _notes(migration: Migration) -> list[str]:
     for dialect, steps in changed.items():
         for note in filter(None, (steps.locks, steps.manual_steps)):
             dialects_by_note.setdefault(note, []).append(dialect)
-    paragraphs = [" ".join(paragraph.split()) for paragraph in migration.order.split("\n\n")]
+    paragraphs = paragraphs_of(migration.order)
     for note, dialects in dialects_by_note.items():
         paragraphs.append(note if len(dialects) == len(migration.up) else f"{database_names(dialects)}: {note}")
     return paragraphs
 
 
-def _unlisted_dialect(inbox: Inbox, migration: Migration) -> Database | None:
+def unlisted_dialect(inbox: Inbox, migration: Migration) -> Database | None:
     """Return MySQL or MariaDB if the spec lists only the other one. The same URL can connect to either."""
     listed = (*inbox.dialects, *migration.earlier_dialects)
     return next((DATABASES[dialect] for dialect in MYSQL_DIALECTS if dialect not in listed), None)
