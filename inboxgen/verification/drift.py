@@ -66,7 +66,8 @@ def find_drift(connection: sa.Connection, inbox: Inbox, dialect: Dialect, schema
             # which reveals them too.
             is_outbox = inbox.outbox_table and table.name == inbox.outbox_table.name
             if not is_outbox:
-                source = sa.table(table.name, schema=schema)
+                # SQLAlchemy does not know every reserved word.
+                source = sa.table(table.name, schema=sa.quoted_name(schema, quote=True) if schema else None)
                 connection.execute(sa.select(sa.text("*")).select_from(source).where(sa.false())).close()
             comparison = _Comparison(inspector, inbox, table, schema)
             if other_table := comparison.other_table():
