@@ -73,7 +73,13 @@ def schema_files(root, specs):
 def test_revisions_and_schema_equal_those_with_the_runtime(tmp_path, specs):
     expected = schema_files(tmp_path / "copy", specs)
     assert {path.rpartition(".")[2] for path in expected} == {"py", "sql"}
-    assert schema_files(tmp_path / "none", [spec + STANDALONE for spec in specs]) == expected
+    found = schema_files(tmp_path / "none", [spec + STANDALONE for spec in specs])
+    if specs != [ADOPTED]:
+        # tests/databases/alembic/test_plain_revision.py compares this revision's table with schema.sql.
+        first = "migrations/versions/ID_orders_create_inbox.py"
+        assert "op.create_table(" in found.pop(first)
+        assert "op.create_table(" not in expected.pop(first)
+    assert found == expected
 
 
 def test_import_adds_no_reflection_listener():
