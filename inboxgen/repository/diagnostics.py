@@ -103,7 +103,7 @@ _REJECTIONS = {
     "R421": (
         "this revision belongs to the inbox, but the lock file does not list it",
         "a merge added it or the lock file was reverted; databases that applied it have a different schema",
-        "if no database has applied it, delete it and its SQL scripts; otherwise restore the matching spec and lock "
+        "if no database has applied it, delete it and any SQL scripts; otherwise restore the matching spec and lock "
         "file from version control, and run `{force}`, which discards any edits to generated files",
     ),
     "R422": (

@@ -115,7 +115,7 @@ class AlembicEnvironment:
                 f"the inbox's history has forked: {', '.join(forked)} is not an ancestor of {last}",
                 "two git branches each added a revision without the other's schema change",
                 format_fix(
-                    "delete the revision that no database has applied and its SQL scripts; restore the lock file of "
+                    "delete the revision that no database has applied and any SQL scripts; restore the lock file of "
                     "the deployed branch; then run `{force}`, which also discards any edits to generated files",
                     force=Rerun(self.spec).adding("--force"),
                 ),
