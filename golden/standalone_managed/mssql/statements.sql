@@ -13,4 +13,6 @@ INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at]) OU
 SELECT @@OPTIONS & 16384;
 
 -- Before COMMIT. Must return 1.
-SELECT @@TRANCOUNT;
+SELECT @@TRANCOUNT
+FROM [inbox]
+WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND [inbox].[id] = :id;
