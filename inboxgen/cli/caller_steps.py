@@ -28,7 +28,10 @@ def _call_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
     if inbox.standalone:
         prefix = "await " if inbox.api is Api.ASYNC else ""
         calls = " or ".join(f"{prefix}claim_{name}(session, key)" for name in added)
-        return [f"do each message's work only if {calls} (from {inbox.module}) returns True, commit, then acknowledge"]
+        return [
+            f"do each message's work only if {calls} (from {inbox.module}) returns True, commit, then acknowledge. "
+            "If that work commits or rolls back by itself, run it in service_session(session)"
+        ]
     blocks = " or ".join(f"deduplicate_{name}" for name in added)
     return [f"wrap each message's work in {blocks} (from {inbox.module}), commit, then acknowledge"]
 

@@ -504,7 +504,8 @@ class Spec(Section):
     """Whether the generated code is synchronous or uses asyncio."""
     transaction: Annotated[str, Choice("managed", "caller")] = "managed"
     """Who begins and commits the transaction. With `managed`, the generated code does, and calls your handler. With
-    `caller`, your application does, and gets a `deduplicate_*` context manager instead of handlers and a worker."""
+    `caller`, your application does, and gets `claim_*` functions instead of handlers and a worker. With a runtime, it
+    also gets `deduplicate_*` context managers."""
     runtime: Annotated[str, Choice("copy", "library", "none")] = "copy"
     """Where the code that is the same for every spec comes from. With `copy`, it is in the package's `_core/`. With
     `library`, it is a dependency that you install: see `inboxgen explain library`. With `none`, the package is a few

@@ -22,7 +22,7 @@ POSTGRESQL, MSSQL, SQLITE, MYSQL, MARIADB = Dialect
 # These queries have no table, so they have no shape.
 STANDALONE_CHECKS = {
     Dialect.POSTGRESQL: ["SELECT 1"],
-    Dialect.MSSQL: ["SELECT @@OPTIONS & 16384", "SELECT @@TRANCOUNT"],
+    Dialect.MSSQL: ["SELECT @@OPTIONS & 16384"],
 }
 CASES = [(example, dialect) for example in EXAMPLES for dialect in inbox(example).dialects]
 CHANGE = re.compile(r"\b(?:DROP|ALTER|CREATE|RENAME|TRUNCATE|INSERT|UPDATE|DELETE) [^;]*")
@@ -215,12 +215,13 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
     # Reading a claim also returns the time of its first attempt and the current time.
     reported = [optional[field] for field in optional if field in ("fingerprint", "result")]
     claims = [optional[field] for field in optional if field not in ("fingerprint", "result", "reason")]
+    confirm = Shape("SELECT", table, ("",), (*key, names.id), (*parameters, "id"))
     if of.standalone:
         modifiers = (f"OUTPUT inserted.[{names.id}]",) if dialect is MSSQL else upsert
         claim = Shape("INSERT", table, claimed, (), parameters, modifiers)
         # On PostgreSQL, the read tells whether a trigger can have written the marker.
         find = Shape("SELECT", table, ("",) if dialect is POSTGRESQL else (names.id,), key, parameters, lock)
-        return [find, claim] if dialect is MSSQL else [claim, find]
+        return [find, claim, confirm] if dialect is MSSQL else [claim, find]
     read = (names.id, *reported, *((names.received_at, *claims, "claim_idempotency_key", "") if claims else ()))
     if dialect is POSTGRESQL:
         read += ("",)  # Whether there is a synchronous standby.
@@ -231,7 +232,7 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
     if "result" in optional:
         shapes.append(Shape("UPDATE", table, (optional["result"],), key, ("result", *parameters)))
     if dialect is MSSQL:
-        shapes.append(Shape("SELECT", table, ("",), (*key, names.id), (*parameters, "id")))
+        shapes.append(confirm)
     if of.caller_transaction:
         return shapes
     silent = {"pg8000", "asyncpg"} & set(of.drivers) if dialect is POSTGRESQL else dialect is not MSSQL
