@@ -27,7 +27,7 @@ def service_session(
     outer = session() if isinstance(session, scoped_session) else session
     if factory is None:
         factory = session if isinstance(session, scoped_session) else Session
-    scoped = factory if isinstance(factory, scoped_session) else None
+    scoped: Any = factory if _is_scoped(factory) else None
     inner = _join(outer, scoped.session_factory() if scoped else factory())
     previous = scoped() if scoped and scoped.registry.has() else None
     try:
@@ -46,6 +46,10 @@ def service_session(
                 scoped.registry.set(previous)
 
 
+def _is_scoped(factory: object) -> bool:
+    return isinstance(factory, scoped_session)
+
+
 def _join(outer: Session, inner: object) -> Session:
     """Make each transaction of `inner` a savepoint on the marker's connection."""
     if not isinstance(inner, Session) or inner is outer or inner.in_transaction():
@@ -55,8 +59,12 @@ def _join(outer: Session, inner: object) -> Session:
         {"mapper": Marker.__mapper__, "clause": sa.update(Marker)}
     )
     outer.flush()
+
+    def get_bind(*_args: object, **_kwargs: object) -> object:
+        return connection
+
     inner.bind = connection
     inner.join_transaction_mode = "create_savepoint"
     # Flask-SQLAlchemy, and a factory with `binds`, would ignore `bind`.
-    vars(inner)["get_bind"] = lambda *_, **__: connection
+    vars(inner)["get_bind"] = get_bind
     return inner

@@ -32,7 +32,7 @@ async def service_session(
     if factory is None:
         plain = async_sessionmaker(expire_on_commit=False)  # It cannot load lazily.
         factory = session if isinstance(session, async_scoped_session) else plain
-    scoped = factory if isinstance(factory, async_scoped_session) else None
+    scoped: Any = factory if _is_scoped(factory) else None
     inner = await _join(outer, scoped.session_factory() if scoped else factory())
     previous = scoped() if scoped and scoped.registry.has() else None
     try:
@@ -51,6 +51,10 @@ async def service_session(
                 scoped.registry.set(previous)
 
 
+def _is_scoped(factory: object) -> bool:
+    return isinstance(factory, async_scoped_session)
+
+
 async def _join(outer: AsyncSession, inner: object) -> AsyncSession:
     """Make each transaction of `inner` a savepoint on the marker's connection."""
     if not isinstance(inner, AsyncSession) or inner is outer or inner.in_transaction():
@@ -61,10 +65,14 @@ async def _join(outer: AsyncSession, inner: object) -> AsyncSession:
     )
     await connection.run_sync(begin_on_sqlite)
     await outer.flush()
+
+    def get_bind(*_args: object, **_kwargs: object) -> object:
+        return connection.sync_connection
+
     inner.bind = connection
     inner.sync_session.join_transaction_mode = "create_savepoint"
     # Flask-SQLAlchemy, and a factory with `binds`, would ignore `bind`.
-    vars(inner.sync_session)["get_bind"] = lambda *_, **__: connection.sync_connection
+    vars(inner.sync_session)["get_bind"] = get_bind
     return inner
 
 

@@ -26,7 +26,7 @@ def generate_before_the_upgrade(tree, monkeypatch, *specs):
     with monkeypatch.context() as patch:
         patch.delitem(SCHEMA_UPGRADES, "claim_keys")
         patch.setattr("inboxgen.targets.package_files", lambda inbox: ())
-        patch.setattr("inboxgen.targets.scripts.golden_files", lambda inbox: ())
+        patch.setattr("inboxgen.targets.current_sql_files", lambda inbox, lock: ())
         for spec in specs:
             tree.generate("--init-alembic", spec=spec)
 
