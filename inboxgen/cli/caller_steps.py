@@ -9,8 +9,20 @@ from inboxgen.spec.normal import from_normal_form
 
 def caller_steps(inbox: Inbox, plan: Plan) -> list[str]:
     """List the calls that the application must add or replace."""
-    previous = from_normal_form(plan.before.spec) if plan.before and plan.before.spec else None
+    previous = _previous(plan)
     return [*_call_steps(inbox, previous), *_purge_steps(inbox, previous)]
+
+
+def route_test_steps(inbox: Inbox, plan: Plan) -> list[str]:
+    """Recommend the route test when the application first becomes responsible for the commit."""
+    previous = _previous(plan)
+    if not inbox.caller_transaction or (previous and previous.caller_transaction):
+        return []
+    return ["test your own route with inboxgen.testing.assert_applied_once: see docs/route-test.md in the manual"]
+
+
+def _previous(plan: Plan) -> Inbox | None:
+    return from_normal_form(plan.before.spec) if plan.before and plan.before.spec else None
 
 
 def _call_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:

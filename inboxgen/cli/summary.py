@@ -7,7 +7,7 @@ from pathlib import PurePosixPath
 
 from inboxgen.brokers import client_of
 from inboxgen.changes.rejections import with_spec
-from inboxgen.cli.caller_steps import caller_steps
+from inboxgen.cli.caller_steps import caller_steps, route_test_steps
 from inboxgen.cli.create_all_steps import create_all_steps
 from inboxgen.cli.dependency_steps import dependency_steps
 from inboxgen.cli.outbox_steps import outbox_steps
@@ -102,6 +102,7 @@ def next_steps(inbox: Inbox, plan: Plan) -> str:
         steps += [f"fill in {files}", begin(inbox, functions)]
     steps += outbox_steps(inbox, plan)
     steps += _test_steps(inbox, plan, handlers)
+    steps += route_test_steps(inbox, plan)
     steps += _lint_steps(inbox, plan, handlers)
     steps += _exclusion_steps(inbox, plan)
     numbered = "".join(f"  {number}. {step}\n" for number, step in enumerate(steps, 1))

@@ -29,7 +29,7 @@ LAYERS = (
     ("spec",),
     ("brokers", "dialects"),
     ("model", "names"),
-    ("diagnostics", "runtime"),
+    ("diagnostics", "runtime", "testing"),
     ("__init__",),
 )
 LAYER = {component: number for number, components in enumerate(LAYERS) for component in components}
