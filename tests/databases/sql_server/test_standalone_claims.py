@@ -108,6 +108,16 @@ def test_claim_undone_by_a_savepoint_allows_the_commit(bench, in_sql, claims_bef
     assert (bench.count(kept), bench.count(undone)) == ((1, int(claims_before)), (0, 0))
 
 
+def test_failed_check_leaves_no_open_transaction_in_the_pool(scripted):
+    sessions = scripted.sessions()
+    scripted.database.configure(script={r"^SELECT @@TRANCOUNT\s+FROM": [{"number": 1222, "text": "Lock time out."}]})
+    with pytest.raises(exc.DBAPIError, match="Lock time out"), sessions.begin() as session:
+        assert deliver(session, "a")
+    with sessions.begin() as session:
+        assert deliver(session, "b")
+    assert (scripted.count("a"), scripted.count("b")) == ((0, 0), (1, 1))
+
+
 def test_savepoint_contains_an_error(bench):
     message = bench.message()
     with bench.sessions().begin() as session:
