@@ -41,6 +41,7 @@ nav:
       - publishing.md
       - external-effects.md
       - testing.md
+      - route-test.md
   - Integrate:
       - standalone.md
       - applications.md

@@ -44,7 +44,7 @@ import time
 import traceback
 from collections.abc import Awaitable, Callable, Collection, Generator, Iterable, Mapping
 from concurrent.futures import Future, wait
-from contextlib import ExitStack, closing, contextmanager, suppress
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import partial
@@ -64,6 +64,8 @@ _REDELIVERIES = 3
 # The second copy of a race is taken to be waiting for the first after this long in one statement, or outside any.
 _BLOCKED_SECONDS = 0.25
 _SILENT_SECONDS = 2.5
+# If it does not reach the database within this time, something in the process keeps copies apart.
+_ARRIVAL_SECONDS = 10
 _POLL_SECONDS = 0.005
 
 _COMMIT = "COMMIT"
@@ -77,11 +79,18 @@ _FAILING_SQL = {
 }
 _OTHER_FAILING_SQL = "SELECT * FROM injected_failure"
 _LEADING_COMMENTS = re.compile(r"(\s|/\*.*?\*/|--[^\n]*)*", re.DOTALL)
-# MariaDB's BEGIN NOT ATOMIC starts a compound statement, not a transaction.
-_TRANSACTION_CONTROL = re.compile(r"(?i)(BEGIN(?!\s+NOT\s+ATOMIC)|SAVE|SAVEPOINT|RELEASE|ROLLBACK|IF @@TRANCOUNT)\b")
+# These are not steps, unless they only introduce a batch, as MariaDB's BEGIN NOT ATOMIC does.
+_TRANSACTION_CONTROL = re.compile(
+    r"(?is)(BEGIN|SAVE|SAVEPOINT|RELEASE|ROLLBACK|IF @@TRANCOUNT)\b(?!.*\b(INSERT|UPDATE|DELETE|MERGE|EXEC|CALL)\b)"
+)
 _READ = re.compile(r"(?i)(SELECT|SHOW|PRAGMA)\b")
 # For the module of a test client, the option that stops it from raising the server's exceptions.
 _RAISING_CLIENTS = {r"starlette\.testclient": "raise_server_exceptions", r"httpx\w*\..*asgi": "raise_app_exceptions"}
+_NO_OVERLAP = (
+    "No second copy reached the database while the first was paused. If an `async def` route has a sync session, use "
+    "TestClient(app) without `with`, so that each request has its own event loop. Otherwise, disable the lock or "
+    "enlarge the pool that keeps the copies apart. Pass skip=['race'] only if that also works across processes."
+)
 _RUNNING = threading.Lock()
 
 
@@ -129,11 +138,8 @@ def assert_applied_once(
         results = _run_schedules(application, baseline, targets)
     if results.failures:
         raise AssertionError(_report(results, len(targets), baseline))
-    if "race" not in skip and not results.has_overlapped:
-        raise CannotTest(
-            "No second copy reached the database while the first was paused. Remove what serializes them, such as a "
-            "lock, a pool of one connection or a sync driver on a shared event loop. Or pass skip=['race']."
-        )
+    if not results.can_race:
+        raise CannotTest(_NO_OVERLAP)
     return len(targets)
 
 
@@ -333,7 +339,7 @@ class _Watch:
     def is_second_copy_waiting(self) -> bool:
         """Guess whether the second copy of a race is waiting for the first. A wrong guess can only hide a race."""
         limit = _BLOCKED_SECONDS if any(self.is_executing.copy().values()) else _SILENT_SECONDS
-        return time.monotonic() - self.last_activity > limit
+        return time.monotonic() - self.last_activity > (limit if self.has_overlapped else _ARRIVAL_SECONDS)
 
     def drop_open_transactions(self) -> None:
         """Close the connections that deliveries have left in a transaction, as the end of a process would."""
@@ -579,15 +585,19 @@ class _Application(Generic[_Message]):
         if self.listeners.refusal:
             raise self.listeners.refusal
 
+    def timed_out(self, name: str) -> CannotTest:
+        """Return the refusal for a function that hangs without any fault."""
+        return CannotTest(
+            f"{name}() did not return within {self.timeout} s. End any open transaction whose locks it needs, or pass "
+            "a larger `timeout`."
+        )
+
     def _call(self, name: str, function: Callable[..., object], *arguments: object) -> Any:
         call = self.helper.start(self.context.run, function, *arguments)
         has_returned = wait([call], self.timeout).done
         self.raise_any_refusal()
         if not has_returned:
-            raise CannotTest(
-                f"{name}() did not return within {self.timeout} s. End any open transaction whose locks it needs, "
-                "or raise `timeout`."
-            )
+            raise self.timed_out(name)
         _reject_awaitable(name, call.result())
         return call.result()
 
@@ -691,8 +701,8 @@ def _measure_baseline(application: _Application[_Message]) -> _Baseline:
     steps = _deliver_cleanly(application, second)
     if expected == before:
         raise CannotTest(
-            f"effects() stayed {before!r} after a delivery. Read the rows that it writes, in a new session, and check "
-            "that the application commits them."
+            f"effects() stayed {before!r} after a delivery. Read the rows that it writes, in a new session. Check "
+            "that the application commits them, and that deliver() waits for any background work."
         )
     if (repeated := application.effects(second)) != expected:
         raise CannotTest(f"Two clean deliveries gave {expected!r} and {repeated!r}. Leave out ids and times.")
@@ -701,9 +711,11 @@ def _measure_baseline(application: _Application[_Message]) -> _Baseline:
 
 def _deliver_cleanly(application: _Application[_Message], message: _Message) -> list[str]:
     """Return the steps of a delivery without a fault."""
-    answer = _Answer(False, f"did not return within {application.timeout} s")
-    with closing(_Schedule(application, message, None)) as schedule, suppress(_NoAnswer):
-        answer = schedule.deliver(schedule.new_worker())
+    with closing(_Schedule(application, message, None)) as schedule:
+        try:
+            answer = schedule.deliver(schedule.new_worker())
+        except _NoAnswer:
+            raise application.timed_out("deliver") from None
     if not answer.is_acknowledged:
         raise CannotTest(f"Without any fault, deliver() {answer.description}. Make it return True for a new message.")
     steps = schedule.watch.steps
@@ -730,13 +742,15 @@ class _Results:
     """What the schedules have shown. `interruption` is the reason why the later ones were not tried."""
 
     failures: list[_Failure] = field(default_factory=list[_Failure])
-    has_overlapped: bool = False
+    can_race: bool = True
     interruption: str = ""
 
 
 def _run_schedules(application: _Application[_Message], baseline: _Baseline, targets: Iterable[_Target]) -> _Results:
     results = _Results()
     for target in targets:
+        if target.fault.play is _race_second_copy and not results.can_race:
+            continue
         try:
             _run_schedule(application, baseline, target, results)
         except CannotTest as refusal:
@@ -766,9 +780,10 @@ def _run_schedule(application: _Application[_Message], baseline: _Baseline, targ
     if fault.applies_to and not watch.struck:
         raise CannotTest(
             f"A delivery ended after {len(watch.steps)} steps, but the clean one had {len(baseline.steps)}. "
-            "Make new_message() return messages that all take the same path."
+            "Make new_message() return messages that all take the same path, and turn off any rate limit."
         )
-    results.has_overlapped |= watch.has_overlapped
+    if fault.play is _race_second_copy and not watch.has_overlapped:
+        results.can_race = False
     if failure := _judge(application, baseline, schedule, fault, answer):
         results.failures.append(failure)
 
@@ -828,6 +843,8 @@ def _report(results: _Results, schedules: int, baseline: _Baseline) -> str:
         lines += [f"    {detail}" for detail in first.details]
         if numbers := [str(other.step.number) for other in others if other.step]:
             lines.append(f"    also at step{'s' if numbers[1:] else ''} {', '.join(numbers)}")
+    if not results.can_race:
+        lines.append(f"The races were not tested. {_NO_OVERLAP}")
     if results.interruption:
         lines.append(f"The later schedules were not tried. {results.interruption}")
     return "\n".join(lines)

@@ -105,6 +105,7 @@ def test_nothing_names_a_part_of_the_runtime(mode, tree):
     output = tree.generate("--init-alembic", "--configure", spec=spec)
     assert "schedule orders_inbox.purge(sessions)" in output
     assert "db.py:1 builds a database" in output
+    assert ("inboxgen.testing.assert_applied_once" in output) is (mode == "caller")
     assert ("claim_credit" if mode == "caller" else "consume_credit") in output
     texts = {"output": output, **tree.files()}
     assert [path for path, text in texts.items() if re.search(NEEDS_RUNTIME, text)] == []
@@ -117,7 +118,7 @@ def test_changing_the_runtime_keeps_the_schema_and_leaves_no_files(mode, lost, t
     standalone = tree.files()
     schema = schema_files(tree)
     for runtime in ("", LIBRARY):
-        tree.generate(spec=spec + runtime)
+        assert "assert_applied_once" not in tree.generate(spec=spec + runtime)
         assert schema_files(tree) == schema
 
         warning = tree.generate("--dry-run", spec=spec + NONE)

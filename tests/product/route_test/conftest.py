@@ -1,0 +1,24 @@
+"""A shop for each driver. No test may leave a listener behind."""
+
+import pytest
+
+from tests.product.route_test.harness import Shop, registered_listeners
+from tests.runtime.caller import conftest as caller
+
+observers = caller.observers
+on_every_driver = pytest.mark.parametrize("shop", caller.ALL_DRIVERS, indirect=True)
+
+
+def on(*drivers):
+    return pytest.mark.parametrize("shop", drivers, indirect=True)
+
+
+@pytest.fixture(params=caller.drivers_of("sqlite", "postgresql", "mariadb", "mysql"))
+def shop(request, observers, monkeypatch):
+    return Shop(*caller.connect(request.param, observers, monkeypatch))
+
+
+@pytest.fixture(autouse=True)
+def listeners_are_removed():
+    yield
+    assert registered_listeners() == []

@@ -1,0 +1,97 @@
+"""Correct code passes, and the test itself logs nothing."""
+
+import threading
+
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.orm import scoped_session
+
+from tests.product.route_test import handlers
+from tests.product.route_test.conftest import on, on_every_driver
+
+pytestmark = pytest.mark.filterwarnings("error::sqlalchemy.exc.SAWarning")
+
+
+@pytest.fixture(autouse=True)
+def nothing_is_logged(caplog):
+    yield
+    assert [record.getMessage() for record in caplog.get_records("call")] == []
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("handler", handlers.CORRECT)
+def test_a_correct_handler_passes(shop, handler):
+    assert shop.check(handler) >= 13
+
+
+@on_every_driver
+def test_each_driver_raises_the_servers_error(shop):
+    errors = []
+
+    def handle(session, message):
+        try:
+            handlers.claim_first(session, message)
+        except Exception as error:
+            errors.append(error)
+            raise
+
+    # Two writes and a commit: twice, and three races, errors and crashes, two exceptions, and a late crash.
+    assert shop.check(handle) == 13
+    injected = [error for error in errors if isinstance(error, sa.exc.DBAPIError) and "injected" in str(error.orig)]
+    assert len(injected) == 7
+    assert sum(error.connection_invalidated for error in injected) == 2
+
+
+@on_every_driver
+def test_each_driver_passes_with_several_rows_in_a_statement(shop):
+    assert shop.check(handlers.several_rows, skip=["race"]) == 13
+
+
+@on("sqlite3", "psycopg")
+def test_a_scoped_session_that_is_rolled_back_passes(shop):
+    scoped = []
+
+    def route(sessions, message):
+        scoped.append(scoped[0] if scoped else scoped_session(sessions))
+        try:
+            handlers.claim_first(scoped[0], message)
+        except Exception:
+            scoped[0].rollback()
+            raise
+        return True
+
+    assert shop.check_route(route) == 13
+
+
+@on("psycopg", "asyncpg")
+def test_a_crash_releases_a_sessions_advisory_lock(shop):
+    def handle(session, message):
+        lock = sa.func.hashtext(message)
+        connection = session.connection()
+        connection.execute(sa.select(sa.func.pg_advisory_lock(lock)))
+        if not connection.scalar(sa.select(sa.func.count()).where(handlers.credits.c.message == message)):
+            handlers.credit(connection, message)
+        connection.commit()
+        connection.execute(sa.select(sa.func.pg_advisory_unlock(lock)))
+
+    assert shop.check(handle, skip=["error", "exception"], timeout=10) == 12
+
+
+@on("sqlite3")
+def test_a_statement_for_each_new_connection_does_not_move_a_late_crash(shop):
+    def handle(session, message):
+        if not session.connection().info.get("is_set_up"):
+            session.connection().info["is_set_up"] = True
+            session.execute(sa.select(1))
+        handlers.claim_first(session, message)
+
+    assert shop.check(handle, skip=["race"]) == 10
+
+
+@on("sqlite3")
+def test_no_thread_remains(shop):
+    before = set(threading.enumerate())
+    shop.check(handlers.claim_first)
+    for thread in set(threading.enumerate()) - before:
+        thread.join(10)
+        assert not thread.is_alive()
