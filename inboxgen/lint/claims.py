@@ -9,10 +9,11 @@ from dataclasses import replace
 from inboxgen.lint import database, recovery, responses, rules
 from inboxgen.lint.database import Transaction
 from inboxgen.lint.flow import Flow, Step, reachable
+from inboxgen.lint.parameters import has_committing_dependency
 from inboxgen.lint.results import TEST_RESULT
 from inboxgen.lint.rules import Violation, at_call
 from inboxgen.lint.tracer import Tracer
-from inboxgen.lint.values import EXIT, Call, Caller, Class, Function, Manager, Scope, Site, ancestry
+from inboxgen.lint.values import Call, Caller, Class, Function, Manager, Scope, Site
 
 
 def check_until_commit(
@@ -72,7 +73,7 @@ class _Paths:
         self._starts = [step for step in self._flow.calls if step.call is claim]
         self._ends = {step for step in self._flow.calls if step.call and self._may_end(step.call)}
         self._commits = {step for step in self._ends if step.call and self._is_commit(step.call)}
-        if _has_committing_dependency(root, tracer, transaction):
+        if has_committing_dependency(root, tracer, transaction.sessions):
             self._commits.add(self._flow.end)
 
     def _may_end(self, call: Call) -> bool:
@@ -86,7 +87,7 @@ class _Paths:
     def _is_commit(self, call: Call) -> bool:
         is_own = self._transaction.operation(call.target) is not None
         is_service = database.has_replaced_scoped_session(call)
-        return is_own and not is_service and call.target.name.endswith((".commit", f".begin().{EXIT}"))
+        return is_own and not is_service and call.is_commit
 
     def _is_write(self, call: Call) -> bool:
         operation = self._transaction.operation(call.target) or ""
@@ -170,23 +171,3 @@ class _Paths:
         has_write = any(site.node in nodes for write in writes for site in (write.site, *write.context))
         has_assignment = any(isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) for node in nodes)
         return self._is_write(call) and not (has_write or has_assignment)
-
-
-def _has_committing_dependency(scope: Scope, tracer: Tracer, transaction: Transaction) -> bool:
-    """Return whether the session is a parameter with FastAPI's `Depends`, whose generator commits it."""
-    if not (scope.function and scope.parent):
-        return False
-    signature = scope.function.args
-    declarations = [
-        *zip(reversed(signature.args), reversed(signature.defaults), strict=False),
-        *zip(signature.kwonlyargs, signature.kw_defaults, strict=True),
-        *((parameter, parameter.annotation) for parameter in (*signature.args, *signature.kwonlyargs)),
-    ]
-    for parameter, declaration in declarations:
-        if declaration and scope.variables.get(parameter.arg) in transaction.sessions:
-            for value in ancestry(tracer.peek(declaration, scope.parent)):
-                dependency = value.inputs[1] if value.name == "fastapi.Depends()" and value.inputs[1:] else None
-                if isinstance(dependency, Function):
-                    before, _, after = ast.unparse(dependency.node).rpartition("yield ")
-                    return bool(before) and (".begin()" in before or ".commit()" in after)
-    return False

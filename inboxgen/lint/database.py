@@ -138,9 +138,7 @@ def has_replaced_scoped_session(call: Call) -> bool:
     if any(scoped_registry(given) is given for service in services for given in service.inputs):
         return True
     functions = [site.scope.value_of(site.node.func) for site in managers if isinstance(site.node, ast.Call)]
-    return any(
-        isinstance(function, Function) and ".registry.set(" in ast.unparse(function.node) for function in functions
-    )
+    return any(isinstance(function, Function) and function.uses("registry", "set") for function in functions)
 
 
 def _operation(steps: str) -> str:

@@ -63,6 +63,7 @@ class Flow:
         end: The step at which the function has returned.
         calls: The steps that make a call.
         after_error: Where each `except` clause starts, and where a context manager that suppresses an error leads.
+        after_yield: Where each generator resumes.
         loop_ends: The step at which each loop has run out.
     """
 
@@ -74,7 +75,7 @@ class Flow:
         self.loop_ends: dict[Site, Step] = {}
         self._assumed = assumed
         self._callees = tracer.callees
-        self._after_yield: dict[Scope, Step] = {}
+        self.after_yield: dict[Scope, Step] = {}
         self._traced: dict[tuple[Scope, ast.AST, str], list[Call]] = defaultdict(list)
         for call in tracer.calls:
             function = call.node.func
@@ -161,7 +162,7 @@ class Flow:
         generator = self._callees.get(Caller(manager, scope))
         if generator and isinstance(scope.value_of(manager), Provider):
             self._body(generator, after)
-            return self._after_yield.get(generator, Step())
+            return self.after_yield.get(generator, Step())
         return self._calls(self._traced[scope, manager, EXIT], after)
 
     def _expression(self, node: ast.AST, scope: Scope, after: Step) -> Step:
@@ -169,7 +170,7 @@ class Flow:
             return after
         match node:
             case ast.Yield():
-                self._after_yield[scope] = after
+                self.after_yield[scope] = after
                 after = Step()
             case ast.Name(ctx=ast.Load()):
                 after = Step([after], reads=scope.value_of(node))

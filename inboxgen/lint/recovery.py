@@ -29,7 +29,7 @@ def _is_savepoint(site: Site) -> bool:
     if isinstance(site, Manager):
         function = site.scope.value_of(site.node.func) if isinstance(site.node, ast.Call) else None
         if isinstance(function, Function):  # The application's own context manager.
-            return "begin_nested" in ast.unparse(function.node)
+            return function.uses("begin_nested")
         return site.value.name.endswith(".begin_nested()")
     if isinstance(site.node, ast.Try | ast.TryStar):
         return any(

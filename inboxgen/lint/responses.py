@@ -7,6 +7,7 @@ import re
 from collections.abc import Iterable, Iterator
 from http import HTTPStatus
 
+from inboxgen.lint.parameters import is_response
 from inboxgen.lint.rules import Violation
 from inboxgen.lint.tracer import Tracer
 from inboxgen.lint.values import Caller, Literal, Scope, Site, Value
@@ -29,7 +30,7 @@ def returned_errors(tracer: Tracer, root: Scope) -> Iterator[Violation]:
         for node in ast.walk(scope.function) if scope.function else ():
             if not isinstance(node, ast.Return | ast.Assign | ast.AnnAssign):
                 continue
-            status = _statement_status(node, scope, returned)
+            status = _statement_status(node, scope, returned, tracer)
             if status in _ERROR_STATUSES:
                 what = f"status {status} is returned, but the marker is committed"
                 yield Violation("W113", what, Site(node, scope), context)
@@ -51,21 +52,17 @@ def _returned_values(root: Scope, scopes: Iterable[Scope]) -> set[Value]:
     return set(returned)
 
 
-def _statement_status(node: ast.Return | ast.Assign | ast.AnnAssign, scope: Scope, returned: set[Value]) -> int | None:
+def _statement_status(
+    node: ast.Return | ast.Assign | ast.AnnAssign, scope: Scope, returned: set[Value], tracer: Tracer
+) -> int | None:
     match node:
         case ast.Assign(targets=[ast.Attribute(value=ast.Name() as response, attr="status_code")]):
             value = scope.value_of(response)
             is_returned = value in returned and _RESPONSE_LIBRARY.match(value.name)
-            return _status(node.value, scope) if is_returned or _is_response_parameter(response.id, scope) else None
+            return _status(node.value, scope) if is_returned or is_response(response.id, scope, tracer) else None
         case ast.Assign(targets=[ast.Tuple()]):
             return None
     return _response_status(node.value, scope) if node.value and scope.value_of(node.value) in returned else None
-
-
-def _is_response_parameter(name: str, scope: Scope) -> bool:
-    """Return whether a variable is the parameter through which a FastAPI route sets its status."""
-    parameters = [*scope.function.args.args, *scope.function.args.kwonlyargs] if scope.function else []
-    return f"{name}: Response" in map(ast.unparse, parameters)
 
 
 def _response_status(node: ast.expr, scope: Scope) -> int | None:

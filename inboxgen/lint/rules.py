@@ -70,7 +70,7 @@ _ADVICE = {
     ),
     "W113": (
         "the message counts as processed, so the sender's retry is skipped as a duplicate",
-        "raise an exception before the commit; outside a handler or block, you can call `session.rollback()` instead",
+        "raise an exception before the commit; outside a block, you can call `session.rollback()` instead",
     ),
     "W114": (
         "two different messages can read the same value at the same time, and one update then overwrites the other",

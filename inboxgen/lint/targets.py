@@ -13,18 +13,18 @@ from functools import cached_property, reduce
 from pathlib import Path
 
 from inboxgen.diagnostics import Diagnostic, Location
-from inboxgen.lint import claims, responses, results, rules, updates
+from inboxgen.lint import claims, results, rules, updates
 from inboxgen.lint.database import Transaction, scoped_registry
+from inboxgen.lint.parameters import is_session
 from inboxgen.lint.sources import FunctionNode, Source, Sources, module_file, unreadable
 from inboxgen.lint.tracer import Tracer
-from inboxgen.lint.values import GENERATED, Call, Caller, Class, Function, Instance, Manager, Site, Value
+from inboxgen.lint.values import GENERATED, Call, Class, Function, Instance, Manager, Site, Value
 from inboxgen.model import Api, Batch, Consumer, Dialect, Effect, Inbox, OnUnknown
 from inboxgen.repository.project import project_folders
 from inboxgen.runtime.shell import quote
 from inboxgen.spec.paths import display_path
 
 _BLOCK = re.compile(r".*inbox>?\.(consumers\.)?deduplicate_\w+")
-_SESSION_PARAMETER = re.compile(r"(_?session|db|db_session)(:.*)?|\w+: .*Session\w*'?")
 
 
 @dataclass(frozen=True)
@@ -136,15 +136,16 @@ class Linter:
                 self._check_consumer(source, spec.inbox, consumer)
                 return
         for node, owner in _functions(source.tree):
-            if self._is_handler(node):
+            if self._is_handler(source, node):
                 tracer = self._tracer(source)
                 self._check_function(tracer, _function(tracer, source, node, owner))
 
-    def _is_handler(self, node: FunctionNode) -> bool:
+    def _is_handler(self, source: Source, node: FunctionNode) -> bool:
         parameters = [*node.args.posonlyargs, *node.args.args]
-        has_signature = len(parameters) >= 2 and (_is_session(parameters[0]) or parameters[1].arg == "claim")
-        if node.name in ("handle", "handle_batch") and has_signature:
-            return True
+        if node.name in ("handle", "handle_batch") and len(parameters) >= 2:
+            tracer = self._tracer(source)
+            if parameters[1].arg == "claim" or is_session(parameters[0], tracer.module_scope(source), tracer):
+                return True
         names = [node.name, *("@" + ast.unparse(decorator).partition("(")[0] for decorator in node.decorator_list)]
         return any(fnmatchcase(name, pattern) for name in names for pattern in self._patterns)
 
@@ -160,19 +161,16 @@ class Linter:
             session = Value()
             transaction = _transaction(tracer, inbox, session)
             tracer.sessions.append(session)
-            entry = Caller(function.node, function.scope)
-            tracer.run(function, [session, Value()], {}, entry)
+            tracer.run(function, [session, Value()], {})
             # A natural consumer has no marker to commit with. A staged one is already being made external.
             allowed = {Effect.NATURAL: "L101", Effect.EXTERNAL: "L105"}.get(consumer.effect)
             violations = self._violations(tracer.calls, transaction)
             self._report(_site(function), (violation for violation in violations if violation.code != allowed), [inbox])
             if consumer.effect is Effect.NATURAL:
                 self._report(_site(function), rules.check_natural(tracer.calls))
-            else:
-                self._warn(entry, responses.returned_errors(tracer, tracer.callees[entry]))
             # With `ignore_older`, the inbox locks the entity's version before the handler runs.
             unlocked = [] if consumer.ignore_older else tracer.calls
-            self._warn(entry, self._work_warnings(unlocked, tracer, transaction, [inbox]))
+            self._warn(_site(function), self._work_warnings(unlocked, tracer, transaction, [inbox]))
 
     def _check_function(self, tracer: Tracer, function: Function) -> None:
         """Check a function that no spec describes, inferring its kind from its parameters."""
@@ -181,7 +179,7 @@ class Linter:
         if [parameter.arg for parameter in parameters[1:2]] == ["claim"]:
             self._check_external(tracer, function, retries=False)
             return
-        sessions = {parameter.arg: Value() for parameter in parameters if _is_session(parameter)}
+        sessions = {parameter.arg: Value() for parameter in parameters if is_session(parameter, function.scope, tracer)}
         tracer.sessions += sessions.values()
         tracer.run(function, [], {**sessions, "*": Value()})
         if any(map(self._claimed_inboxes, tracer.calls)):
@@ -314,7 +312,3 @@ def _function(tracer: Tracer, source: Source, node: FunctionNode, owner: ast.AST
 
 def _site(function: Function) -> Site:
     return Site(function.node, function.scope)
-
-
-def _is_session(parameter: ast.arg) -> bool:
-    return bool(_SESSION_PARAMETER.fullmatch(ast.unparse(parameter)))

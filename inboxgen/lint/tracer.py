@@ -72,6 +72,10 @@ class Tracer:
         self._visits: Counter[tuple[ast.AST, ast.AST]] = Counter()
         self._implicit_calls: dict[tuple[ast.expr, str], ast.Call] = {}
 
+    def fork(self) -> Tracer:
+        """Return a tracer for the same project, whose calls do not count toward this one's limits."""
+        return Tracer(self._sources, self._roots, self._packages)
+
     # Names and imports
 
     def module_scope(self, source: Source) -> Scope:

@@ -99,7 +99,9 @@ def _may_lock(call: Call, transaction: Transaction) -> bool:
 def _has_version_counter(row: Value, tracer: Tracer) -> bool:
     models = [origin for origin in ancestry(row) if isinstance(origin, Class)]
     with tracer.unrecorded():
-        return any("version_id_col" in ast.unparse(base.node) for model in models for base in tracer.lineage(model))
+        nodes = [node for model in models for base in tracer.lineage(model) for node in ast.walk(base.node)]
+    keys = [node.value for node in nodes if isinstance(node, ast.Constant)]
+    return "version_id_col" in (*keys, *(node.arg for node in nodes if isinstance(node, ast.keyword)))
 
 
 def _has_strict_isolation(tracer: Tracer, dialects: Collection[Dialect]) -> bool:

@@ -72,6 +72,24 @@ class Function(Value):
     scope: Scope
     receiver: Value | None = None
 
+    def uses(self, *attributes: str) -> bool:
+        """Return whether this function, or one that it has called by name, uses a chain of attributes."""
+        functions = [self]
+        for function in functions:
+            for node in ast.walk(function.node):
+                if _ends_with(node, attributes):
+                    return True
+                named = function.scope.variables.get(node.id) if isinstance(node, ast.Name) else None
+                if isinstance(named, Function) and named not in functions:
+                    functions.append(named)
+        return False
+
+
+def _ends_with(node: ast.AST, attributes: tuple[str, ...]) -> bool:
+    if not attributes:
+        return True
+    return isinstance(node, ast.Attribute) and node.attr == attributes[-1] and _ends_with(node.value, attributes[:-1])
+
 
 @dataclass(eq=False)
 class Class(Value):
@@ -173,6 +191,11 @@ class Call:
     def method(self) -> str:
         """The last part of the target's name."""
         return self.target.name.rpartition(".")[2]
+
+    @property
+    def is_commit(self) -> bool:
+        """Whether the call commits a transaction, which may be any."""
+        return self.target.name.endswith((".commit", f".begin().{EXIT}"))
 
     @property
     def is_publish(self) -> bool:

@@ -164,3 +164,17 @@ def test_existing_task_may_take_its_session_from_a_generator(project):
     """
     project.write("shop/tasks.py", code)
     project.assert_marked_lines_are_reported("shop", "--handler", "on_*")
+
+
+def test_a_session_parameter_is_recognized_through_an_alias(project):
+    code = """
+        from typing import Annotated
+        from sqlalchemy.orm import Session
+
+        Database = Annotated[Session, "primary"]
+
+        def handle(unit: Database, message):
+            unit.commit()  # L102
+    """
+    project.write("shop/tasks.py", code)
+    project.assert_marked_lines_are_reported("shop")
