@@ -18,6 +18,10 @@ if TYPE_CHECKING:
 
 _BLOCK_TEXT = rb"deduplicate_"
 _HANDLER_TEXT = rb"deduplicate_|def\s+handle(_batch)?\b"
+_UNRESOLVED_NOTE = (
+    "note: these calls could not be followed, so their code was not checked:\n{calls}"
+    "  to check it, run your route with `inboxgen.testing.assert_applied_once`; see docs/route-test.md\n"
+)
 
 
 @click.command()
@@ -34,7 +38,8 @@ def lint(paths: tuple[Path, ...], patterns: tuple[str, ...], output_format: str)
     """Report code in handlers that breaks idempotency. Nothing is imported or written.
 
     PATH is a spec, a Python file or a directory. Without PATH, check the handlers of every previously generated spec
-    under the current directory. The comment `# inboxgen: ignore[CODE]` silences a diagnostic.
+    under the current directory. The comment `# inboxgen: ignore[CODE]` silences a diagnostic. Calls that cannot be
+    followed are listed on stderr.
 
     Exits with 0 if there are no errors, 1 if there are, 2 if a spec or Python file is invalid, and 3 if a lock file
     is. Warnings do not change the exit code.
@@ -68,13 +73,30 @@ def lint(paths: tuple[Path, ...], patterns: tuple[str, ...], output_format: str)
     print_result(render(problems, Format(output_format), has_color()))
     for failure in sorted(set(linter.sources.failures.values()) - linter.errors):
         print_message(printable(f"note: skipped an imported file: {failure.location}: {failure.what}; {failure.fix}\n"))
+    unresolved = _unresolved_lines(linter)
+    if unresolved:
+        print_message(printable(_UNRESOLVED_NOTE.format(calls="".join(unresolved))))
     count = len(linter.checked)
     if not problems and not count:
         print_message("note: no handlers were found; use --handler to check other functions\n")
     elif not problems and output_format == Format.TEXT:
-        print_result(f"no problems in {count} {'handler' if count == 1 else 'handlers'}\n")
+        caveat = f", but {_counted(len(unresolved), 'call')} could not be followed" if unresolved else ""
+        print_result(f"no problems in {_counted(count, 'handler')}{caveat}\n")
     has_errors = any(severity(problem.code) != "warning" for problem in problems)
     return max(worst, Exit.USAGE if linter.errors else Exit.DONE, Exit.STALE if has_errors else Exit.DONE)
+
+
+def _counted(count: int, noun: str) -> str:
+    return f"{count} {noun}{'' if count == 1 else 's'}"
+
+
+def _unresolved_lines(linter: Linter) -> list[str]:
+    # A call that several handlers reach is listed once. If any of them passes the session, that one sorts last.
+    calls = {(call.location, call.name): call for call in sorted(linter.unresolved)}
+    return [
+        f"  {call.location}: `{call.name}`{' receives the session' if call.receives_session else ''}\n"
+        for call in calls.values()
+    ]
 
 
 def _is_spec(path: Path) -> bool:

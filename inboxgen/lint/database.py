@@ -131,6 +131,12 @@ def joined_operation(value: Value) -> str | None:
     return _operation(value.name.removeprefix(session.name)) if session else None
 
 
+def is_in_service_session(call: Call) -> bool:
+    """Return whether a call runs in `service_session`, or in the application's own equivalent for a scoped session."""
+    managers = [site for site in call.context if isinstance(site, Manager)]
+    return any(_SERVICE_SESSION.fullmatch(site.value.name) for site in managers) or has_replaced_scoped_session(call)
+
+
 def has_replaced_scoped_session(call: Call) -> bool:
     """Return whether a call runs in a context manager that points a scoped session at a session of its own."""
     managers = [site for site in call.context if isinstance(site, Manager)]

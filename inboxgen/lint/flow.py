@@ -119,7 +119,7 @@ class Flow:
             case ast.If():
                 body, orelse = self._block(node.body, scope, exits), self._block(node.orelse, scope, exits)
                 branches = {True: [body], False: [orelse], None: [body, orelse]}
-                return self._expression(node.test, scope, Step(branches[self._truth(node.test, scope)], is_branch=True))
+                return self._expression(node.test, scope, Step(branches[self.truth(node.test, scope)], is_branch=True))
             case ast.Match():
                 cases = [self._block(case.body, scope, exits) for case in node.cases]
                 return self._expression(node.subject, scope, Step([*cases, exits.after], is_branch=True))
@@ -131,9 +131,10 @@ class Flow:
                 return self._try(node, scope, exits)
         return self._expression(node, scope, exits.after)
 
-    def _truth(self, test: ast.expr, scope: Scope) -> bool | None:
+    def truth(self, test: ast.expr, scope: Scope) -> bool | None:
+        """Return whether an expression is true, or None if the assumed values do not decide that."""
         if isinstance(test, ast.UnaryOp) and isinstance(test.op, ast.Not):
-            truth = self._truth(test.operand, scope)
+            truth = self.truth(test.operand, scope)
             return None if truth is None else not truth
         return self._assumed.get(scope.value_of(test))
 

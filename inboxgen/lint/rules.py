@@ -12,7 +12,7 @@ from inboxgen.lint import database, recovery
 from inboxgen.lint.concurrency import sharing_calls
 from inboxgen.lint.database import Transaction
 from inboxgen.lint.effects import HTTP, effect_of
-from inboxgen.lint.values import EXIT, Call, Caller, Literal, Site, Value, ancestry
+from inboxgen.lint.values import ASSIGN, EXIT, Call, Caller, Literal, Site, Value, ancestry
 
 _NEW_UUIDS = ("uuid.uuid1()", "uuid.uuid4()", "uuid.uuid6()", "uuid.uuid7()")
 # The reason and the fix for each code.
@@ -80,6 +80,14 @@ _ADVICE = {
         "the coroutine never runs, so the transaction commits without the outgoing message",
         "write `await publish(session, message)`",
     ),
+    "W116": (
+        "if this write fails, the retry is skipped as a duplicate, and the write is lost",
+        "commit once, after the last write; run code that commits in `with service_session(session) as inner:`",
+    ),
+    "W117": (
+        "the write commits without the marker, so a redelivery repeats it",
+        "run code that rolls back in `with service_session(session) as inner:`, or raise after the rollback",
+    ),
 }
 # These replace the fixes that name something that a standalone package lacks.
 _STANDALONE_FIXES = {
@@ -120,6 +128,8 @@ def at_call(code: str, call: Call, predicate: str) -> Violation:
     function = call.node.func
     if isinstance(function, ast.Attribute) and function.attr == EXIT:
         name = f"with {short_name(function.value)}"
+    elif isinstance(function, ast.Attribute) and function.attr == ASSIGN:
+        name = short_name(function.value)
     else:
         name = short_name(function)
     return Violation(code, f"`{name}` {predicate}", call.site, call.context)
@@ -129,6 +139,8 @@ def short_name(node: ast.expr) -> str:
     """Describe an expression without its arguments, which can be long or hold a password."""
     if isinstance(node, ast.Call):
         return f"{short_name(node.func)}()"
+    if isinstance(node, ast.Subscript):
+        return f"{short_name(node.value)}[...]"
     name = ast.unparse(node)
     return node.attr if isinstance(node, ast.Attribute) and "(" in name else name
 

@@ -13,11 +13,12 @@ from functools import cached_property, reduce
 from pathlib import Path
 
 from inboxgen.diagnostics import Diagnostic, Location
-from inboxgen.lint import claims, results, rules, updates
+from inboxgen.lint import claims, early_ends, results, rules, updates
 from inboxgen.lint.database import Transaction, scoped_registry
 from inboxgen.lint.parameters import is_session
 from inboxgen.lint.sources import FunctionNode, Source, Sources, module_file, unreadable
 from inboxgen.lint.tracer import Tracer
+from inboxgen.lint.unresolved import UnresolvedCall, unresolved_calls
 from inboxgen.lint.values import GENERATED, Call, Class, Function, Instance, Manager, Site, Value
 from inboxgen.model import Api, Batch, Consumer, Dialect, Effect, Inbox, OnUnknown
 from inboxgen.repository.project import project_folders
@@ -59,12 +60,14 @@ class Linter:
     Attributes:
         checked: The position of each handler, block and claim that was checked.
         errors: The files and handlers that could not be checked.
+        unresolved: The calls that could not be followed from them.
     """
 
     def __init__(self, specs: Sequence[Spec], patterns: Sequence[str] = ()) -> None:
         self.sources = Sources()
         self.checked: set[Location] = set()
         self.errors: set[Diagnostic] = set()
+        self.unresolved: set[UnresolvedCall] = set()
         self._specs = specs
         self._patterns = patterns
         self._tables = {spec.inbox.table.name.lower() for spec in specs}
@@ -120,6 +123,10 @@ class Linter:
         with suppress(RecursionError):
             self._report(site, warnings)
 
+    def _note_unresolved(self, tracer: Tracer, transaction: Transaction, claim: Call | None = None) -> None:
+        with suppress(RecursionError):  # Like a warning, a note must not change the exit code.
+            self.unresolved.update(unresolved_calls(tracer, transaction, claim))
+
     def _work_warnings(
         self, calls: Sequence[Call], tracer: Tracer, transaction: Transaction, inboxes: Sequence[Inbox] = ()
     ) -> Iterator[rules.Violation]:
@@ -171,6 +178,7 @@ class Linter:
             # With `ignore_older`, the inbox locks the entity's version before the handler runs.
             unlocked = [] if consumer.ignore_older else tracer.calls
             self._warn(_site(function), self._work_warnings(unlocked, tracer, transaction, [inbox]))
+            self._note_unresolved(tracer, transaction)
 
     def _check_function(self, tracer: Tracer, function: Function) -> None:
         """Check a function that no spec describes, inferring its kind from its parameters."""
@@ -187,13 +195,15 @@ class Linter:
         transaction = Transaction(tuple(sessions.values()), includes_scoped=True, includes_opened=not sessions)
         self._report(_site(function), self._violations(tracer.calls, transaction))
         self._warn(_site(function), self._work_warnings(tracer.calls, tracer, transaction))
+        self._note_unresolved(tracer, transaction)
 
     def _check_external(self, tracer: Tracer, function: Function, *, retries: bool) -> None:
-        claim = Value()
+        claim = Value(steps=(GENERATED, "Claim"))
         tracer.run(function, [Value(), claim], {})
         site = _site(function)
         self._report(site, rules.check_external(tracer.calls, claim, site, retries=retries))
         self._report(site, rules.check_marker_writes(tracer.calls, Transaction(()), self._tables))
+        self._note_unresolved(tracer, Transaction(()))
 
     def _violations(self, calls: Sequence[Call], transaction: Transaction) -> Iterator[rules.Violation]:
         yield from rules.check_transactional(calls, transaction)
@@ -228,6 +238,7 @@ class Linter:
             self._report(block, rules.check_tests_is_new(inside, transaction, block))
             self._warn(block, self._work_warnings(inside, tracer, transaction))
             self._warn(block, claims.check_responses(opening, tracer, transaction, self._tables))
+            self._note_unresolved(tracer, transaction, opening)
 
     def _check_claims(self, source: Source) -> None:
         tracer = self._tracer(source)
@@ -254,6 +265,8 @@ class Linter:
                 inside = claims.calls_before_commit(call, tracer, transaction)
                 self._warn(call.site, self._work_warnings(inside, tracer, transaction, inboxes))
                 self._warn(call.site, claims.check_responses(call, tracer, transaction, self._tables))
+                self._warn(call.site, early_ends.check_early_ends(call, tracer, transaction))
+                self._note_unresolved(tracer, transaction, call)
 
 
 def _caller_transaction(call: Call) -> Transaction:

@@ -27,7 +27,10 @@ raise SystemExit("this module must not be imported")
 
 
 class Project:
-    """An application whose lines end with `# L101` where that diagnostic is expected."""
+    """An application whose lines end with `# L101` where that diagnostic is expected.
+
+    `# unread` marks a call that is expected in the note about code that was not followed.
+    """
 
     def __init__(self, root, capsys):
         self.root = root
@@ -45,15 +48,20 @@ class Project:
     def run(self, *arguments):
         return run(list(arguments)), *self.capsys.readouterr()
 
-    def assert_marked_lines_are_reported(self, *arguments):
-        expected = [
-            (path.relative_to(self.root).as_posix(), number, code)
+    def marks(self, pattern):
+        return [
+            (path.relative_to(self.root).as_posix(), number, mark)
             for path in self.root.rglob("*.py")
             for number, line in enumerate(path.read_text(encoding="utf-8").split("\n"), 1)
-            for code in re.findall(r"# ([LW]\d+)", line)
+            for mark in re.findall(pattern, line)
         ]
+
+    def assert_marked_lines_are_reported(self, *arguments):
+        expected = self.marks(r"# ([LW]\d+)")
         status, out, err = self.run("lint", *arguments, "--format", "json")
-        assert err == ""
+        listed = [(path, int(line), "unread") for path, line in re.findall(r"^  (\S+):(\d+):\d+: `", err, re.M)]
+        assert sorted(listed) == sorted(self.marks(r"# (unread)"))
+        assert len(err.splitlines()) == (len(listed) + 2 if listed else 0)
         assert sorted((entry["path"], entry["line"], entry["code"]) for entry in json.loads(out)) == sorted(expected)
         assert status == (1 if any(code.startswith("L") for _, _, code in expected) else 0)
 

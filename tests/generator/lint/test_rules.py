@@ -83,7 +83,7 @@ BODIES = {
         session.begin_nested().commit()
         session.execute(select(Order)).close()
         session.connection().connection.cursor().close()
-        message.commit()
+        message.commit()  # unread
     """,
     "with statements": """
         with session:  # L102
@@ -256,8 +256,8 @@ BODIES = {
         @celery.task
         def notify(): ...
         notify.delay()  # L105
-        session.get(Article, 1).publish()
-        session.get(Flight, 1).delay()
+        session.get(Article, 1).publish()  # unread
+        session.get(Flight, 1).delay()  # unread
     """,
     "threads and tasks": """
         threading.Thread(target=work, args=(session,)).start()  # L107

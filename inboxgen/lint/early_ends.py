@@ -1,0 +1,136 @@
+"""Find a commit or rollback that separates a claim's marker from some of the message's writes."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Collection, Iterable, Iterator
+
+from inboxgen.lint import database, recovery
+from inboxgen.lint.database import Transaction
+from inboxgen.lint.flow import Flow, Step, reachable
+from inboxgen.lint.paths import Paths, root_scope
+from inboxgen.lint.rules import Violation, at_call
+from inboxgen.lint.tracer import Tracer
+from inboxgen.lint.values import ASSIGN, GENERATED, Call, Caller, Literal
+
+
+def check_early_ends(claim: Call, tracer: Tracer, transaction: Transaction) -> Iterator[Violation]:
+    """Check for writes after a claim's first commit, and for rollbacks after which the work continues."""
+    work = _Work(claim, tracer, transaction)
+    for commit, write in work.writes_after_commit():
+        action = "is changed" if write.method == ASSIGN else "writes"
+        yield at_call("W116", write, f"{action} after the marker was committed at {_position(commit)}")
+    for rollback, write in work.writes_after_rollback():
+        yield at_call("W117", rollback, f"undoes the claim, but the write at {_position(write)} is still committed")
+
+
+def _position(call: Call) -> str:
+    return str(call.scope.source.location(call.node))
+
+
+class _Work:
+    """The writes that only a new message makes, and the ends of its transaction. Service sessions are left out."""
+
+    def __init__(self, claim: Call, tracer: Tracer, transaction: Transaction) -> None:
+        paths = Paths(claim, tracer, transaction, is_new=True)
+        self._claim = claim
+        self._transaction = transaction
+        self._flow = paths.flow
+        self._starts = paths.starts
+        calls = {step: step.call for step in paths.flow.calls if step.call}
+        self._calls = {step: call for step, call in calls.items() if not database.is_in_service_session(call)}
+        # What follows another claim belongs to that claim's marker.
+        self._claims = {step for step, call in calls.items() if _is_claim(call)}
+        self._ends = paths.ends & self._calls.keys()
+        self._commits = paths.commits & {*self._calls, paths.flow.end}
+        self._pending = reachable(self._following(self._starts), self._ends_work)
+        # A write that a duplicate makes too does not depend on the marker. It may also be behind a test of the
+        # claim's result that is not understood.
+        repeated = {id(step.call) for step in _steps_of_duplicate(claim, tracer)}
+        self._writes = {step for step, call in self._calls.items() if paths.is_write(call) and id(call) not in repeated}
+
+    def writes_after_commit(self) -> Iterator[tuple[Call, Call]]:
+        """Yield each commit that can be the first, with each write that can be the next."""
+        pending = {id(step.call) for step in self._pending}
+        for commit in self._in_order(self._pending & self._commits):
+            writes = self._next_steps(commit, self._writes, self._claims.__contains__)
+            # With `if a: commit` and then `if b: write`, the two conditions may exclude each other.
+            is_certain = self._leads_to(commit, self._writes, self._claims.__contains__)
+            for write in self._in_order(writes):
+                can_skip_commit = id(write.call) in pending
+                if (is_certain or not can_skip_commit) and self._next_steps(write, self._commits, self._ends_work):
+                    yield self._calls[commit], self._calls[write]
+
+    def writes_after_rollback(self) -> Iterator[tuple[Call, Call]]:
+        """Yield each rollback that always continues with a write of the successful path, which is then committed."""
+        successful = {id(step.call) for step in self._pending}
+        writes = {step for step in self._writes if id(step.call) in successful}
+        enclosing = [
+            self._flow.after_error[clause] for site in self._claim.context for clause in recovery.catchers(site)
+        ]
+        steps = self._flow.reachable_with_errors([*self._following(self._starts), *enclosing], self._ends_work)
+        for rollback in self._in_order(steps & self._ends):
+            call = self._calls[rollback]
+            is_rollback = self._transaction.operation(call.target) in ("rollback", "begin().rollback")
+            if is_rollback and self._leads_to(rollback, writes, self._ends_work):
+                for write in self._in_order(self._next_steps(rollback, writes, self._ends_work)):
+                    if self._leads_to(write, self._commits, self._claims.__contains__):
+                        yield call, self._calls[write]
+
+    def _ends_work(self, step: Step) -> bool:
+        return step in self._ends or step in self._claims
+
+    def _in_order(self, steps: Collection[Step]) -> list[Step]:
+        """Sort the steps that make a call, so that the output is the same in every run."""
+        return [step for step in reversed(self._calls) if step in steps]
+
+    @staticmethod
+    def _following(steps: Iterable[Step]) -> list[Step]:
+        return [successor for step in steps for successor in step.successors]
+
+    def _next_steps(self, start: Step, goals: set[Step], stops: Callable[[Step], bool]) -> set[Step]:
+        return reachable(start.successors, lambda step: step in goals or stops(step)) & goals
+
+    def _leads_to(self, start: Step, goals: set[Step], stops: Callable[[Step], bool]) -> bool:
+        """Return whether every path reaches a goal or raises. A loop around a goal is assumed to run once more."""
+        loops = {site for step in goals if step.call for site in step.call.context} - set(self._claim.context)
+        loop_ends = {end for loop, end in self._flow.loop_ends.items() if loop in loops}
+        steps = reachable(start.successors, lambda step: step in goals or step in loop_ends or stops(step))
+        escapes = any(stops(step) or step is self._flow.end for step in steps - goals)
+        return not escapes and not steps.isdisjoint(goals)
+
+
+def _steps_of_duplicate(claim: Call, tracer: Tracer) -> set[Step]:
+    """Return the steps that follow a duplicate's claim, also through a wrapper such as `is_processed`."""
+    assumed = {claim.site.value: False}
+    flow = Flow(tracer, root_scope(claim), assumed)
+    callers = [site for site in claim.context if isinstance(site, Caller)]
+    if callers and (result := _returned_truth(claim, flow)) is not None:
+        flow = Flow(tracer, root_scope(claim), {callers[-1].value: result} | assumed)
+    return flow.reachable_with_errors([step for step in flow.calls if step.call is claim], lambda _: False)
+
+
+def _returned_truth(claim: Call, flow: Flow) -> bool | None:
+    """Return the truth of what the claim's function returns after the claim, if it is the same on every path."""
+
+    def returned(step: Step) -> ast.Return | None:
+        site = step.statement
+        return site.node if site and site.scope is claim.scope and isinstance(site.node, ast.Return) else None
+
+    steps = reachable([step for step in flow.calls if step.call is claim], lambda step: bool(returned(step)))
+    if flow.end in steps:
+        # The claim may be part of the `return` statement.
+        nodes = [node for node in ast.walk(claim.scope.function or claim.node) if isinstance(node, ast.Return)]
+        nodes = [node for node in nodes if claim.node in ast.walk(node)]
+    else:
+        nodes = list(filter(None, map(returned, steps)))
+    truths = set()
+    for node in nodes:
+        expression = node.value or ast.Constant(None)
+        value = claim.scope.value_of(expression)
+        truths.add(bool(value.constant) if isinstance(value, Literal) else flow.truth(expression, claim.scope))
+    return truths.pop() if len(truths) == 1 else None
+
+
+def _is_claim(call: Call) -> bool:
+    return call.target.steps[0] == GENERATED and call.method.startswith(("claim_", "deduplicate_"))

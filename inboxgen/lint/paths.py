@@ -1,0 +1,137 @@
+"""Follow the paths from a claim to the end of its transaction."""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Iterator
+
+from inboxgen.lint import database, recovery
+from inboxgen.lint.database import Transaction
+from inboxgen.lint.flow import Flow, Step, reachable
+from inboxgen.lint.parameters import has_committing_dependency
+from inboxgen.lint.tracer import Tracer
+from inboxgen.lint.values import Call, Caller, Class, Function, Manager, Scope, Site
+
+
+def root_scope(call: Call) -> Scope:
+    """Return the function or module in which the trace that reached a call began."""
+    return next((site.scope for site in call.context if isinstance(site, Caller)), call.scope)
+
+
+class Paths:
+    """The paths that follow a claim whose result is `is_new`.
+
+    Attributes:
+        starts: The steps that make the claim.
+        ends: The steps that may end its transaction.
+        commits: The steps that are known to commit it.
+    """
+
+    def __init__(self, claim: Call, tracer: Tracer, transaction: Transaction, *, is_new: bool) -> None:
+        root = root_scope(claim)
+        self._claim = claim
+        self._calls = tracer.calls
+        self._transaction = transaction
+        self.flow = Flow(tracer, root, {claim.site.value: is_new})
+        self.starts = [step for step in self.flow.calls if step.call is claim]
+        self.ends = {step for step in self.flow.calls if step.call and self._may_end(step.call)}
+        self.commits = {step for step in self.ends if step.call and self._is_commit(step.call)}
+        if has_committing_dependency(root, tracer, transaction.sessions):
+            self.commits.add(self.flow.end)
+
+    def _may_end(self, call: Call) -> bool:
+        if operation := self._transaction.operation(call.target):
+            return database.ends_transaction(call, operation) or operation in ("begin().commit", "begin().rollback")
+        if self._transaction.other_session(call.target) or database.joined_operation(call.target):
+            return False
+        # An unknown object, such as a unit of work, may wrap the session.
+        return "commit" in call.method.removeprefix("after_commit") or "rollback" in call.method
+
+    def _is_commit(self, call: Call) -> bool:
+        is_own = self._transaction.operation(call.target) is not None
+        is_service = database.has_replaced_scoped_session(call)
+        return is_own and not is_service and call.is_commit
+
+    def is_write(self, call: Call) -> bool:
+        """Return whether a call writes through the claim's session, or changes a row that it has loaded."""
+        operation = self._transaction.operation(call.target) or ""
+        return database.is_write(call, operation) or database.changes_loaded_row(operation)
+
+    def _until_end(self, *starts: Step) -> set[Step]:
+        return reachable(starts, self.ends.__contains__)
+
+    def _always_commits(self, start: Step, excluded: Collection[Step] = ()) -> bool:
+        """Return whether every path commits. If one does not, a flag may select it whenever it is needed."""
+        steps = reachable([start], lambda step: step in self.ends or step in excluded)
+        last_steps = {step for step in steps if step in self.ends or not step.successors}
+        return bool(last_steps) and last_steps <= self.commits
+
+    def calls_before_commit(self) -> list[Call]:
+        """Return the calls that lead to the commit, without those that can also run after the transaction."""
+        steps = self._until_end(*self.starts)
+        later = reachable(steps & self.ends, self.starts.__contains__)
+        pending = (step for step in steps - later if step.call and self._until_end(step) & self.commits)
+        identities = {id(step.call) for step in pending}
+        return [call for call in self._calls if id(call) in identities and call is not self._claim]
+
+    def statements(self) -> set[Site]:
+        """Return the statements that can run after the claim."""
+        steps = self.flow.reachable_with_errors(self.starts, lambda _: False)
+        return {step.statement for step in steps if step.statement}
+
+    def keeps_marker(self, statement: Site) -> bool:
+        """Return whether a statement follows the claim, and every path through it commits the marker."""
+        follow = self.flow.reachable_with_errors
+        pending = follow(self.starts, self.ends.__contains__)
+        # Rolling back a savepoint around the claim undoes the marker too.
+        rollbacks = {step for step in pending if step.call and step.call.method == "rollback"}
+        rollbacks |= (pending & self.ends) - self.commits
+        if any(step.statement == statement for step in follow(rollbacks, self.starts.__contains__)):
+            return False
+        if steps := [step for step in pending if step.statement == statement]:
+            return all(map(self._always_commits, steps)) and rollbacks.isdisjoint(self._until_end(*steps))
+        return any(step.statement == statement for step in follow(pending & self.commits, self.starts.__contains__))
+
+    def commits_untested_write(self) -> bool:
+        """Return whether a write is committed that comes before the first use of the claim's variable."""
+        result = self._claim.site.value
+        steps = reachable(self.starts, lambda step: step in self.ends or step.reads is result or step.is_branch)
+        if not any(step.reads is result for step in steps):
+            return False
+        return any(
+            (self.is_write(step.call) or database.registers_callback(step.call)) and self._always_commits(step)
+            for step in steps
+            if step.call
+        )
+
+    def committing_catchers(self, call: Call) -> Iterator[Site]:
+        """Yield the `except` clauses and `suppress` blocks that cut the work at `call` short, and then commit."""
+        # In a loop over messages, the next message's commit includes what this one left.
+        loop_ends = [end for loop, end in self.flow.loop_ends.items() if loop in self._claim.context]
+        for site in recovery.enclosing(call):
+            catchers = recovery.catchers(site)
+            if isinstance(site, Manager) and not catchers and site in self._claim.context:
+                return  # A context manager around the claim probably rolls back.
+            for catcher, errors in catchers.items():
+                start = self.flow.after_error[catcher]
+                commits = self._always_commits(start) or self._always_commits(start, loop_ends)
+                if commits and self._loses_work(call, catcher, errors):
+                    yield catcher
+            steps = self._until_end(*(self.flow.after_error[catcher] for catcher in catchers))
+            if (steps & self.ends) - self.commits:
+                return  # The error may be raised again after a rollback.
+
+    def _loses_work(self, call: Call, catcher: Site, errors: set[str]) -> bool:
+        if recovery.catches_database_errors(errors):
+            is_opaque = not isinstance(call.target, Function | Class)
+            takes_session = is_opaque and any(self._transaction.operation(given) == "" for given in call.inputs)
+            operation = self._transaction.operation(call.target) or ""
+            return takes_session or database.reaches_server(operation) or self.is_write(call)
+        # A clause for a missing row, or one that writes something else, is an ordinary branch of the work.
+        if any(name.endswith("NoResultFound") for name in errors):
+            return False
+        nodes = set(ast.walk(catcher.node)) if isinstance(catcher.node, ast.ExceptHandler) else set()
+        writes = filter(self.is_write, self._calls)
+        has_write = any(site.node in nodes for write in writes for site in (write.site, *write.context))
+        has_assignment = any(isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) for node in nodes)
+        return self.is_write(call) and not (has_write or has_assignment)

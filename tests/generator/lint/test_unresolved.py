@@ -1,0 +1,100 @@
+"""`lint` names the calls that it could not follow."""
+
+import pytest
+
+from inboxgen.lint.tracer import MAX_CALL_DEPTH
+from tests.generator.lint.conftest import HANDLER, SPEC
+from tests.generator.lint.test_claims import check
+
+DISPATCH = "HANDLERS = {}\ndef handle(session, message):\n    HANDLERS[message['type']](session, message)\n"
+NOTE = f"""\
+note: these calls could not be followed, so their code was not checked:
+  {HANDLER}:3:5: `HANDLERS[...]` receives the session
+  to check it, run your route with `inboxgen.testing.assert_applied_once`; see docs/route-test.md
+"""
+
+
+@pytest.mark.parametrize(
+    ("form", "out"),
+    [("text", "no problems in 1 handler, but 1 call could not be followed\n"), ("json", "[]\n"), ("github", "")],
+)
+def test_the_note_goes_to_stderr_and_keeps_the_exit_code(project, form, out):
+    project.write(HANDLER, DISPATCH)
+    assert project.run("lint", "orders.yaml", "--format", form) == (0, out, NOTE)
+
+
+def test_the_note_accompanies_diagnostics(project):
+    project.write(HANDLER, DISPATCH + "    session.commit()")
+    status, _, err = project.run("lint", "orders.yaml")
+    assert (status, err) == (1, NOTE)
+
+
+def test_calls_that_receive_the_session_or_follow_a_claim(project):
+    code = """
+        from functools import partial
+        from orders_inbox import deduplicate_credit, service_session
+
+        class Route:
+            def __init__(self, billing, handlers):
+                self.billing = billing
+                self.handlers = handlers
+
+            def receive(self, session, event):
+                self.billing.verify(event)
+                self.billing.get(session, event)  # unread
+                if claim_credit(session, key):
+                    self.billing.renew(event)  # unread
+                    self.handlers.get(event.type)(event)  # unread
+                    getattr(self, event.type)(event)  # unread
+                    partial(finish, session)()  # unread
+                    super().receive(event)  # unread
+                    session.get(Order, 1).mark_paid()  # unread
+                    with service_session(session) as inner:
+                        self.billing.update(db=inner)  # unread
+                session.commit()
+
+        def block(session, service):
+            service.verify()
+            with deduplicate_credit(session, key) as is_new:
+                if is_new:
+                    service.renew()  # unread
+    """
+    check(project, code)
+
+
+def test_calls_into_libraries_are_not_named(project):
+    code = """
+        import pydantic, sqlalchemy
+        from fastapi import BackgroundTasks
+
+        class Event(pydantic.BaseModel): ...
+
+        def receive(session, event, log, tasks: BackgroundTasks):
+            if claim_credit(session, key):
+                log.info(event.get("type").lower())
+                Event.model_validate(event)
+                sqlalchemy.inspect(session)
+                session.scalars(sqlalchemy.select(Event).where(Event.id.in_(ids))).one()
+                with session.begin_nested():
+                    Event.query.filter_by(id=1).first()
+                finish(session)
+                tasks.add_task(print)
+    """
+    check(project, code)
+    assert project.run("lint", "orders.yaml") == (0, "no problems in 1 handler\n", "")
+
+
+def test_a_call_beyond_the_depth_limit_is_named(project):
+    code = "def handle(session, message): level_1(session)\n"
+    for level in range(1, MAX_CALL_DEPTH + 1):
+        mark = "# unread" if level == MAX_CALL_DEPTH - 1 else ""
+        code += f"def level_{level}(session): level_{level + 1}(session)  {mark}\n"
+    project.write(HANDLER, code)
+    project.assert_marked_lines_are_reported("orders.yaml")
+
+
+def test_external_handlers_and_existing_tasks(project):
+    project.write("orders.yaml", SPEC + "consumers: {credit: {effect: external, lease: 1m}}\n")
+    project.write(HANDLER, "def handle(message, claim):\n    claim.remaining()\n    message.charge()  # unread")
+    project.write("shop/tasks.py", "def on_paid(service):\n    service.renew()  # unread")
+    project.assert_marked_lines_are_reported(".", "--handler", "on_*")
