@@ -7,7 +7,7 @@ import pytest
 
 from inboxgen.diagnostics.explain import explain
 from tests.generator.lint.conftest import SPEC
-from tests.generator.lint.test_claims import check
+from tests.generator.lint.routes import check
 from tests.product.docs.pages import blocks, snippets
 
 HELPERS = """

@@ -4,7 +4,7 @@ import pytest
 
 from inboxgen.lint.tracer import MAX_CALL_DEPTH
 from tests.generator.lint.conftest import HANDLER, SPEC
-from tests.generator.lint.test_claims import check
+from tests.generator.lint.routes import check
 
 DISPATCH = "HANDLERS = {}\ndef handle(session, message):\n    HANDLERS[message['type']](session, message)\n"
 NOTE = f"""\
