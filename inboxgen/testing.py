@@ -44,7 +44,7 @@ import time
 import traceback
 from collections.abc import Awaitable, Callable, Collection, Generator, Iterable, Mapping
 from concurrent.futures import Future, wait
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, field
 from enum import Enum, auto
 from functools import partial
@@ -348,6 +348,7 @@ class _Watch:
         for connection, is_executing in self.is_executing.copy().items():
             # Only its event loop can close an async connection.
             if connection.in_transaction() and not (is_executing or connection.dialect.is_async):
+                _roll_back(connection)
                 connection.invalidate()
 
     def _count(self, connection: Connection, sql: str) -> None:
@@ -369,6 +370,12 @@ class _Watch:
         self.has_overlapped = True
         if connection.connection.dbapi_connection is self._paused_driver:
             raise CannotTest("Two deliveries shared one connection. Give each delivery its own session.")
+
+
+def _roll_back(connection: Connection) -> None:
+    """End the server's transaction. Closing is not enough: SQLite keeps its locks while any cursor is referenced."""
+    with suppress(Exception):  # The connection may be broken already.
+        connection.connection.rollback()
 
 
 def _sleep(connection: Connection) -> None:
@@ -419,10 +426,9 @@ class _Listeners:
         watch = self.watch
         if conn.invalidated or not self._must_fail(conn, _COMMIT):
             return
+        _roll_back(conn)  # SQLAlchemy sends no ROLLBACK after a failed commit.
         if watch and watch.state is _State.DEAD:
             conn.invalidate()
-        else:
-            conn.connection.rollback()  # SQLAlchemy sends none after a failed commit.
         raise exc.OperationalError(_COMMIT, None, InjectedFailure("injected failure"))
 
     def handle_error(self, context: ExceptionContext) -> None:
@@ -431,6 +437,7 @@ class _Listeners:
         if watch and context.connection is not None:
             watch.is_executing[context.connection] = False
             if watch.state is _State.DEAD:
+                _roll_back(context.connection)
                 # These are documented as writable, but SQLAlchemy 2.0 declares empty __slots__.
                 writable: Any = context
                 writable.is_disconnect = True

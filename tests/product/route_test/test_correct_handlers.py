@@ -89,6 +89,19 @@ def test_a_statement_for_each_new_connection_does_not_move_a_late_crash(shop):
 
 
 @on("sqlite3")
+def test_a_crash_releases_sqlites_lock_although_a_cursor_is_open(shop):
+    cursors = []
+
+    def handle(session, message):
+        if handlers.claim(session, message):
+            cursors.append(session.connection().connection.cursor().execute("SELECT 1 UNION SELECT 2"))
+            handlers.credit(session, message)
+        session.commit()
+
+    assert shop.check(handle, skip=["race"]) == 10
+
+
+@on("sqlite3")
 def test_no_thread_remains(shop):
     before = set(threading.enumerate())
     shop.check(handlers.claim_first)
