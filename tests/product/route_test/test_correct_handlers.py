@@ -4,7 +4,7 @@ import threading
 
 import pytest
 import sqlalchemy as sa
-from sqlalchemy.orm import scoped_session
+from sqlalchemy.orm import scoped_session, sessionmaker
 
 from tests.product.route_test import handlers
 from tests.product.route_test.conftest import on, on_every_driver
@@ -75,6 +75,25 @@ def test_a_crash_releases_a_sessions_advisory_lock(shop):
         connection.execute(sa.select(sa.func.pg_advisory_unlock(lock)))
 
     assert shop.check(handle, skip=["error", "exception"], timeout=10) == 12
+
+
+@on("psycopg")
+def test_a_crash_and_the_end_of_a_schedule_close_a_second_connection(shop):
+    """Each thread keeps a session that holds the message's lock until that thread's next delivery."""
+    locker = scoped_session(sessionmaker(shop.observer))
+    kept = []
+
+    def handle(session, message):
+        kept.append(locker())
+        locker.rollback()
+        locker.execute(sa.select(sa.func.pg_advisory_xact_lock(sa.func.hashtext(message))))
+        handlers.claim_first(session, message)
+
+    assert shop.check(handle, skip=["race"], timeout=10) == 12
+    with shop.observer.connect() as connection:
+        own_locks = "locktype = 'advisory' AND database = (SELECT oid FROM pg_database WHERE datname = :name)"
+        query = sa.text(f"SELECT count(*) FROM pg_locks WHERE {own_locks}")
+        assert connection.scalar(query, {"name": shop.url.database}) == 0
 
 
 @on("sqlite3")

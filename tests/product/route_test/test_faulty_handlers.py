@@ -158,6 +158,23 @@ def test_a_delivery_that_hangs_is_stuck_and_ends_the_test(shop):
 
 
 @on("sqlite3")
+def test_a_refusal_after_a_failure_does_not_hide_it(shop):
+    messages = []
+
+    def route(sessions, message):
+        messages.append(message)
+        if len(set(messages)) > 3:  # a rate limit
+            return False
+        with sessions() as session:
+            handlers.no_marker(session, message)
+        return True
+
+    report = report_of(shop.check_route, route, skip=["race"])
+    assert findings(report) == {("REPEATED", "twice")}
+    assert re.search("The later schedules were not tried. .* rate limit", report)
+
+
+@on("sqlite3")
 def test_an_unclear_difference_still_fails(shop):
     def describe(message):
         return "x" * shop.count_credits(message)

@@ -9,6 +9,7 @@ from importlib import import_module
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import async_session
+from sqlalchemy.orm import scoped_session, sessionmaker
 from sqlalchemy.util import await_only
 
 from tests.product.route_test import handlers
@@ -116,6 +117,21 @@ def test_services_that_commit_need_service_session(shop, runtime):
     with pytest.raises(AssertionError, match=r"LOST \[error\].*\n.*handlers.py:\d+\n.*\n +after the COMMIT"):
         shop.check(bare, skip=["race"])
     assert shop.check(wrapped) >= 17
+
+
+@on("psycopg")
+def test_a_task_that_keeps_its_session_without_a_rollback_loses_a_message(shop):
+    """Only another message's commit stores the marker. The retry alone would raise, because it claims twice."""
+    package = package_for(shop, "runtime: none\ntransaction: caller\n")
+    session = scoped_session(sessionmaker(shop.observer))
+
+    def route(_sessions, message):
+        if package.claim_credit(session, package.MessageKey(message_id=message)):
+            handlers.credit(session, message)
+        session.commit()
+        return True
+
+    assert failing_faults(shop.check_route, route, skip=["race", "error"]) == {("LOST", "exception")}
 
 
 @on("sqlite3")
