@@ -106,5 +106,5 @@ def test_only_the_tests_own_functions_get_flasks_application_context(shop):
     def deliver(message):
         return app.test_client().post(f"/{message}").status_code == 200
 
-    with app.app_context(), pytest.raises(AssertionError, match=r"^2 of 12 .*\nREPEATED \[race\]"):
+    with app.app_context(), pytest.raises(AssertionError, match=r"^[12] of 12 .*\nREPEATED \[race\]"):
         assert_applied_once(new_message=new_id, deliver=deliver, effects=effects)

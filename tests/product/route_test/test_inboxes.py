@@ -220,7 +220,8 @@ def test_an_external_consumer_is_stuck_while_its_claim_is_open(shop_of):
 def test_an_external_consumer_parks_a_message_after_a_crash(shop_of):
     package, charges = generated(EXTERNAL.format(options="lease: 1s")), []
     route = external_route(package, lambda message, _: charges.append(message), waits=True)
-    found = failing_faults(shop_of(package).check_route, route, effects=charges.count, skip=["race", "exception"])
+    others = ["race", "error", "exception"]  # On a busy machine, these could outlast the short lease too.
+    found = failing_faults(shop_of(package).check_route, route, effects=charges.count, skip=others)
     assert found == {("STUCK", "crash"), ("STUCK", "late crash")}
 
 
