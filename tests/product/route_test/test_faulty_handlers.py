@@ -12,22 +12,13 @@ from sqlalchemy.orm import scoped_session
 from inboxgen.testing import _name_differences
 from tests.product.route_test import handlers
 from tests.product.route_test.conftest import on, on_every_driver
+from tests.product.route_test.reports import findings, report_of
 from tests.runtime.races.shop import credits
 
 
 def line_of(function, text):
     lines, first = inspect.getsourcelines(function)
     return first + next(number for number, line in enumerate(lines) if text in line)
-
-
-def report_of(check, *arguments, **options):
-    with pytest.raises(AssertionError, match="schedules failed") as raised:
-        check(*arguments, **options)
-    return str(raised.value)
-
-
-def findings(report):
-    return set(re.findall(r"^([A-Z ]+) \[(.+?)\]", report, re.MULTILINE))
 
 
 FINDINGS = {

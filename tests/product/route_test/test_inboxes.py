@@ -15,6 +15,7 @@ from sqlalchemy.util import await_only
 from tests.product.route_test import handlers
 from tests.product.route_test.conftest import on, on_every_driver
 from tests.product.route_test.harness import Shop
+from tests.product.route_test.reports import findings, report_of
 from tests.runtime.races.databases import database
 from tests.support.features import claim_and_work
 from tests.support.generated import SYNC, consume, generated
@@ -62,12 +63,6 @@ def claim(package, session, message):
     key = package.MessageKey(message_id=message)
     owner = async_session(session)
     return await_only(package.claim_credit(owner, key)) if owner else package.claim_credit(session, key)
-
-
-def failing_faults(check, *arguments, **options):
-    with pytest.raises(AssertionError, match="schedules failed") as raised:
-        check(*arguments, **options)
-    return set(re.findall(r"^([A-Z ]+) \[(.+?)\]", str(raised.value), re.MULTILINE))
 
 
 @pytest.mark.reduced_matrix("*copy-psycopg*", "*copy-asyncpg*", "*copy-pymysql")
@@ -131,7 +126,7 @@ def test_a_task_that_keeps_its_session_without_a_rollback_loses_a_message(shop):
         session.commit()
         return True
 
-    assert failing_faults(shop.check_route, route, skip=["race", "error"]) == {("LOST", "exception")}
+    assert findings(report_of(shop.check_route, route, skip=["race", "error"])) == {("LOST", "exception")}
 
 
 @on("sqlite3")
@@ -193,7 +188,7 @@ def test_after_commit_fails_only_a_late_crash(shop):
     def handle(session, message):
         package.after_commit(session, lambda: mails.append(message))
 
-    assert failing_faults(check_consumer, shop, package, handle, effects=mails.count) == {("LOST", "late crash")}
+    assert findings(report_of(check_consumer, shop, package, handle, effects=mails.count)) == {("LOST", "late crash")}
 
 
 def external_route(package, charge, waits):
@@ -212,7 +207,7 @@ def test_an_external_consumer_is_stuck_while_its_claim_is_open(shop_of):
     shop = shop_of(package)
     route = external_route(package, lambda message, _: charges.append(message), waits=False)
     assert shop.check_route(route, effects=charges.count, skip=["exception", "crash", "late crash"]) >= 9
-    found = failing_faults(shop.check_route, route, effects=charges.count, skip=["race", "crash", "late crash"])
+    found = findings(report_of(shop.check_route, route, effects=charges.count, skip=["race", "crash", "late crash"]))
     assert found == {("STUCK", "exception")}
 
 
@@ -221,7 +216,7 @@ def test_an_external_consumer_parks_a_message_after_a_crash(shop_of):
     package, charges = generated(EXTERNAL.format(options="lease: 1s")), []
     route = external_route(package, lambda message, _: charges.append(message), waits=True)
     others = ["race", "error", "exception"]  # On a busy machine, these could outlast the short lease too.
-    found = failing_faults(shop_of(package).check_route, route, effects=charges.count, skip=others)
+    found = findings(report_of(shop_of(package).check_route, route, effects=charges.count, skip=others))
     assert found == {("STUCK", "crash"), ("STUCK", "late crash")}
 
 

@@ -1,4 +1,4 @@
-"""The context of `package/standalone/classifier.j2`. Its error codes come from the runtime's tables."""
+"""The context of `package/standalone/classifier.py.j2`. Its error codes come from the runtime's tables."""
 
 from __future__ import annotations
 
