@@ -16,7 +16,8 @@ pytestmark = pytest.mark.adapters("kafka")
 EXAMPLE = yaml.safe_load((ROOT / "examples" / "debezium.yaml").read_text(encoding="utf-8"))
 TOMBSTONES = read_page("reference/messages.md").split("\n## Kafka tombstones\n")[1].split("\n## ")[0]
 CHANGE_EVENTS = read_page("producers.md").split("\n## Debezium change events\n")[1].split("\n## ")[0]
-COMPACTED, DEBEZIUM, LSN_KEY = (yaml.safe_load(block.text) for block in blocks(TOMBSTONES + CHANGE_EVENTS))
+AUDIT_LOG = read_page("reference/messages.md").split("\n## An audit log from Debezium\n")[1].split("\n## ")[0]
+COMPACTED, DEBEZIUM, LSN_KEY = (yaml.safe_load(block.text) for block in blocks(TOMBSTONES + CHANGE_EVENTS + AUDIT_LOG))
 SOURCE = {"connector": "postgresql", "name": "shop", "db": "shop", "schema": "public", "table": "customers"}
 
 
