@@ -48,6 +48,7 @@ def test_commit_is_rejected(counter: Counter, way: str) -> None:
 
 
 @pytest.mark.parametrize("way", ROLLBACKS)
+@pytest.mark.filterwarnings("ignore:transaction already deassociated:sqlalchemy.exc.SAWarning")
 def test_rollback_is_rejected(counter: Counter, way: str) -> None:
     result = counter.deliver(ROLLBACKS[way])
     assert (result.status, result.credits, result.markers) == ("AtomicityError", 0, 0)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 
@@ -141,6 +142,7 @@ def test_handler_that_may_not_have_run_is_rejected(counter: Counter, handle: Han
     """A generator or a coroutine has done nothing yet."""
     assert counter.deliver(handle) == rolled_back("TypeError")
     counter.assert_intact()
+    gc.collect()  # The coroutine warns when it is collected, and the filter ends with this test.
 
 
 def test_application_listener_is_guarded_too(counter: Counter) -> None:

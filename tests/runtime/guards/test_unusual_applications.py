@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Callable, Generator, Iterator
 from contextlib import suppress
 from typing import Any
@@ -35,6 +36,7 @@ def _generator(session: Session, message: str) -> Generator[None]:
 def test_handler_whose_body_never_runs_is_rejected(counter: Counter, handler: Callable[..., Any]) -> None:
     assert counter.deliver(handler) == rolled_back("TypeError")
     counter.assert_intact()
+    gc.collect()  # The coroutine warns when it is collected, and the filter ends with this test.
 
 
 def test_error_swallowed_by_a_before_commit_listener_is_rejected(counter: Counter) -> None:
