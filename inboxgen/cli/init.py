@@ -79,6 +79,8 @@ def init(spec: str, producer: str | None, standalone: bool) -> None:
         print_message("found several Alembic environments: choose one at the end of the spec\n")
     if not application.alembic_folders:
         print_message("found no Alembic environment: --init-alembic creates one, unless you set `migrations: none`\n")
+    if not standalone and producer is None:
+        print_message("note: for a short package without workers or an outbox, set `runtime: none` in the spec\n")
     print_message(f"Next: edit the spec, then run `{generate}`\n")
 
 

@@ -8,6 +8,10 @@ dialects: [postgresql, sqlite]
 # Each consumer has a handler and processes each message once.
 consumers: [orders_consumer]
 
+# A short package that needs only SQLAlchemy, for an application that already receives its messages.
+# It cannot have `broker`, `dead_letters` or `app.sessions`. See `inboxgen explain standalone`.
+# runtime: none
+
 # The deduplication key. The producer assigns the id and must reuse it when it retries.
 # key:
 #   message_id: uuid              # or string(N), ascii(N), bytes(N), bigint, digest

@@ -52,7 +52,7 @@ def _read_bytes(path: Path, report: Report) -> bytes | None:
         elif path.exists():
             report.file("E102", "the path is not a regular file", fix="pass the path of the spec file")
         else:
-            commands = [f"inboxgen init {quote(path.as_posix())}"]
+            commands = [f"inboxgen init --standalone {quote(path.as_posix())}"]
             if not path.parent.exists():
                 commands.insert(0, make_folder(path.parent.as_posix()))
             report.file("E101", "no such file", fix=f"check the path, or create a spec with {as_phrase(*commands)}")

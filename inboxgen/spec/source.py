@@ -334,7 +334,7 @@ def parse(text: str, report: Report) -> dict[str, Any] | None:
             "E114",
             "the spec is empty",
             fix="add `inbox`, `dialects` and `consumers`, "
-            f"or delete the file and run `inboxgen init {quote(report.path)}`",
+            f"or delete the file and run `inboxgen init --standalone {quote(report.path)}`",
         )
     elif isinstance(builder.root, dict):
         return builder.root

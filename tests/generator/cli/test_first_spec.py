@@ -26,7 +26,7 @@ def test_missing_spec_is_created_and_generated(inboxgen):
 
 def test_missing_spec_in_an_existing_directory(inboxgen):
     run_printed(inboxgen("new", "my orders.yaml").err, "inboxgen init")
-    assert load(Path("my orders.yaml")).consumers
+    assert load(Path("my orders.yaml")).standalone
 
 
 def test_empty_spec_is_replaced(inboxgen):
@@ -37,7 +37,7 @@ def test_empty_spec_is_replaced(inboxgen):
     assert "delete the file" in answer.err
     path.unlink()
     run_printed(answer.err, "inboxgen init")
-    assert load(path).consumers
+    assert load(path).standalone
 
 
 def test_existing_spec_is_generated_then_restored_then_renamed(inboxgen):

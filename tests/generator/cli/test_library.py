@@ -117,7 +117,7 @@ def test_init_shows_the_choice(options, tree):
     assert tree.inboxgen("init", "orders.yaml", *options).code == 0
     path = tree.root / "orders.yaml"
     assert not load(path).installed_runtime
-    path.write_text(tree.spec.replace("# runtime:", "runtime:"))
+    path.write_text(tree.spec.replace("# runtime: library", "runtime: library"))
     assert load(path).installed_runtime
 
 

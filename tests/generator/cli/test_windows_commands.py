@@ -57,7 +57,7 @@ def test_alembic_runs_in_another_folder_without_a_subshell():
 
 def test_a_missing_spec_is_created_in_two_steps(project, inboxgen):
     error = inboxgen("check", "my shop/a.yaml")
-    assert '`mkdir "my shop"`, then `inboxgen init "my shop/a.yaml"`' in error.out + error.err
+    assert '`mkdir "my shop"`, then `inboxgen init --standalone "my shop/a.yaml"`' in error.out + error.err
 
 
 def test_each_installation_command_has_its_own_line(monkeypatch):

@@ -72,8 +72,8 @@ def test_unknown_code_raises_lookup_error() -> None:
 STARTER = (ROOT / "inboxgen" / "cli" / "starter.yaml").read_text(encoding="utf-8")
 # A commented-out key and its nested lines.
 COMMENTED = re.findall(r"^# [a-z_]+:.*\n(?:#   .*\n)*", STARTER, re.MULTILINE)
-# `transaction: caller` excludes several other keys.
-COMBINABLE = [block for block in COMMENTED if not block.startswith("# transaction:")]
+# `transaction: caller` and `runtime: none` exclude several other keys.
+COMBINABLE = [block for block in COMMENTED if not block.startswith(("# transaction:", "# runtime: none"))]
 
 
 @pytest.mark.parametrize("blocks", [[], *([block] for block in COMMENTED), COMBINABLE], ids=len)
@@ -85,8 +85,8 @@ def test_starter_is_valid_when_uncommented(blocks: list[str], tmp_path: Path) ->
 
 
 def test_starter_consumer_example_is_valid(tmp_path: Path) -> None:
-    assert len(COMMENTED) == 13
+    assert len(COMMENTED) == 14
     (consumers,) = re.findall("Assign one to a consumer like this: (.*)[.]\n", STARTER)
-    text = STARTER.replace("[orders_consumer]", consumers) + re.sub("^# ", "", COMMENTED[1], flags=re.MULTILINE)
+    text = STARTER.replace("[orders_consumer]", consumers) + re.sub("^# ", "", COMMENTED[2], flags=re.MULTILINE)
     (consumer,) = load_text(tmp_path, text).consumers
     assert consumer.handles and consumer.handles.name == "OrderPlaced"
