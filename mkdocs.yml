@@ -30,52 +30,53 @@ markdown_extensions:
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
 
 nav:
-  - Start:
+  - Every inbox:
       - Overview: README.md
       - quickstart.md
-      - guarantees.md
-      - glossary.md
-  - Write:
-      - consumers.md
-      - producers.md
-      - publishing.md
-      - external-effects.md
-      - testing.md
-      - route-test.md
-  - Integrate:
       - standalone.md
-      - applications.md
-      - caller-transaction.md
       - adoption.md
-      - library.md
-  - Migrate:
+      - guarantees.md
+      - route-test.md
+      - testing.md
       - migrations.md
       - migration-tools.md
-      - upgrading.md
-  - Run:
-      - workers.md
-      - relay.md
-      - brokers/rabbitmq.md
-      - brokers/kafka.md
-      - brokers/sqs.md
-      - brokers/service-bus.md
-      - brokers/nats.md
-      - brokers/redis.md
-      - brokers/celery.md
-      - brokers/webhooks.md
-  - Operate:
       - databases.md
-      - operations.md
-      - monitoring.md
-      - dead-letters.md
-      - incident.md
-      - scaling.md
+      - glossary.md
+  - With the runtime:
+      - runtime.md
+      - library.md
+      - Write:
+          - applications.md
+          - caller-transaction.md
+          - consumers.md
+          - producers.md
+          - publishing.md
+          - external-effects.md
+      - Run:
+          - workers.md
+          - relay.md
+          - brokers/rabbitmq.md
+          - brokers/kafka.md
+          - brokers/sqs.md
+          - brokers/service-bus.md
+          - brokers/nats.md
+          - brokers/redis.md
+          - brokers/celery.md
+          - brokers/webhooks.md
+      - Operate:
+          - operations.md
+          - monitoring.md
+          - dead-letters.md
+          - incident.md
+          - scaling.md
   - Reference:
       - Spec: reference/spec.md
       - Command line: reference/cli.md
       - Python API and files: reference/api.md
       - Error codes: reference/errors.md
+      - Standalone packages: reference/standalone.md
       - Guards: reference/guards.md
+      - Limits and known issues: reference/limits.md
       - Consumers: reference/consumers.md
       - Messages: reference/messages.md
       - Outbox: reference/outbox.md
@@ -84,7 +85,6 @@ nav:
       - Migrations: reference/migrations.md
       - Workers: reference/workers.md
       - Brokers: reference/brokers.md
-      - Task queues: reference/task-queues.md
       - Webhooks: reference/webhooks.md
       - Databases: reference/databases.md
       - Operations: reference/operations.md

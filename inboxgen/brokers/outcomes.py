@@ -41,7 +41,7 @@ DELIVERY_RESULTS = (
     DeliveryResult(
         "IGNORED", "The spec ignores the message. No marker is written.", Action.ACKNOWLEDGE, "ignores_types"
     ),
-    DeliveryResult("IN_PROGRESS", "Another worker is processing the message.", Action.RETRY),
+    DeliveryResult("IN_PROGRESS", "The claim timed out on a lock, or another worker has the lease.", Action.RETRY),
     DeliveryResult("MISMATCH", "The key was already used with different content.", Action.DEAD_LETTER, "fingerprints"),
     DeliveryResult("PARKED", "The result of an external effect is unknown.", Action.DEAD_LETTER, "claims"),
     # If the marker is not done yet, this outcome has a `retry_after`, which takes precedence.

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import ast
+import re
 from pathlib import Path
 
+from inboxgen.diagnostics.explain import explain
 from inboxgen.model import Inbox
 from inboxgen.repository.plan import Plan
 from inboxgen.repository.syntax import parse_or_empty
@@ -15,17 +17,7 @@ _SUGGESTION = (
     "note: with `runtime: none`, this spec gives a much smaller package, which has fewer guards: "
     "see `inboxgen explain standalone`\n"
 )
-_CALLER_GUARDS = ("a commit or rollback before a message's writes are complete",)
-_MANAGED_GUARDS = (
-    "a handler's writes in another session or database",
-    "a commit or rollback through the driver",
-    "a marker table without transactions",
-)
-_SHARED_GUARDS = (
-    "a service's commit after `remove()`, or in a nested Flask context",
-    "a statement that changes the connection's schema or role",
-    "acknowledging a duplicate whose marker has not reached a synchronous standby",
-)
+_BOLD_LIST_ITEM = re.compile(r"^- \*\*(.+?)\.\*\*", re.MULTILINE)
 
 
 def standalone_note(inbox: Inbox, plan: Plan) -> str:
@@ -44,10 +36,21 @@ def standalone_note(inbox: Inbox, plan: Plan) -> str:
     losses.append("the deleted modules")
     if previous.has_cli:
         losses.append(f"the commands of `python -m {previous.module}`; `inboxgen verify` replaces `probe`")
-    guards = _CALLER_GUARDS if previous.caller_transaction else _MANAGED_GUARDS
-    losses += [f"the guard against {guard}" for guard in (*guards, *_SHARED_GUARDS)]
+    losses += [f"the guard against {guard}" for guard in _lost_guards(previous)]
     listed = "".join(f"  - {loss}\n" for loss in losses)
     return f"warning: with `runtime: none`, the package loses (see `inboxgen explain standalone`):\n{listed}"
+
+
+def _lost_guards(inbox: Inbox) -> list[str]:
+    """Read the guards of the inbox's mode from `explain standalone`, which is also the manual's source for them."""
+    mode = "caller" if inbox.caller_transaction else "managed"
+    page = explain("standalone")
+    guards: list[str] = []
+    for heading in (f"### With `transaction: {mode}`", "### In both modes"):
+        _, after_heading = page.split(heading)
+        section, _, _ = after_heading.partition("\n#")
+        guards += _BOLD_LIST_ITEM.findall(section)
+    return [guard[0].lower() + guard[1:] for guard in guards]
 
 
 def _lost_names(plan: Plan, old_path: str, new_path: str) -> list[str]:

@@ -32,6 +32,13 @@ outbox: {broker: own, publishes: {Credited: {to: credits}}}
 """
 SYNC = SPEC + "broker: {kind: celery, client: celery}"
 ASYNC = SPEC + "api: async\nbroker: {kind: webhook, client: fastapi}\nproducer: github"
+STANDALONE = """
+inbox: orders
+runtime: none
+dialects: [postgresql, mariadb, mysql]
+key: {message_id: string(100)}
+consumers: [plain]
+"""
 SYNC_DRIVERS = ["postgresql+psycopg", "postgresql+psycopg2", "postgresql+pg8000", "mysql+pymysql"]
 ASYNC_DRIVERS = ["postgresql+asyncpg", "postgresql+psycopg_async", "mysql+aiomysql", "mysql+asyncmy"]
 POOL_SIZE = 3
@@ -174,6 +181,21 @@ def test_one_failed_delivery_replaces_the_whole_pool(app, consumer):
     with raises_read_only():
         app.deliver(consumer, app.apply)
     assert app.deliver(consumer, app.apply) == "PROCESSED"
+    assert app.count_effects() == 1
+
+
+@on("postgresql+psycopg", "mysql+pymysql")
+def test_a_standalone_package_stays_on_the_old_primary_until_the_engine_is_disposed(app, monkeypatch):
+    package = generated(STANDALONE)
+    monkeypatch.setattr(f"{package.__name__}.handlers.plain.handle", app.apply)
+    key = package.MessageKey(message_id=app.message)
+    app.fail_over()
+    for _ in range(POOL_SIZE + 1):
+        with raises_read_only() as raised:
+            package.consume_plain(app.sessions, key, {})
+        assert package.classify(raised.value) is package.Verdict.TRANSIENT
+    app.engine.dispose()
+    assert package.consume_plain(app.sessions, key, {}).outcome is package.Outcome.PROCESSED
     assert app.count_effects() == 1
 
 

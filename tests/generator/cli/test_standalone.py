@@ -24,7 +24,22 @@ consumers: {credit: {}, email: {effect: external, lease: 3m}}
 broker: {kind: rabbitmq, lock_duration: 5m}
 """
 MODES = pytest.mark.parametrize("mode", ["managed", "caller"])
-NEEDS_RUNTIME = r"_core|python -m|`probe`|deduplicate_|include_in_create_all|gitattributes"
+NEEDS_RUNTIME = r"_core|python -m|`probe`|deduplicate_|include_in_create_all|gitattributes|external effect"
+GUARDS_BY_MODE = {
+    "managed": [
+        "a handler's writes in another session or database",
+        "a commit or rollback through the driver",
+        "a marker table without transactions",
+        "staying on a read-only server after a failover",
+    ],
+    "caller": ["a commit or rollback before a message's writes are complete"],
+}
+GUARDS_OF_BOTH_MODES = [
+    "a service's commit after `remove()`, or in a nested Flask context",
+    "a statement that changes the connection's schema or role",
+    "an implicit commit on MySQL or MariaDB, as for DDL",
+    "acknowledging a duplicate whose marker has not reached a synchronous standby",
+]
 
 HANDLER = """
 from sqlalchemy import text
@@ -86,6 +101,19 @@ def test_starter_is_valid_with_every_option(tree, tmp_path):
     assert load_text(tmp_path, re.sub(r"(?m)^# (?=[a-z]+:)", "", tree.spec)).caller_transaction
 
 
+def test_plain_init_keeps_the_runtime_and_offers_standalone_first(tree, tmp_path):
+    assert tree.inboxgen("init", "orders.yaml").output.count("`runtime: none`") == 1
+    assert not tree.inbox().standalone
+    assert load_text(tmp_path, re.sub(r"(?m)^# (?=[a-z]+:)", "", tree.spec, count=1)).standalone
+
+
+@pytest.mark.parametrize("options", [["--standalone"], ["--producer", "stripe"]])
+def test_other_starters_get_no_hint(tree, options):
+    answer = tree.inboxgen("init", "orders.yaml", *options)
+    assert answer.code == 0
+    assert "runtime: none" not in answer.output
+
+
 def test_starter_cannot_have_a_producer(tree):
     answer = tree.inboxgen("init", "orders.yaml", "--standalone", "--producer", "stripe")
     assert "--standalone cannot be combined with --producer" in answer.output
@@ -125,7 +153,7 @@ def test_changing_the_runtime_keeps_the_schema_and_leaves_no_files(mode, lost, t
         names = re.search("these names in orders_inbox: (.*)", warning)[1].split(", ")
         assert {lost, "after_commit"} <= set(names)
         assert {"Marker", "MessageKey", "purge"}.isdisjoint(names)
-        assert "the guard against" in warning
+        assert re.findall("the guard against (.*)", warning) == GUARDS_BY_MODE[mode] + GUARDS_OF_BOTH_MODES
         assert tree.inboxgen("check").code == 1
         assert "+class MessageKey" in tree.inboxgen("diff", "orders.yaml").output
 

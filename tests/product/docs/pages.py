@@ -7,6 +7,7 @@ from typing import NamedTuple
 ROOT = Path(__file__).parents[3]
 DOCS = ROOT / "docs"
 FENCED_BLOCK = re.compile(r"^```(\w*)\n(.*?)^```", re.MULTILINE | re.DOTALL)
+OMISSION = re.compile(r"^ *\.\.\.\n", re.MULTILINE)
 
 
 class Block(NamedTuple):
@@ -27,3 +28,37 @@ def blocks(markdown):
 def snippets(name, language):
     """Return the text of a page's code blocks in one language."""
     return [block.text for block in blocks(read_page(name)) if block.language == language]
+
+
+def prose(name):
+    """Return a page's text without its code blocks."""
+    return FENCED_BLOCK.sub("", read_page(name))
+
+
+def anchor(heading):
+    """Return the anchor that GitHub derives from a heading."""
+    return re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
+
+
+def example_specs(name):
+    """Yield a whole spec for each of a page's YAML examples."""
+    spec = ""
+    for snippet in snippets(name, "yaml"):
+        if snippet.startswith(("groups:", "containers:")):
+            continue  # Prometheus rules, or a Kubernetes pod
+        spec = spec + snippet if snippet.startswith("# Add to") else snippet
+        yield with_defaults(spec, inbox="orders", dialects="[postgresql, sqlite]", consumers="[credit]")
+
+
+def with_defaults(spec, **defaults):
+    for key, value in defaults.items():
+        if not re.search(rf"^{key}:", spec, re.MULTILINE):
+            spec += f"{key}: {value}\n"
+    return spec
+
+
+def assert_excerpt(excerpt, text):
+    """Check that `text` has the parts of an excerpt in order. A line with `...` separates the parts."""
+    for part in OMISSION.split(excerpt):
+        assert part in text, f"{part}\nis missing from:\n{text}"
+        _, _, text = text.partition(part)

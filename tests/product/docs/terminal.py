@@ -6,6 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+from tests.product.docs.pages import assert_excerpt
+
 FILE_HEADER = re.compile(r"# (Add to )?(\S+)\n")
 EXPORT = re.compile(r"^export (\w+)=(\S+)$", re.MULTILINE)
 
@@ -23,9 +25,12 @@ class Terminal:
         }
 
     def follow(self, block):
-        """Run a shell block, compare a text block with the last output, or write the file that the block names."""
+        """Run a shell block, compare text or a diff with the last output, or write the file that the block names."""
         if block.language == "sh":
-            self.run(block.text)
+            # `diff` exits with 1 if it shows a change.
+            self.run(block.text, exit_code=1 if block.text.startswith("inboxgen diff") else 0)
+        elif block.language == "diff":
+            assert_excerpt(block.text, self.output)
         elif block.language == "text":
             assert self.output == block.text, self.output
         else:
@@ -38,25 +43,25 @@ class Terminal:
         with (self.directory / name).open("a" if append else "w", encoding="utf-8") as file:
             file.write(text)
 
-    def run(self, script):
+    def run(self, script, exit_code=0):
         if sys.platform == "win32":
-            self.output = "".join(map(self._run_in_cmd, script.splitlines()))
+            self.output = "".join(self._run_in_cmd(line, exit_code) for line in script.splitlines())
         else:
-            self.output = self._output_of(["bash", "-euxc", script])
+            self.output = self._output_of(["bash", "-euxc", script], exit_code)
             self.environment.update(EXPORT.findall(script))
 
-    def _run_in_cmd(self, line):
+    def _run_in_cmd(self, line, exit_code):
         """Run a line in cmd.exe, where a reader types `set` instead of `export`."""
         if variables := EXPORT.findall(line):
             self.environment.update(variables)
             return ""
-        return self._output_of(line, shell=True)
+        return self._output_of(line, exit_code, shell=True)
 
-    def _output_of(self, command, shell=False):
+    def _output_of(self, command, exit_code, shell=False):
         result = subprocess.run(
             command, shell=shell, cwd=self.directory, env=self.environment, capture_output=True, text=True
         )
-        assert result.returncode == 0, result.stdout + result.stderr
+        assert result.returncode == exit_code, result.stdout + result.stderr
         return result.stdout
 
     def start(self, command):

@@ -38,7 +38,7 @@ from fastapi.testclient import TestClient
 from pydantic import BaseModel
 from sqlalchemy.orm import Mapped, Session, mapped_column
 
-from orders_inbox import MessageKey, claim_credit, deduplicate_credit
+from orders_inbox import *
 from shop.db import SessionLocal
 from shop.models import Base
 
@@ -75,14 +75,16 @@ with SessionLocal() as session:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("call", ["deduplicate_credit", "claim_credit"])
-def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, call):
+@pytest.mark.parametrize(
+    ("page", "runtime"), [("caller-transaction.md", "copy"), ("standalone.md", "copy"), ("standalone.md", "none")]
+)
+def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, page, runtime):
     pytest.importorskip("fastapi")
-    page = "caller-transaction.md"
-    (route,) = [text for text in snippets(page, "python") if call in text and "503" in text]
+    (route,) = [text for text in snippets(page, "python") if "unknown order" in text]
+    route = route.replace("MessageKey(event_id=", "MessageKey(message_id=")  # The two guides have different keys.
     write_application(tmp_path)
     terminal = Terminal(tmp_path)
-    terminal.write(f"# orders.yaml\n{snippets(page, 'yaml')[0]}")
+    terminal.write(f"# orders.yaml\n{snippets('caller-transaction.md', 'yaml')[0]}runtime: {runtime}\n")
     terminal.write(f"# main.py\n{ROUTE_CONTEXT}{route}{POST_BEFORE_AND_AFTER_THE_ORDER}")
     terminal.run("inboxgen new orders.yaml --configure; alembic upgrade head")
 

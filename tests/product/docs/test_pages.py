@@ -6,29 +6,21 @@ import pytest
 
 from inboxgen.spec import load
 from tests.product.docs import references
-from tests.product.docs.pages import DOCS, FENCED_BLOCK, ROOT, read_page, snippets
+from tests.product.docs.pages import DOCS, ROOT, anchor, assert_excerpt, example_specs, prose, read_page, snippets
 from tests.support.golden import Golden
 from tests.support.trees import generate
 
 README = "../README.md"
 CONTENTS = "README.md"
-OMISSION = re.compile(r"^ *\.\.\.\n", re.MULTILINE)
 MANUAL = sorted(path.relative_to(DOCS).as_posix() for path in DOCS.rglob("*.md"))
 EXAMPLE_INDEX = "../examples/README.md"
 PAGES = [README, "../CONTRIBUTING.md", "../CHANGELOG.md", EXAMPLE_INDEX, "../golden/README.md", *MANUAL]
-REQUIRED_KEYS = {"inbox": "orders", "dialects": "[postgresql, sqlite]", "consumers": "[credit]"}
-
-
-def example_specs():
-    for page in PAGES:
-        if page.removeprefix("reference/") in references.PAGES:
-            continue  # The error reference shows invalid specs on purpose.
-        spec = ""
-        for number, snippet in enumerate(snippets(page, "yaml")):
-            if snippet.startswith(("groups:", "containers:")):
-                continue  # Prometheus rules, or a Kubernetes pod
-            spec = spec + snippet if snippet.startswith("# Add to") else snippet
-            yield pytest.param(spec, id=f"{page}-{number}")
+EXAMPLE_SPECS = [
+    pytest.param(spec, id=f"{page}-{number}")
+    for page in PAGES
+    if page != "reference/errors.md"  # It shows invalid specs on purpose.
+    for number, spec in enumerate(example_specs(page))
+]
 
 
 def test_references_are_current(golden):
@@ -37,11 +29,8 @@ def test_references_are_current(golden):
     docs.check("reference", docs.read("reference") | references.render())
 
 
-@pytest.mark.parametrize("spec", list(example_specs()))
+@pytest.mark.parametrize("spec", EXAMPLE_SPECS)
 def test_example_spec_is_valid(spec, tmp_path):
-    for key, value in REQUIRED_KEYS.items():
-        if not re.search(rf"^{key}:", spec, re.MULTILINE):
-            spec += f"{key}: {value}\n"
     path = tmp_path / "orders.yaml"
     path.write_text(spec, encoding="utf-8")
     assert load(path).name == re.search(r"^inbox: (\w+)", spec, re.MULTILINE)[1]
@@ -49,14 +38,11 @@ def test_example_spec_is_valid(spec, tmp_path):
 
 def test_readme_shows_real_output(tmp_path):
     generate(snippets(README, "yaml")[0].encode(), "orders.yaml", tmp_path)
-    *excerpts, _usage = snippets(README, "sql") + snippets(README, "python")
-    assert len(excerpts) == 4
-    for excerpt in excerpts:
-        comment, _, code = excerpt.partition("\n")
-        remainder = (tmp_path / comment.split()[1]).read_text(encoding="utf-8")
-        for part in OMISSION.split(code):
-            assert part in remainder
-            remainder = remainder[remainder.index(part) + len(part) :]
+    (schema,) = snippets(README, "sql")
+    comment, _, excerpt = schema.partition("\n")
+    assert_excerpt(excerpt, (tmp_path / comment.split()[1]).read_text(encoding="utf-8"))
+    (signature,) = re.findall("`(def handle.*?)`", read_page(README))
+    assert signature in (tmp_path / "orders_inbox/handlers/credit.py").read_text(encoding="utf-8")
 
 
 def test_readme_states_the_true_size(tmp_path):
@@ -93,15 +79,11 @@ def test_links_resolve():
     for page in PAGES:
         source = (DOCS / page).resolve()
         for link in local_links(page):
-            path, _, anchor = link.partition("#")
+            path, _, fragment = link.partition("#")
             destination = source.parent / path if path else source
-            if not destination.exists() or (anchor and anchor not in anchors(destination)):
+            if not destination.exists() or (fragment and fragment not in anchors(destination)):
                 broken.append(f"{source.relative_to(ROOT)}: {link}")
     assert broken == []
-
-
-def prose(page):
-    return FENCED_BLOCK.sub("", read_page(page))
 
 
 def local_links(page):
@@ -112,4 +94,4 @@ def local_links(page):
 def anchors(page):
     """Return the anchors that GitHub derives from the page's headings."""
     headings = re.findall(r"^#+ (.+)$", prose(page), re.MULTILINE)
-    return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
+    return {anchor(heading) for heading in headings}

@@ -1,5 +1,7 @@
-"""Run the code blocks of the quickstart and the testing page, in order, in an empty directory."""
+"""Run the code blocks of the quickstart in an empty directory, and then those of each guide that continues it."""
 
+import re
+import shutil
 import sqlite3
 from contextlib import closing
 
@@ -8,34 +10,73 @@ from sqlalchemy import NullPool, create_engine
 
 from tests.brokers.transport.conftest import target as target
 from tests.brokers.transport.workers import wait_until
-from tests.product.docs.pages import blocks, read_page
+from tests.product.docs.pages import blocks, read_page, snippets
 from tests.product.docs.running_worker import worker
 from tests.product.docs.terminal import Terminal
 
 # The installation needs a package index, so the steps run in the tests' own environment.
 _, STEPS = read_page("quickstart.md").split("## 1. Generate the inbox")
-WITHOUT_BROKER, WITH_BROKER = STEPS.split("## 4. Consume from RabbitMQ")
 MALFORMED_ID = "22222222-2222-4222-8222-222222222222"
+ENGINE_FIXTURE = """\
+# tests/test_credit.py
+import os
 
+import pytest
+from sqlalchemy import create_engine
 
 @pytest.fixture
-def terminal(tmp_path):
-    """Follow the steps that need no broker."""
-    terminal = Terminal(tmp_path)
-    for block in blocks(WITHOUT_BROKER):
-        terminal.follow(block)
+def engine():
+    return create_engine(os.environ["ORDERS_INBOX_TEST_URL"])
+"""
+REDELIVER = """\
+# redeliver.py
+import sys
+from uuid import UUID
+
+import orders_inbox
+from route import sessions
+
+message_id = UUID("{message_id}")
+{build_key}
+print(getattr(orders_inbox, "consume_" + sys.argv[1])(sessions, key, dict()).outcome)
+"""
+
+
+@pytest.fixture(scope="module")
+def quickstart(tmp_path_factory):
+    terminal = Terminal(tmp_path_factory.mktemp("quickstart"))
+    follow(terminal, STEPS)
     return terminal
 
 
-def test_duplicate_is_applied_once(terminal):
-    assert query(terminal, "SELECT balance FROM account") == [(10,)]
-    assert query(terminal, "SELECT consumer FROM inbox") == [("credit",)]
+@pytest.fixture
+def terminal(quickstart, tmp_path):
+    """Continue in a copy of the quickstart's directory."""
+    terminal = Terminal(shutil.copytree(quickstart.directory, tmp_path / "shop"))
+    terminal.environment.update(quickstart.environment)
+    return terminal
+
+
+def test_the_quickstart_credits_each_account_once_without_the_runtime(terminal):
+    assert query(terminal, "SELECT DISTINCT balance FROM account") == [(10,)]
+    assert query(terminal, "SELECT COUNT(*) FROM inbox") == query(terminal, "SELECT COUNT(*) FROM account")
+    assert query(terminal, "SELECT DISTINCT consumer, event_type FROM inbox") == [("credit", None)]
+    assert not (terminal.directory / "orders_inbox/_core").exists()
+
+
+@pytest.mark.slow
+def test_the_route_test_fails_as_the_quickstart_says(terminal):
+    route = terminal.directory / "route.py"
+    route.write_text(substitute(route.read_text(), 'UUID(message["id"])', "uuid4()"))
+    terminal.run("python -m pytest tests/test_route.py", exit_code=1)
+    assert "REPEATED [twice]" in terminal.output
 
 
 @pytest.mark.slow
 def test_rabbitmq_walkthrough(target, terminal):
+    ((earlier_markers,),) = query(terminal, "SELECT COUNT(*) FROM inbox")
     target.delete()  # The worker's --declare must create the queue.
-    page = substitute(WITH_BROKER, "amqp://guest:guest@localhost", target.url)
+    page = substitute(read_page("runtime.md"), "amqp://guest:guest@localhost", target.url)
     page = substitute(page, "run credit", f"run credit={target.name}")
     page = substitute(page, 'routing_key="credit"', f'routing_key="{target.name}"')
     steps = iter(blocks(page))
@@ -52,22 +93,79 @@ def test_rabbitmq_walkthrough(target, terminal):
     assert target.is_empty()
     assert target.count(".dead") == 0
     assert query(terminal, "SELECT id FROM orders_dead_letters") == []
-    assert query(terminal, "SELECT COUNT(*) FROM inbox") == [(2,)]
+
+    cleanup, _ = read_page("operations.md").split("Without `--dry-run`")
+    follow(terminal, cleanup)
+    assert "\n0 markers would be deleted" in terminal.output
+    terminal.run("python -m orders_inbox purge")
+    assert query(terminal, "SELECT COUNT(*) FROM inbox") == [(earlier_markers + 1,)]
 
 
 @pytest.mark.slow
-def test_testing_page(postgresql_url, terminal):
+@pytest.mark.parametrize("runtime", ["none", "copy"])
+def test_testing_page(postgresql_url, terminal, runtime):
+    if runtime == "copy":
+        terminal.write(snippets("runtime.md", "yaml")[0])
+        terminal.write(snippets("runtime.md", "python")[-1])
+        terminal.run("inboxgen new orders.yaml")
     url = postgresql_url.set(drivername="postgresql+psycopg")
     with create_engine(url, poolclass=NullPool).begin() as connection:
         connection.exec_driver_sql("CREATE TABLE account (id INTEGER PRIMARY KEY, balance INTEGER)")
     documented_url = "postgresql+psycopg://postgres@localhost/test"
-    # The last example needs the fixtures of an application.
-    steps, _ = read_page("testing.md").split("## Delivering messages in your tests")
-    page = substitute(steps, documented_url, url.render_as_string(hide_password=False))
-    for block in blocks(page):
-        terminal.follow(block)
+    actual_url = url.render_as_string(hide_password=False)
+    commands, _ = read_page("testing.md").split("## Routes and callbacks")
+    follow(terminal, substitute(commands, documented_url, actual_url))
     assert " passed" in terminal.output
     assert "skipped" not in terminal.output
+
+    terminal.write(ENGINE_FIXTURE + "".join(snippets("testing.md", "python")))
+    terminal.run("python -m pytest -q tests/test_credit.py")
+    assert "1 passed" in terminal.output
+    with create_engine(url, poolclass=NullPool).connect() as connection:
+        assert connection.exec_driver_sql("SELECT * FROM inbox").all() == []
+
+
+@pytest.mark.slow
+def test_migration_guide(terminal):
+    markers = query(terminal, "SELECT message_id, 'shop', consumer FROM inbox ORDER BY id")
+    key_change, rename = read_page("migrations.md").split("## Rename a consumer")
+    for block in blocks(key_change):
+        if block.language == "python":
+            terminal.write(REDELIVER.format(message_id=markers[0][0], build_key=block.text))
+        else:
+            terminal.follow(block)
+    terminal.run("python redeliver.py credit")
+    assert terminal.output == "Outcome.DUPLICATE\n"
+
+    spec = terminal.directory / "orders.yaml"
+    spec.write_text(substitute(spec.read_text(), "consumers: [credit]\n", blocks(rename)[0].text))
+    route = terminal.directory / "route.py"
+    route.write_text(substitute(route.read_text(), "consume_credit", "consume_billing"))
+    terminal.run("mv orders_inbox/handlers/credit.py orders_inbox/handlers/billing.py")
+    terminal.run("inboxgen new orders.yaml")
+    terminal.run("python redeliver.py billing")
+    assert terminal.output == "Outcome.DUPLICATE\n"
+    assert query(terminal, "SELECT message_id, source, consumer FROM inbox ORDER BY id") == markers
+
+
+@pytest.mark.slow
+def test_alembic_commands_of_the_migration_tools_page(terminal):
+    configure, print_sql, *_ = snippets("migration-tools.md", "sh")
+    terminal.run(configure)
+    (first_revision,) = terminal.directory.glob("migrations/versions/*_create_inbox.py")
+    terminal.run(substitute(print_sql, "CURRENT_REVISION", first_revision.name.partition("_")[0]))
+    script = (terminal.directory / "upgrade.sql").read_text()
+    assert re.search(r'ALTER TABLE "inbox"\s+ADD "event_type"', script), script
+
+
+def test_the_database_guide_grants_what_the_schema_lists(terminal):
+    schema = (terminal.directory / "golden/orders/postgresql/schema.sql").read_text()
+    assert re.findall("GRANT .*;", read_page("databases.md")) == re.findall("GRANT .*;", schema) != []
+
+
+def follow(terminal, markdown):
+    for block in blocks(markdown):
+        terminal.follow(block)
 
 
 def substitute(page, documented, actual):

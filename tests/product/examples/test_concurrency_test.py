@@ -202,8 +202,8 @@ CREDIT = """from shop import Account
 @pytest.mark.parametrize(("handler", "passes"), [(CREDIT, True), (CREDIT + " + 1", False)])
 def test_documented_fixture(handler: str, passes: bool, sqlite_url: URL, tmp_path: Path) -> None:
     """The fixture sets up the handler's data, and detects a wrong effect."""
-    spec = snippets("quickstart.md", "yaml")[0]
-    fixture = snippets("testing.md", "python")[0]
+    spec = snippets("runtime.md", "yaml")[0]
+    _publisher, fixture = snippets("runtime.md", "python")
     generate(spec.encode(), "orders.yaml", tmp_path)
     migrate(tmp_path, sqlite_url)
     execute(sqlite_url, "CREATE TABLE account (id INTEGER PRIMARY KEY, balance INTEGER)")
@@ -216,7 +216,7 @@ def test_documented_fixture(handler: str, passes: bool, sqlite_url: URL, tmp_pat
 
 
 def test_missing_message_fixture_is_named(sqlite_url: URL, tmp_path: Path) -> None:
-    generate(snippets("quickstart.md", "yaml")[0].encode(), "orders.yaml", tmp_path)
+    generate(snippets("runtime.md", "yaml")[0].encode(), "orders.yaml", tmp_path)
     migrate(tmp_path, sqlite_url)
     done = run_concurrency_test(load(tmp_path / "orders.yaml"), tmp_path, sqlite_url, only="message_once and credit")
     assert done.returncode == 1

@@ -1,0 +1,54 @@
+"""The guides in the first part of the manual's contents must work with `runtime: none`."""
+
+import ast
+import re
+from importlib import import_module
+
+import pytest
+
+from tests.generator.spec.specs import load_text
+from tests.product.docs.pages import example_specs, prose, read_page, snippets, with_defaults
+from tests.support.generated import generated
+
+FIRST_PART = read_page("README.md").split("## What every inbox has")[1].split("## What needs the runtime")[0]
+GUIDES = sorted(set(re.findall(r"\]\(([\w-]+\.md)", FIRST_PART)))
+SPEC = "inbox: orders\nruntime: none\ndialects: [sqlite]\nconsumers: [credit]\nretention: 30d\n"
+RUNTIME_FEATURE = re.compile(
+    r"-m \S*orders_inbox|`probe|purge\.sql|deduplicate_|after_commit|sessions_in|dead.letter|outbox|fingerprint"
+    r"|effect: |ignore_older|per-tenant|app\.sessions|--sessions"
+)
+each_guide = pytest.mark.parametrize("page", GUIDES)
+
+
+def test_the_first_part_has_the_basic_guides():
+    assert {"quickstart.md", "migrations.md", "testing.md", "guarantees.md"} <= set(GUIDES)
+
+
+@each_guide
+def test_specs_are_valid_without_the_runtime(page, tmp_path):
+    for spec in example_specs(page):
+        # A reader saves a whole file as it is, but adds a fragment to a standalone spec.
+        is_whole_file = spec.startswith("# orders.yaml")
+        assert load_text(tmp_path, spec if is_whole_file else with_defaults(spec, runtime="none")).standalone
+
+
+@each_guide
+def test_examples_import_only_what_a_standalone_package_has(page):
+    for code in snippets(page, "python"):
+        package = generated(SPEC + ("transaction: caller\n" if "claim_credit" in code else ""))
+        for node in ast.walk(ast.parse(code)):
+            if isinstance(node, ast.ImportFrom) and "orders_inbox" in node.module:
+                module = import_module(package.__name__ + node.module.partition("orders_inbox")[2])
+                assert [alias.name for alias in node.names if not hasattr(module, alias.name)] == []
+
+
+@each_guide
+def test_commands_need_no_runtime(page):
+    assert RUNTIME_FEATURE.findall("".join(snippets(page, "sh"))) == []
+
+
+@each_guide
+def test_a_passage_about_a_feature_of_the_runtime_says_so(page):
+    without_targets_and_headings = re.sub(r"\]\(.*?\)|^#.*", "", prose(page), flags=re.MULTILINE)
+    passages = re.split(r"\n\n|\n(?=- |\|)", without_targets_and_headings)
+    assert [text for text in passages if RUNTIME_FEATURE.search(text) and "runtime" not in text] == []
