@@ -10,7 +10,6 @@ from datetime import datetime, timedelta
 from decimal import Decimal
 
 from sqlalchemy import ColumnOperators, Connection, Result, Select
-from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Query, Session
 
 from inboxgen.diagnostics import Location
@@ -29,12 +28,15 @@ _DATA_TYPES = (str, bytes, dict, list, set, datetime, timedelta, Decimal, re.Pat
 _LIBRARY_TYPES = (*_DATA_TYPES, Query, Result, Select, ColumnOperators)
 _LOG_METHODS = ("debug", "info", "warning", "warn", "error", "exception", "critical", "log", "bind")
 _LIBRARY_METHODS = {*_LOG_METHODS, "model_dump", *(name for kind in _LIBRARY_TYPES for name in dir(kind))}
+# Importing AsyncSession needs greenlet, which is optional. These are the methods that it adds to those of Session.
+_ASYNC_SESSION_METHODS = ("aclose", "close_all", "get_async_bind", "run_sync", "stream", "stream_scalars")
 _SESSION_METHODS = {
     "cursor",
     "connect",
     "raw_connection",
     "executemany",
-    *(name for kind in (Session, AsyncSession, Connection) for name in dir(kind)),
+    *_ASYNC_SESSION_METHODS,
+    *(name for kind in (Session, Connection) for name in dir(kind)),
 }
 
 

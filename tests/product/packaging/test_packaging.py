@@ -7,8 +7,10 @@ import shutil
 import sys
 from pathlib import Path
 
+import click
 import pytest
 
+from inboxgen.cli import inboxgen
 from tests.product.packaging.tools import contents, run
 from tests.support.trees import SPECS, files, inbox, tree
 
@@ -56,14 +58,21 @@ def test_wheel_generates_the_same_tree(environment: Path, tmp_path: Path) -> Non
     assert_generates_tree(environment, tmp_path / "repository")
 
 
-def test_the_wheel_alone_can_migrate_and_check(environment: Path, tmp_path: Path, monkeypatch) -> None:
+def test_the_wheel_alone_runs_every_command(environment: Path, tmp_path: Path, monkeypatch) -> None:
+    """The tests' own environment has packages that a user lacks, such as greenlet."""
     monkeypatch.setenv("DATABASE_URL", "sqlite:///shop.db")
     shutil.copy(SPECS / "smallest.yaml", tmp_path)
     programs = environment.parent
     run([programs / "inboxgen", "new", "smallest.yaml", "--init-alembic"], tmp_path)
     run([programs / "alembic", "upgrade", "head"], tmp_path)
     assert "No new upgrade operations" in run([programs / "alembic", "check"], tmp_path)
-    run([programs / "inboxgen", "check", "smallest.yaml"], tmp_path)
+    arguments = {
+        **dict.fromkeys(("new", "check", "diff", "lint", "verify"), ("smallest.yaml",)),
+        "init": ("other.yaml",),
+        "adopt": ("--url", "sqlite:///shop.db", "--table", "inbox"),
+    }
+    for command in inboxgen.list_commands(click.Context(inboxgen)):
+        run([programs / "inboxgen", command, *arguments.get(command, ())], tmp_path)
 
 
 def test_editable_install_uses_the_checkout(environment: Path, checkout: Path, wheel: Path, tmp_path: Path) -> None:
