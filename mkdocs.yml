@@ -35,6 +35,7 @@ nav:
       - quickstart.md
       - standalone.md
       - adoption.md
+      - typed-messages.md
       - guarantees.md
       - route-test.md
       - testing.md

@@ -13,6 +13,8 @@ from tests.support.generated import generated
 FIRST_PART = read_page("README.md").split("## What every inbox has")[1].split("## What needs the runtime")[0]
 GUIDES = sorted(set(re.findall(r"\]\(([\w-]+\.md)", FIRST_PART)))
 SPEC = "inbox: orders\nruntime: none\ndialects: [sqlite]\nconsumers: [credit]\nretention: 30d\n"
+CALLER = SPEC + "transaction: caller\n"
+MANAGED = SPEC + "messages: {CreditRequested: {account_id: int}}\n"
 RUNTIME_FEATURE = re.compile(
     r"-m \S*orders_inbox|`probe|purge\.sql|deduplicate_|after_commit|sessions_in|dead.letter|outbox|fingerprint"
     r"|effect: |ignore_older|per-tenant|app\.sessions|--sessions"
@@ -35,7 +37,7 @@ def test_specs_are_valid_without_the_runtime(page, tmp_path):
 @each_guide
 def test_examples_import_only_what_a_standalone_package_has(page):
     for code in snippets(page, "python"):
-        package = generated(SPEC + ("transaction: caller\n" if "claim_credit" in code else ""))
+        package = generated(CALLER if "claim_credit" in code else MANAGED)
         for node in ast.walk(ast.parse(code)):
             if isinstance(node, ast.ImportFrom) and "orders_inbox" in node.module:
                 module = import_module(package.__name__ + node.module.partition("orders_inbox")[2])

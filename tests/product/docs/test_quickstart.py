@@ -158,6 +158,14 @@ def test_alembic_commands_of_the_migration_tools_page(terminal):
     assert re.search(r'ALTER TABLE "inbox"\s+ADD "event_type"', script), script
 
 
+@pytest.mark.slow
+def test_typed_messages_page(tmp_path):
+    terminal = Terminal(tmp_path)
+    follow(terminal, read_page("typed-messages.md"))
+    terminal.run("python deliver.py\npython deliver.py")
+    assert terminal.output == "crediting 10.00\n"
+
+
 def test_the_database_guide_grants_what_the_schema_lists(terminal):
     schema = (terminal.directory / "golden/orders/postgresql/schema.sql").read_text()
     assert re.findall("GRANT .*;", read_page("databases.md")) == re.findall("GRANT .*;", schema) != []
