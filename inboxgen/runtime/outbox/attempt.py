@@ -1,4 +1,7 @@
-"""One call of a publisher's `send`, which the relay and its watchdog both see."""
+"""The sending of one wave, which the relay and its watchdog both see.
+
+Until the watchdog hands an attempt back, the relay changes only its `errors`.
+"""
 
 from dataclasses import dataclass, field
 
@@ -14,7 +17,7 @@ class Attempt:
     waves: Waves
     wave: Wave
     claimed_at: float  # when the batch's claim began or was last renewed
-    # Whether the messages go out one by one, so that `errors` grows during the call.
+    # Whether the messages go out one by one, so that `errors` grows meanwhile.
     is_serial: bool
     errors: list[str | None] = field(default_factory=list[str | None])
     has_claim: bool = True

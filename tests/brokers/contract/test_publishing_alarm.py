@@ -44,6 +44,10 @@ class Connection(BlockingPublisher):
             super().__init__(AsyncPublisher(f"{url}?heartbeat=0", log))
 
     @property
+    def is_serial(self):
+        return self._publisher.is_serial
+
+    @property
     def blocked(self):
         return self._publisher.blocked
 

@@ -44,6 +44,9 @@ def wait_until(condition):
 class Broker:
     """A publisher that rejects the given messages, and calls `before` with the names in each wave."""
 
+    is_serial = False
+    blocked = None
+
     def __init__(self, rejects=(), before=lambda names: None):
         self.rejects = rejects
         self.before = before

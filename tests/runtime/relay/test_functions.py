@@ -105,11 +105,10 @@ def test_other_drivers(table, driver):
 
 
 @pytest.fixture
-def slow_publisher(monkeypatch):
+def slow_publisher(tune):
     """Provide the publisher's class, for which every call of `send` counts as slow."""
-    own = module("_core.sync.outbox.own")
-    monkeypatch.setattr(own, "_TURN_SECONDS", 0)
-    return own.FunctionPublisher
+    tune(_TURN_SECONDS=0)
+    return module("_core.sync.outbox.own").FunctionPublisher
 
 
 @on("sqlite")

@@ -11,6 +11,9 @@ from ..brokers.kafka.flavor import ClientCalls
 class KafkaPublisher:
     """Makes the producer's blocking calls on behalf of the relay."""
 
+    is_serial = False
+    blocked = None
+
     def __init__(
         self,
         url: str | None,

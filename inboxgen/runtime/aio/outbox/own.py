@@ -2,19 +2,19 @@
 
 from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
-from time import monotonic
 
 from ...outbox.message import OutgoingMessage
 from ...text import describe
 from . import flavor
 
 Send = Callable[[OutgoingMessage], object]
-# After this time, the relay gets to check its claim, and whether it must stop.
-_TURN_SECONDS = 0.1
 
 
 class FunctionPublisher:
     """Calls `send`, which must return only after the receiver has the message."""
+
+    is_serial = True
+    blocked = None
 
     def __init__(
         self,
@@ -28,20 +28,8 @@ class FunctionPublisher:
         """Do nothing, because the function manages its own connection."""
 
     async def send(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
-        """Send one message after another, and stop early if that is slow."""
-        errors: list[str | None] = []
-        await self.send_into(errors, wave)
-        return errors
-
-    async def send_into(
-        self, errors: list[str | None], wave: Sequence[OutgoingMessage]
-    ) -> None:
-        """Like `send`, but append each result at once, since the next call can hang."""
-        turn_ends = monotonic() + _TURN_SECONDS
-        for message in wave:
-            errors.append(await self._try_to_send(message))
-            if monotonic() >= turn_ends:
-                break
+        """Return None for each accepted message, and otherwise its error."""
+        return [await self._try_to_send(message) for message in wave]
 
     async def close(self) -> None:
         """Do nothing."""

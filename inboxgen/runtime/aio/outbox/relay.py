@@ -25,6 +25,7 @@ from ...outbox.connections import (
 from ...outbox.definition import Outbox
 from ...outbox.message import CONFIRM_SECONDS, OutgoingMessage
 from ...outbox.pauses import Pauses
+from ...outbox.renewals import ClaimRenewer
 from ...outbox.store import Store
 from ...outbox.waves import Waves
 from ...text import describe
@@ -42,6 +43,8 @@ POLL_SECONDS = 0.1
 CLAIM_SECONDS = CONFIRM_SECONDS + 5
 # A batch starts no wave after this time, which limits what a crash sends twice.
 _BATCH_SECONDS = 1
+# A serial wave ends after this time, so that the relay notices a lost claim or a stop.
+_TURN_SECONDS = 0.1
 _RETRY_POLL_SECONDS = 0.5
 _WRITABLE_CHECK_SECONDS = 5
 # An idle relay spends at most a fifth of its time in queries.
@@ -86,7 +89,8 @@ class Relay:
         self._batch_size = batch_size
         self._claim_seconds = claim_seconds
         self._count = count
-        self._watchdog = Watchdog(outbox, publisher, claim_seconds, self._stop.is_set)
+        renewer = ClaimRenewer(claim_seconds, self._stop.is_set, outbox.inbox.log)
+        self._watchdog = Watchdog(outbox, publisher, renewer)
         self._unsettled: tuple[Store, Waves] | None = None
         self._pauses = Pauses()
         self._outage = Outage(outbox.inbox.log, "relay: outage")
@@ -197,10 +201,9 @@ class Relay:
     async def _send(self, store: Store, waves: Waves) -> None:
         claimed_at = monotonic()
         batch_ends = claimed_at + _BATCH_SECONDS
-        is_serial = isinstance(self._publisher, FunctionPublisher)
         while wave := waves.take():
             started = monotonic()
-            attempt = Attempt(store, waves, wave, claimed_at, is_serial)
+            attempt = Attempt(store, waves, wave, claimed_at, self._publisher.is_serial)
             if not await self._try_to_send(attempt) or not attempt.has_claim:
                 return
             claimed_at = attempt.claimed_at
@@ -224,8 +227,8 @@ class Relay:
         """Send a wave and collect its results. Return False if the publisher raised."""
         self._watchdog.watch(attempt)
         try:
-            if isinstance(self._publisher, FunctionPublisher):
-                await self._publisher.send_into(attempt.errors, attempt.wave)
+            if attempt.is_serial:
+                await self._send_serially(attempt)
             else:
                 attempt.errors = await self._publisher.send(attempt.wave)
         except Exception as error:
@@ -236,6 +239,14 @@ class Relay:
             await self._watchdog.hand_back()
             attempt.record_end()
         return True
+
+    async def _send_serially(self, attempt: Attempt) -> None:
+        """Add each result to the attempt at once, since the next call can hang."""
+        turn_ends = monotonic() + _TURN_SECONDS
+        for message in attempt.wave:
+            attempt.errors.extend(await self._publisher.send([message]))
+            if monotonic() >= turn_ends:
+                break
 
     def _report(self, waves: Waves) -> None:
         if self._count is None:

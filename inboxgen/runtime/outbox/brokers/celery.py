@@ -39,6 +39,8 @@ class CeleryPublisher:
     `app` lacks, and about each alarm of RabbitMQ.
     """
 
+    is_serial = False
+
     def __init__(self, url: str | None, app: Any, log: Logger | None = None) -> None:
         if not url and not app.conf.broker_write_url:
             raise Unusable("the Celery app has no broker_url. Set it, or pass --broker")

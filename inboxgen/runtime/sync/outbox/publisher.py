@@ -8,11 +8,23 @@ from ...outbox.message import OutgoingMessage
 
 
 class Publisher(Protocol):
-    """A connection to a broker.
+    """A connection to a broker."""
 
-    It can have the attribute `blocked`, which another thread reads: the broker's reason
-    for not accepting messages, or None. While that is set, `send` cannot stall.
-    """
+    @property
+    def is_serial(self) -> bool:
+        """Whether the relay passes a wave to `send` one message at a time.
+
+        If a call hangs, only that message is then postponed, and not the whole wave.
+        """
+        ...
+
+    @property
+    def blocked(self) -> str | None:
+        """The broker's reason for not accepting messages, or None.
+
+        While there is one, the stall timeout does not apply. Another thread reads this.
+        """
+        ...
 
     def open(self) -> None:
         """Connect if necessary, and raise if the broker cannot be reached.

@@ -15,6 +15,8 @@ from .flavor import new_client
 class RabbitPublisher:
     """One connection, which is replaced when its channel closes."""
 
+    is_serial = False
+
     def __init__(
         self,
         url: str | None,
