@@ -11,6 +11,7 @@ from inboxgen.model.partitions import partition_prefix
 # By module of `runtime/faults/`: the packages that define exceptions, each with the drivers that raise them.
 _DRIVER_PACKAGES = {
     "postgresql": {name: {name} for name in ("psycopg", "psycopg2", "pg8000", "asyncpg")},
+    "sqlite": {"sqlite3": {"sqlite3", "aiosqlite"}},
     "mysql": {
         "pymysql": {"pymysql", "aiomysql"},
         "MySQLdb": {"mysqlclient"},

@@ -7,6 +7,8 @@ from typing import Any
 import sqlalchemy as sa
 
 from inboxgen.dialects.drivers import TransactionCheck, drivers_checked_by, drivers_for
+from inboxgen.dialects.mssql.standalone import XACT_ABORT
+from inboxgen.dialects.postgresql.standalone import HAS_NO_TRIGGER, IS_OLDER, VIEW_DEFAULTS
 from inboxgen.model import Dialect, Inbox
 from inboxgen.runtime.databases.mssql import TRANCOUNT
 from inboxgen.runtime.features.extra_columns import USES_UTF8
@@ -14,12 +16,6 @@ from inboxgen.targets.sql.compiler import readable_sql
 from inboxgen.targets.sql.runtime_objects import build_inbox
 
 CHECK_ENCODINGS = "Only before an extra value that is not ASCII: can the database store every character?"
-XACT_ABORT = "SELECT @@OPTIONS & 16384"
-# On PostgreSQL, either condition proves that the claim's own INSERT did not write the marker through a trigger.
-IS_OLDER = "age(xmin) > 0"
-HAS_NO_TRIGGER = "tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7)"  # BEFORE INSERT, for each row
-# During a rename, the old name is a view, which has no system columns. The names then refer to this outer row.
-VIEW_DEFAULTS = "(SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults"
 
 
 def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:

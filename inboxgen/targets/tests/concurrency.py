@@ -10,6 +10,7 @@ from inboxgen.model import Effect, FileKind, Inbox, RenderedFile
 from inboxgen.targets.package.core import core_files
 from inboxgen.targets.package.samples import samples
 from inboxgen.targets.package.shared import SharedContext
+from inboxgen.targets.package.standalone.databases import rules_by_database
 from inboxgen.targets.rendering.render import render
 
 
@@ -34,6 +35,11 @@ class ConcurrencyContext(SharedContext):
         levels_up = layout.tests.split("/").count("..")
         down_to_spec = layout.spec_folder.split("/")[-levels_up:] if levels_up else []
         return posixpath.normpath(PurePosixPath(*down_to_spec, self.inbox.import_root))
+
+    @property
+    def databases(self) -> tuple[str, ...]:
+        """The spec's databases, as the standalone templates name them."""
+        return tuple(rules_by_database(self.inbox))
 
     @property
     def sqlite_scheme(self) -> str:

@@ -12,16 +12,16 @@ from inboxgen.runtime.faults import Fault, package_of
 from inboxgen.runtime.faults.mssql_drivers import number_and_text
 from inboxgen.runtime.faults.postgresql_drivers import error_fields
 from inboxgen.targets.package import shared_context
-from inboxgen.targets.package.standalone.classifier import StandaloneClassifierContext
+from inboxgen.targets.package.standalone import StandaloneContext
 from inboxgen.targets.rendering.render import render
 from tests.databases.classifier.rendered import classifier_of
 
 
 def standalone_names(inbox: Inbox) -> dict[str, Any]:
     """Return the functions of the standalone classifier by name."""
-    context = StandaloneClassifierContext(inbox)
+    context = StandaloneContext(inbox)
     names: dict[str, Any] = {}
-    exec(render("package/standalone/classifier.py.j2", classifier=context, **shared_context(inbox)), names)
+    exec(render("package/standalone/classifier.py.j2", context, **shared_context(inbox)), names)
     return names
 
 

@@ -5,13 +5,17 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from inboxgen.dialects.standalone import StandaloneRules
 from inboxgen.model import Inbox
 from inboxgen.targets.package.key import KeyContext
 from inboxgen.targets.package.messages import MessagesContext, has_references
 from inboxgen.targets.package.shared import SharedContext
 from inboxgen.targets.package.standalone.claim import ClaimContext
 from inboxgen.targets.package.standalone.classifier import StandaloneClassifierContext
+from inboxgen.targets.package.standalone.databases import database_by_dialect, rules_by_database
+from inboxgen.targets.package.standalone.dispatch import Dispatch
 from inboxgen.targets.package.standalone.models import model_modules
+from inboxgen.targets.package.standalone.patterns import PatternsContext
 from inboxgen.targets.package.standalone.purge import StandalonePurgeContext
 
 if TYPE_CHECKING:
@@ -20,10 +24,35 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class StandaloneContext:
-    """The context of the modules in `package/standalone/`. Each property serves the template of that name."""
+    """The context of the modules in `package/standalone/`."""
 
     inbox: Inbox
     source: str = "standalone/__init__"
+
+    @property
+    def databases(self) -> dict[str, StandaloneRules]:
+        """The spec's databases. A template asks `"mysql" in databases`, which is true for MariaDB too."""
+        return rules_by_database(self.inbox)
+
+    @property
+    def is_mixed(self) -> bool:
+        """Whether the spec has several of them."""
+        return len(self.databases) > 1
+
+    @property
+    def database_by_dialect(self) -> dict[str, str]:
+        """The rows of a table that the generated code indexes with `dialect.name`."""
+        return database_by_dialect(self.inbox)
+
+    @property
+    def run_time(self) -> Dispatch:
+        """The generated code's tests of a connection's database."""
+        return Dispatch(tuple(self.databases))
+
+    @property
+    def patterns(self) -> PatternsContext:
+        """The regular expressions that inspect a handler's SQL."""
+        return PatternsContext(self.inbox)
 
     @property
     def has_references(self) -> bool:

@@ -1,0 +1,35 @@
+"""MySQL and MariaDB in a standalone package."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from inboxgen.dialects.standalone import StandaloneRules, TransactionEnd
+from inboxgen.runtime.databases.mysql import MySQL
+from inboxgen.runtime.faults.mysql import FAULTS
+
+_BACKTICK_IDENTIFIER = r"`[^`]*`"
+_LEADING_HASH_COMMENT = r"^\#[^\n]*"
+
+RULES = StandaloneRules(
+    clock=MySQL.clock,
+    faults=FAULTS,
+    duplicates_raise=True,
+    continues_after_error=True,
+    rollback_prefixes=("ROLLBACK TO", "XA END"),
+    transaction_end=TransactionEnd(
+        constant="_ENDS_ON_MYSQL",
+        comment="These include the most common statements that commit implicitly.",
+        patterns=(
+            r"(^|;)\s*(COMMIT|ROLLBACK|BEGIN|START|LOCK|TRUNCATE|ALTER|RENAME)\b",
+            r"^(CREATE|DROP)\b(?!.*\bTEMPORARY\s+TABLE\b)",
+        ),
+    ),
+    quotes_and_comments=(_BACKTICK_IDENTIFIER, _LEADING_HASH_COMMENT),
+    autocommit_checks=dict.fromkeys(("pymysql", "mysqldb", "aiomysql", "asyncmy"), "driver.get_autocommit()"),
+)
+
+
+def reported_key_names(table: str, keys: Iterable[str]) -> tuple[str, ...]:
+    """Return the names of `keys` in an error. MariaDB reports only the key, and MySQL adds the table."""
+    return tuple(name for key in keys for name in (key, f"{table}.{key}"))

@@ -1,0 +1,17 @@
+"""SQLite in a standalone package."""
+
+from __future__ import annotations
+
+from inboxgen.dialects.standalone import STANDARD_TRANSACTION_END, StandaloneRules
+from inboxgen.runtime.databases.sqlite import SQLite
+from inboxgen.runtime.faults.sqlite import FAULTS
+
+RULES = StandaloneRules(
+    clock=SQLite.clock,
+    faults=FAULTS,
+    duplicates_raise=False,
+    continues_after_error=True,
+    rollback_prefixes=("ROLLBACK TO",),
+    transaction_end=STANDARD_TRANSACTION_END,
+    autocommit_checks=dict.fromkeys(("pysqlite", "aiosqlite"), "not (_begins_lazily(driver) or driver.in_transaction)"),
+)
