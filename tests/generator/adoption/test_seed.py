@@ -4,7 +4,7 @@ import re
 from uuid import uuid4
 
 import pytest
-from sqlalchemy import event, text
+from sqlalchemy import event, select, text
 from sqlalchemy.exc import ProgrammingError
 
 from inboxgen.model import Dialect
@@ -19,6 +19,7 @@ from tests.generator.changes.adoption_clients import run_in_client
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.repositories import Repository, count, execute
 from tests.generator.spec.specs import load_text
+from tests.support.generated import generated
 
 
 def prepare(url, rows, spec=SPEC):
@@ -115,6 +116,33 @@ def test_purge_finds_old_markers_after_recent_ones(how, url, inbox):
         (script,) = (file.text for file in purge_scripts(inbox) if f"/{engine}/" in file.path)
         assert not run_in_client(url, script + ("CALL purge_orders();" if engine in ("mysql", "mariadb") else ""))
     assert count(url, "inbox") == len(recent)
+
+
+def test_seed_and_purge_with_an_extra_column(url):
+    extra = "extra_columns: {status: string(20)}\n"  # The old table has a column of this name, which is not copied.
+    package = prepare(url, [row(1), row(2), row(3, time="2020-01-01")], SPEC + extra)
+    sessions, marker = sessions_for(url), package.Marker
+
+    def deliver(number, status):
+        return is_new(package, url, "credit", message_id=uuid(number), status=status)
+
+    def stored():
+        with sessions() as session:
+            return dict(session.execute(select(marker.message_id, marker.status)).all())
+
+    assert deliver(1, "paid")
+    total = package.seed(sessions)
+    assert (total.copied, total.present) == (2, 1)
+    assert package.seed(sessions, verify=True).is_complete
+    assert not any(deliver(number, "late") for number in (1, 2, 3))
+    assert stored() == {uuid(1): "paid", uuid(2): None, uuid(3): None}
+
+    assert package.purge(sessions).rows == 1
+    for purging in (package, generated(f"{WITHOUT_SEED}{extra}runtime: none\n")):
+        assert deliver(3, "old")
+        execute(url, "UPDATE inbox SET received_at = '2020-01-01', processed_at = '2020-01-01' WHERE status = 'old'")
+        assert purging.purge(sessions).rows == 1
+        assert stored() == {uuid(1): "paid", uuid(2): None}
 
 
 def normalized(sql):
