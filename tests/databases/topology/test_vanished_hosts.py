@@ -218,6 +218,16 @@ def test_default_limits(urls, postgresql_urls):
     assert [on_engine(url, server_limits) for url in postgresql_urls] == [DEFAULTS] * len(postgresql_urls)
 
 
+def test_server_limits_survive_a_rollback_of_the_first_transaction(postgresql_urls):
+    def limits_after_rollback(engine):
+        with engine.connect() as connection:
+            connection.exec_driver_sql("SELECT 1")
+            connection.rollback()
+        return server_limits(engine)
+
+    assert [on_engine(url, limits_after_rollback) for url in postgresql_urls] == [DEFAULTS] * len(postgresql_urls)
+
+
 def test_engine_of_the_database_guide_has_the_same_limits(postgresql_urls, monkeypatch):
     url = postgresql_urls[0]
     (script,) = (sql for sql in snippets("databases.md", "sql") if "tcp_" in sql)

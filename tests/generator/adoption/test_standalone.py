@@ -166,6 +166,14 @@ def test_warnings_about_messages_that_the_claim_would_skip_or_reject(adopt):
     assert "omits" not in guessed
 
 
+@pytest.mark.parametrize(("definition", "warns"), [("int NOT NULL", True), ("uuid NOT NULL", True), ("serial", False)])
+def test_omitted_key_column_gets_a_warning_unless_it_is_generated(adopt, definition, warns):
+    script = f"CREATE TABLE t (shop {definition}, event_id text NOT NULL, UNIQUE (shop, event_id))"
+    result = adopt(script, "postgresql", "--standalone", "--key", "event_id")
+    assert list(yaml.safe_load(result.out)["key"]) == ["event_id"]
+    assert ("warning: The new key omits shop " in result.err) is warns
+
+
 def test_steps_are_printed_with_the_option_and_the_option_without_it(adopt):
     steps = adopt(HOOKS, "sqlite", "--standalone").err
     rules = ("mail and jobs", "service_session(session)", "Roll back unless", "longest resend time", "#cut-over-to")

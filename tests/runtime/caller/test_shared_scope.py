@@ -131,6 +131,34 @@ def test_cleanup_after_another_message_loses_nothing(app, runtime, has_service):
     assert app.committed() == (set() if runtime == "none" else {"credit", "before", "after"})
 
 
+@on("postgresql")
+@pytest.mark.parametrize("runtime", ["copy", "none"])
+def test_a_delivery_keeps_its_session_after_the_earlier_one_ends(app, runtime):
+    package, overlap, later = Managed(app, f"runtime: {runtime}\n").package, Overlap(app), for_another_message(app)
+
+    def handle_first(_):
+        overlap.reach("first began")
+        overlap.wait_for("second began")
+
+    def handle_second(_):
+        overlap.reach("second began")
+        overlap.wait_for("first ended")
+        later.add(current(scoped), "effect")
+
+    def first():
+        deliver_with(package, scoped)(app, handle_first)
+        overlap.reach("first ended")
+
+    def second():
+        overlap.wait_for("first began")
+        deliver_with(package, scoped)(later, handle_second)
+
+    with app.session() as unused:
+        scoped = scoped_like(app, unused, no_request)
+        overlap.run(first, second)
+    assert later.committed() == {"credit", "effect"}
+
+
 @on("sqlite")
 @pytest.mark.parametrize("settings", ["", "runtime: none\n"], ids=["copy", "none"])
 def test_a_single_delivery_uses_the_scopes_session(app, settings):

@@ -1,6 +1,7 @@
 """`service_session` with and without the runtime, in both transaction modes."""
 
 from contextlib import suppress
+from copy import copy
 
 import pytest
 import sqlalchemy as sa
@@ -14,6 +15,7 @@ from tests.runtime.caller import test_services_that_commit as services
 from tests.runtime.caller import test_shared_scope as shared_scope
 from tests.runtime.caller.application import Entry, Rejected
 from tests.runtime.caller.conftest import on
+from tests.runtime.caller.modes import Claiming
 from tests.runtime.caller.scoped_sessions import current, remove, scoped_like
 
 test_commits_and_rollbacks_stay_inside = services.test_a_service_commits_and_rolls_back_inside_the_markers_transaction
@@ -61,6 +63,25 @@ def test_a_service_before_the_claim_commits_nothing(app, mode):
     with app.session() as session, mode.service_session(session) as inner:
         app.add(inner, "effect")
     assert app.committed() == set()
+
+
+@on("sqlite")
+def test_a_service_writes_to_the_primary_if_reads_go_to_a_replica(app, tmp_path):
+    replica = copy(app)
+    replica.url = app.url.set(database=str(tmp_path / "replica.db"))
+    with replica.session() as reader, app.session() as session:
+        Entry.metadata.create_all(reader.bind)
+
+        def get_bind(mapper=None, *, clause=None, **_):
+            return session.bind if isinstance(clause, sa.UpdateBase) else reader.bind
+
+        session.get_bind = get_bind
+        assert app.claim(session)
+        with Claiming(app).service_session(session) as inner:
+            app.insert(inner, "effect")
+            inner.commit()
+        session.commit()
+    assert app.committed() == {"credit", "effect"}
 
 
 @on("sqlite", "postgresql")
