@@ -54,7 +54,8 @@ class Outcome(Enum):
     MISMATCH = "mismatch"
     # The spec ignores the message, so the transport acknowledges it without a marker.
     IGNORED = "ignored"
-    # Another worker is processing the message. Redeliver it after `retry_after`.
+    # The claim timed out on a lock, or another worker has the lease. Redeliver the
+    # message later, and not before `retry_after` if that is set.
     IN_PROGRESS = "in progress"
     # The external effect needs manual review. Dead-letter the message.
     PARKED = "parked"
