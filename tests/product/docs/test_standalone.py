@@ -31,7 +31,8 @@ def followed(tmp_path_factory):
         database.execute("CREATE TABLE payment (id INTEGER PRIMARY KEY, account TEXT NOT NULL, amount INTEGER)")
     terminal = Terminal(directory)
     for block in blocks(CALLER_PART):
-        terminal.follow(block)
+        if not block.text.startswith("@app.post"):  # test_applications.py gives that route an application.
+            terminal.follow(block)
     return directory
 
 
