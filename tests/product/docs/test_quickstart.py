@@ -150,12 +150,16 @@ def test_migration_guide(terminal):
 
 @pytest.mark.slow
 def test_alembic_commands_of_the_migration_tools_page(terminal):
+    if not shutil.which("sqlite3"):
+        pytest.skip("sqlite3 is not installed")
     configure, print_sql, *_ = snippets("migration-tools.md", "sh")
     terminal.run(configure)
     (first_revision,) = terminal.directory.glob("migrations/versions/*_create_inbox.py")
     terminal.run(substitute(print_sql, "CURRENT_REVISION", first_revision.name.partition("_")[0]))
-    script = (terminal.directory / "upgrade.sql").read_text()
-    assert re.search(r'ALTER TABLE "inbox"\s+ADD "event_type"', script), script
+    markers = query(terminal, "SELECT message_id, event_type FROM inbox ORDER BY id")
+    terminal.run("alembic downgrade -1")
+    terminal.run("sqlite3 shop.db < upgrade.sql")
+    assert query(terminal, "SELECT message_id, event_type FROM inbox ORDER BY id") == markers
 
 
 @pytest.mark.slow

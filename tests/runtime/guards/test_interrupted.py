@@ -84,6 +84,7 @@ def delivery_seconds(counter: Counter, sessions: sessionmaker[Session]) -> float
 )
 @pytest.mark.usefixtures("signals")
 @pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: SIGALRM")
+@pytest.mark.filterwarnings("ignore:nested transaction already deassociated:sqlalchemy.exc.SAWarning")
 def test_interruption_at_any_step_preserves_atomicity(driver_case: DriverCase) -> None:
     """Connections are pooled, so leftover state would reach the next delivery.
 
