@@ -8,6 +8,11 @@ import yaml
 
 from inboxgen.repository.application import Application
 
+_NO_SCOPED_SESSIONS = "scoped_sessions: false"
+_NO_SCOPED_SESSIONS_COMMENT = (
+    f"# `{_NO_SCOPED_SESSIONS}` omits the code for scoped sessions, as none was found. Remove it if you add one."
+)
+
 
 def detected_settings(application: Application, name: str) -> dict[str, str]:
     """Return the YAML value of each spec key that was detected for the inbox `name`."""
@@ -24,9 +29,12 @@ def detected_settings(application: Application, name: str) -> dict[str, str]:
         settings["tests"] = _yaml_string(application.tests)
     if len(application.alembic_folders) == 1:
         settings["migrations"] = _migrations(application.alembic_folders[0])
-    if app := application.app | ({"metadata": application.metadata} if application.metadata else {}):
-        entries = ", ".join(f'{key}: "{value}"' for key, value in app.items())
-        settings["app"] = f"{{{entries}}}"
+    app = application.app | ({"metadata": application.metadata} if application.metadata else {})
+    entries = [f'{key}: "{value}"' for key, value in app.items()]
+    if application.only_plain_sessions:
+        entries.append(_NO_SCOPED_SESSIONS)
+    if entries:
+        settings["app"] = f"{{{', '.join(entries)}}}"
     return settings
 
 
@@ -34,6 +42,8 @@ def fill_in(starter: str, settings: dict[str, str], alembic_folders: tuple[str, 
     """Replace each key's line in `starter`, even if it is commented out, and list the environments to choose from."""
     for key, value in settings.items():
         line = f"{key}: {value}"
+        if _NO_SCOPED_SESSIONS in value:
+            line = f"{_NO_SCOPED_SESSIONS_COMMENT}\n{line}"
         starter, replaced = re.subn(rf"(?m)^(# )?{key}:.*", line, starter)
         if not replaced:
             starter += f"\n{line}\n"

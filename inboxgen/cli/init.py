@@ -46,6 +46,8 @@ def init(spec: str, producer: str | None, standalone: bool) -> None:
         application = Application()
     if standalone:  # The application passes its sessions to each call.
         application = replace(application, app={}, app_candidates=())
+    else:  # The runtime ignores `app.scoped_sessions`.
+        application = replace(application, only_plain_sessions=False)
     starter = _starter(name, producer, is_async=application.is_async, standalone=standalone)
     if producer and ("\napi: async" in starter) != application.is_async:
         application = replace(application, app={})

@@ -12,6 +12,7 @@ from pathlib import Path
 from inboxgen.model import Dialect
 from inboxgen.repository.app_dialects import detect_dialects
 from inboxgen.repository.app_metadata import detect_metadata
+from inboxgen.repository.app_scopes import has_only_plain_sessions
 from inboxgen.repository.app_sessions import detect_app
 from inboxgen.repository.import_names import dotted_name, top_levels
 from inboxgen.repository.project import (
@@ -50,6 +51,7 @@ class Application:
         unnamed_module: A module whose import name is unknown, if that is why there is no `package`.
         app: The `app` settings for the sessions.
         metadata: The value of `app.metadata`.
+        only_plain_sessions: The project has a `sessionmaker`, and no sign of a scoped session.
     """
 
     dialects: tuple[Dialect, ...] = ()
@@ -64,6 +66,7 @@ class Application:
     app_candidates: tuple[str, ...] = ()
     metadata: str = ""
     metadata_candidates: tuple[str, ...] = ()
+    only_plain_sessions: bool = False
 
 
 def read_application(spec_folder: Path) -> Application:
@@ -86,7 +89,11 @@ def read_application(spec_folder: Path) -> Application:
     app, app_candidates = detect_app(sources, names, is_async=is_async)
     metadata = detect_metadata(sources, names, scripts)
     texts = [*sources.values(), *scripts, *_url_settings(project, environments)]
-    dialects = detect_dialects(dependencies(project), texts, _test_texts(project))
+    requirements = dependencies(project)
+    test_texts = list(_test_texts(project))
+    dialects = detect_dialects(requirements, texts, test_texts)
+    # `sources` does not distinguish an empty module from an unreadable one.
+    modules = (text or read_file(path).text for path, text in sources.items())
     package, import_name = _main_package(root, orm_sources or sources, tops)
     unnamed = [names[path] for path in orm_sources or sources if path not in tops]
     return Application(
@@ -102,6 +109,7 @@ def read_application(spec_folder: Path) -> Application:
         app_candidates=app_candidates,
         metadata=metadata.settings.get("metadata", ""),
         metadata_candidates=metadata.candidates,
+        only_plain_sessions=has_only_plain_sessions(modules, [*requirements, *test_texts]),
     )
 
 

@@ -29,6 +29,7 @@ __all__ = [
 # Prefixes of the normal-form lines that affect generated code but not the database schema.
 _CODE_ONLY_PREFIXES = (
     "consumer.", "message.", "producer=", "extra_paths=", "limits=", "seed=", "installed_runtime=", "standalone=",
+    "scoped_sessions=",
 )  # fmt: skip
 
 

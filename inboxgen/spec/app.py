@@ -8,17 +8,21 @@ from inboxgen.spec.messages import check_import_path
 from inboxgen.spec.report import Report
 from inboxgen.spec.shape import Spec
 
+# These keys of `app` enable nothing in the runtime, so they work with every `runtime` and `transaction`.
+UNIVERSAL_APP_KEYS = {"metadata", "scoped_sessions"}
+
 
 def app(spec: Spec, report: Report) -> App | None:
-    """Return the application's settings, or None if the spec has no `app` or only `app.metadata`."""
+    """Return the application's settings, or None if the spec has no `app` or only `UNIVERSAL_APP_KEYS`."""
     if spec.app is None:
         return None
-    paths = {name: path for name, path in spec.app if path}
+    paths = {name: path for name, path in spec.app if isinstance(path, str) and path}
     for name, path in paths.items():
         check_import_path(report, ("app", name), path.partition("(")[0])
     if "(" in paths.get("flask", ""):
         _check_factory_call(report, paths["flask"])
-    if paths.pop("metadata", None) and not paths:
+    has_metadata = bool(paths.pop("metadata", None))
+    if not paths and (has_metadata or "scoped_sessions" in spec.app.model_fields_set):
         return None
     settings = App(**paths)
     if "." in settings.session_name:
@@ -34,6 +38,13 @@ def app(spec: Spec, report: Report) -> App | None:
 def app_metadata(spec: Spec) -> str:
     """Return the path of the application's metadata, or "" if the inbox has its own."""
     return (spec.app.metadata or "") if spec.app else ""
+
+
+def scoped_sessions(spec: Spec) -> bool:
+    """Return whether the package supports scoped sessions. The runtime always does."""
+    if spec.runtime != "none" or spec.app is None:
+        return True
+    return spec.app.scoped_sessions
 
 
 def _check_factory_call(report: Report, call: str) -> None:

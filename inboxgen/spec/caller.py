@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from inboxgen.spec.app import UNIVERSAL_APP_KEYS
 from inboxgen.spec.report import Loc, Report
 
 _NO_DECODING = "your application receives and decodes the message, and passes only its key"
@@ -42,8 +43,8 @@ def reject_managed_options(report: Report) -> None:
     """Report each option that needs the managed mode. Call this after the other rules."""
     for loc in report.keys:
         option = (loc[0], *loc[2:]) if loc[0] == "consumers" else loc
-        if loc[0] == "app" and report.has("app", "metadata"):
-            if loc in (("app",), ("app", "metadata")):
+        if loc[0] == "app" and UNIVERSAL_APP_KEYS.intersection(report.children("app")):
+            if loc == ("app",) or loc[1] in UNIVERSAL_APP_KEYS:
                 continue
             option = ("app",)  # Report the other keys one by one, because the section can stay.
         value = report.scalars.get(loc)

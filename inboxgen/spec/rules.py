@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from inboxgen.model import Api, Dialect, Inbox, Naming, Uniqueness
 from inboxgen.spec import consumers, dead_letters, delivery, keys, tables, target, transport
-from inboxgen.spec.app import app, app_metadata
+from inboxgen.spec.app import app, app_metadata, scoped_sessions
 from inboxgen.spec.broker_names import check_broker_names
 from inboxgen.spec.caller import reject_managed_options
 from inboxgen.spec.expansion import check_expansion
@@ -70,6 +70,7 @@ def build(spec: Spec, report: Report, file_name: str) -> Inbox:
         telemetry=spec.telemetry,
         app=app(spec, report),
         app_metadata=app_metadata(spec),
+        scoped_sessions=scoped_sessions(spec),
         own_decoder=transport.own_decoder(spec, report),
         producer=producer(spec, report, key),
         extra_paths=extra_paths(spec),

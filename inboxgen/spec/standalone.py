@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from inboxgen.spec.app import UNIVERSAL_APP_KEYS
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.shape import App, Consumer, Section, Spec, Table
 from inboxgen.spec.tables import PER_TENANT
@@ -14,7 +15,6 @@ _SPEC_KEYS = {
     "messages", "migrations", "mssql", "names", "naming", "package", "python", "retention", "runtime", "table", "tests",
     "transaction", "uniqueness",
 }  # fmt: skip
-_APP_KEYS = {"metadata"}
 _TABLE_KEYS = {"name", "schema", "was"}
 _CONSUMER_KEYS = {"handles", "stored_as"}
 
@@ -40,7 +40,7 @@ def reject_runtime_options(report: Report) -> None:
 def runtime_options(report: Report) -> Iterator[tuple[Loc, str]]:
     """Yield the path and the description of each option that needs the runtime."""
     yield from _other_keys(report, (), Spec, _SPEC_KEYS)
-    yield from _other_keys(report, ("app",), App, _APP_KEYS)
+    yield from _other_keys(report, ("app",), App, UNIVERSAL_APP_KEYS)
     yield from _other_keys(report, ("table",), Table, _TABLE_KEYS)
     if report.scalars.get(("table", "schema")) == PER_TENANT:
         yield ("table", "schema"), f"`schema: {PER_TENANT}`"

@@ -96,7 +96,7 @@ def test_starter_is_valid_with_every_option(tree, tmp_path):
     (tree.root / "pyproject.toml").touch()
     (tree.root / "db.py").write_text("from sqlalchemy.orm import sessionmaker\nSessionLocal = sessionmaker(engine)\n")
     assert "app" in tree.inboxgen("init", "other.yaml").output
-    assert "app" not in tree.inboxgen("init", "orders.yaml", "--standalone").output
+    assert "detected app: {scoped_sessions: false}\n" in tree.inboxgen("init", "orders.yaml", "--standalone").output
     assert tree.inbox().standalone
     assert load_text(tmp_path, re.sub(r"(?m)^# (?=[a-z]+:)", "", tree.spec)).caller_transaction
 
