@@ -44,7 +44,7 @@ SUBMODULE_NAMES = {
 
 
 def of_generator():
-    """Describe the subcommands, flags and spec keys of the importable inboxgen."""
+    """Describe the subcommands, flags, spec keys and route test of the importable inboxgen."""
     from inboxgen.cli import inboxgen
     from inboxgen.spec import json_schema
 
@@ -58,7 +58,16 @@ def of_generator():
             if option not in arguments:
                 interface |= _flags(name, option.opts, getattr(option.type, "choices", None))
     schema = json_schema()
-    return interface | {key: [] for key in _spec_keys(schema, schema["$defs"], "spec")}
+    return interface | {key: [] for key in _spec_keys(schema, schema["$defs"], "spec")} | _of_route_test()
+
+
+def _of_route_test():
+    """Describe the names of `inboxgen.testing`, and the faults that `skip` accepts."""
+    testing = _submodule(importlib.import_module("inboxgen"), "testing")
+    if testing is None:  # Releases before 0.7 have no route test.
+        return {}
+    public = {f"inboxgen.testing.{name}": getattr(testing, name) for name in testing.__all__}
+    return _of_values(public) | {f"inboxgen.testing skip {fault.name}": [] for fault in testing._FAULTS}
 
 
 def _flags(command, flags, choices):
@@ -91,15 +100,14 @@ def of_package(package):
     for path, names in SUBMODULE_NAMES.items():
         if module := _submodule(package, path):
             public |= {f"{path}.{name}": getattr(module, name) for name in names if hasattr(module, name)}
-    for name, value in public.items():
-        interface |= _of_class(name, value) if inspect.isclass(value) else {name: parameters(value)}
+    interface |= _of_values(public)
     if "__main__" in modules and (parser := _parser_of(package)):
         interface |= _of_parser(parser, "python -m")
     return interface
 
 
 def _submodule(package, path):
-    """Import a module of the package. Return None if this spec does not generate it."""
+    """Import a module of the package. Return None if the package has no such module."""
     name = f"{package.__name__}.{path}"
     try:
         return importlib.import_module(name)
@@ -117,6 +125,13 @@ def defined_in(module, package):
         for name, value in vars(module).items()
         if not name.startswith("_") and getattr(value, "__module__", "").startswith(sources)
     }
+
+
+def _of_values(classes_and_functions):
+    interface = {}
+    for name, value in classes_and_functions.items():
+        interface |= _of_class(name, value) if inspect.isclass(value) else {name: parameters(value)}
+    return interface
 
 
 def _of_class(name, cls):

@@ -58,6 +58,27 @@ def deliver_in_own_transaction(inbox, sessions, *message_ids):
     return new_ids
 
 
+def deliver_with_event_type(inbox, sessions, event_type, *message_ids):
+    """Deliver messages with a value for the extra column, in either mode, and return the ids of the new ones."""
+    new_ids = []
+    for message_id in message_ids:
+        key = inbox.MessageKey(message_id=message_id, event_type=event_type)
+        if hasattr(inbox, "consume_credit"):
+            is_new = inbox.consume_credit(sessions, key, {"id": message_id}).outcome is inbox.Outcome.PROCESSED
+        else:
+            with sessions.begin() as session:
+                is_new = inbox.claim_credit(session, key)
+        if is_new:
+            new_ids.append(message_id)
+    return new_ids
+
+
+def stored_event_types(inbox, sessions):
+    """Return the extra column's value for each message id."""
+    with sessions() as session:
+        return {marker.message_id: marker.event_type for marker in session.scalars(sa.select(inbox.Marker))}
+
+
 def post(inbox, sessions, events, failing=()):
     """Post a batch to the webhook. Return the status, and the events that were applied."""
     import flask

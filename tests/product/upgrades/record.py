@@ -34,6 +34,8 @@ EXAMPLES = [
     "dead_letters",
     "dramatiq",
     "each",
+    "extra_columns",
+    "extra_columns_worker",
     "fields",
     "github_flask",
     "ignore_older",

@@ -19,6 +19,7 @@ CLIENTS = {
     "celery": "celery",
     "dramatiq": "dramatiq",
     "each": "faststream",
+    "extra_columns_worker": "confluent_kafka",
     "fields": "confluent_kafka",
     "github_flask": "flask",
     "kafka": "confluent_kafka",
@@ -31,7 +32,7 @@ CLIENTS = {
 
 
 @pytest.mark.parametrize("release", RELEASES)
-def test_commands_flags_and_spec_keys(release):
+def test_commands_flags_spec_keys_and_route_test(release):
     assert breaks(RELEASES[release]["generator"], of_generator()) == []
 
 

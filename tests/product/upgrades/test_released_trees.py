@@ -8,6 +8,7 @@ import sqlalchemy as sa
 from tests.product.upgrades.programs import (
     deliver,
     deliver_in_own_transaction,
+    deliver_with_event_type,
     leave_messages_waiting,
     leave_traced_messages_waiting,
     post,
@@ -15,6 +16,7 @@ from tests.product.upgrades.programs import (
     replay_all,
     run,
     store_rows,
+    stored_event_types,
     stored_letters,
     use_rows,
 )
@@ -24,29 +26,40 @@ from tests.product.upgrades.trees import (
     ALL_TABLES_0_4,
     ALL_TABLES_0_5,
     ALL_TABLES_0_6,
+    ALL_TABLES_0_7,
     CALLER,
     CALLER_0_4,
     CALLER_0_5,
     CALLER_0_6,
+    CALLER_0_7,
     COLUMN_RENAME,
+    EXTRA_COLUMN_ADDED_0_7,
     KEY_CHANGE,
     KEY_CHANGE_0_3,
     KEY_CHANGE_0_4,
     KEY_CHANGE_0_5,
     KEY_CHANGE_0_6,
+    KEY_CHANGE_0_7,
     LIBRARY_0_5,
     LIBRARY_0_6,
+    LIBRARY_0_7,
     OUTBOX_0_5,
     OUTBOX_0_6,
+    OUTBOX_0_7,
     OUTBOX_TRACED_0_6,
     RUNTIME_0_5,
     RUNTIME_0_6,
+    RUNTIME_0_7,
+    STANDALONE_EXTRA_COLUMN_0_7,
+    STANDALONE_EXTRA_COLUMN_ADDED_0_7,
     STANDALONE_KEY_CHANGE_0_6,
+    STANDALONE_KEY_CHANGE_0_7,
     TABLE_RENAME,
     WEBHOOK_EACH,
     WEBHOOK_EACH_0_4,
     WEBHOOK_EACH_0_5,
     WEBHOOK_EACH_0_6,
+    WEBHOOK_EACH_0_7,
     WEBHOOK_OWN_DECODER,
     WEBHOOK_OWN_DECODER_0_4,
     WEBHOOK_OWN_DECODER_0_5,
@@ -65,7 +78,7 @@ def upgrade(tree, url):
     revisions = tree.revisions()
     output = tree.generate()
     if lock.features.upgraded:  # 0.3 has every schema upgrade so far.
-        assert tree.revisions() == revisions
+        assert (tree.revisions(), tree.lock.head) == (revisions, lock.head)
     else:
         assert "Migrate first" in output
         assert tree.revisions() == [*revisions, "upgrade_schema"]
@@ -91,9 +104,11 @@ def upgrade(tree, url):
         (KEY_CHANGE_0_4, ["settle_tenant"], "sqlite"),
         (KEY_CHANGE_0_5, ["settle_tenant"], "postgresql"),
         (KEY_CHANGE_0_6, ["settle_tenant"], "postgresql"),
+        (KEY_CHANGE_0_7, ["settle_tenant"], "postgresql"),
         (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "postgresql"),
         (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "mysql"),
         (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "sqlite"),
+        (STANDALONE_KEY_CHANGE_0_7, ["settle_tenant"], "postgresql"),
         (TABLE_RENAME, ["drop_old_name"], "mariadb"),
     ],
     indirect=["url"],
@@ -107,7 +122,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
     assert run(deliver, released_tree(released), url, "a", "b", "c") == ["c"]
     for slug in contract:
         tree.generate("--settled")
-        assert tree.revisions()[-1] == slug
+        assert f"migrations/versions/{tree.lock.head}_orders_{slug}.py" in tree.files()
     tree.migrate(url)
     assert run(deliver, tree.root, url, "a", "b", "c", "d") == ["d"]
 
@@ -120,6 +135,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
         (ALL_TABLES_0_4, True),
         (ALL_TABLES_0_5, True),
         (ALL_TABLES_0_6, True),
+        (ALL_TABLES_0_7, True),
     ],
 )
 @pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
@@ -134,7 +150,7 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
     run(use_rows, released_tree(released), url, "after", idempotency_key, shares_count)
 
 
-@pytest.mark.parametrize("released", [CALLER, CALLER_0_4, CALLER_0_5, CALLER_0_6])
+@pytest.mark.parametrize("released", [CALLER, CALLER_0_4, CALLER_0_5, CALLER_0_6, CALLER_0_7])
 @pytest.mark.reduced_matrix("sqlite-*")
 def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -143,6 +159,28 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
     upgrade(tree, url)
     assert run(deliver_in_own_transaction, tree.root, url, "a", "b") == ["b"]
     assert run(deliver_in_own_transaction, released_tree(released), url, "a", "b", "c") == ["c"]
+
+
+@pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
+@pytest.mark.parametrize(
+    "released", [EXTRA_COLUMN_ADDED_0_7, STANDALONE_EXTRA_COLUMN_0_7, STANDALONE_EXTRA_COLUMN_ADDED_0_7]
+)
+@pytest.mark.reduced_matrix("*_added-*")
+def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_path):
+    tree = Tree.copy_of(released, tmp_path)
+    tree.migrate(url, "upgrade head")
+    old = released_tree(released)
+    assert run(deliver_with_event_type, old, url, "created", "a") == ["a"]
+    upgrade(tree, url)
+    assert run(deliver_with_event_type, tree.root, url, "paid", "a", "b") == ["b"]
+
+    # A revision of this version follows the released ones.
+    tree.generate(spec=tree.spec.replace("event_type: string(100)", "event_type: string(200)"))
+    tree.migrate(url)
+    long_type = "x" * 200
+    assert run(deliver_with_event_type, tree.root, url, long_type, "c") == ["c"]
+    assert run(deliver_with_event_type, old, url, "refunded", "a", "b", "c", "d") == ["d"]
+    assert run(stored_event_types, tree.root, url) == {"a": "created", "b": "paid", "c": long_type, "d": "refunded"}
 
 
 @pytest.mark.parametrize(
@@ -157,6 +195,7 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
         (WEBHOOK_EACH_0_4, "mariadb"),
         (WEBHOOK_EACH_0_5, "sqlite"),
         (WEBHOOK_EACH_0_6, "sqlite"),
+        (WEBHOOK_EACH_0_7, "sqlite"),
     ],
     indirect=["url"],
 )
@@ -212,7 +251,7 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
     assert run(stored_letters, tree.root, url) == []
 
 
-@pytest.mark.parametrize("released", [OUTBOX_0_5, OUTBOX_0_6])
+@pytest.mark.parametrize("released", [OUTBOX_0_5, OUTBOX_0_6, OUTBOX_0_7])
 @pytest.mark.reduced_matrix(f"*-{OUTBOX_0_5}")
 def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -241,8 +280,8 @@ def test_stored_trace_headers_are_sent_by_either_release(sqlite_url, tmp_path):
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 @pytest.mark.parametrize(
     ("released", "runtime", "version"),
-    [(LIBRARY_0_5, RUNTIME_0_5, "0.5.0"), (LIBRARY_0_6, RUNTIME_0_6, "0.6.0")],
-    ids=["0.5", "0.6"],
+    [(LIBRARY_0_5, RUNTIME_0_5, "0.5.0"), (LIBRARY_0_6, RUNTIME_0_6, "0.6.0"), (LIBRARY_0_7, RUNTIME_0_7, "0.7.0")],
+    ids=["0.5", "0.6", "0.7"],
 )
 def test_a_library_tree_is_upgraded_with_its_runtime(released, runtime, version, url, tmp_path):
     old = Tree.copy_of(released, tmp_path / "old")

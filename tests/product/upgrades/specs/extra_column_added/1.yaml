@@ -1,0 +1,5 @@
+inbox: orders
+dialects: [postgresql, sqlite, mysql, mariadb]
+key: {message_id: string(100)}
+consumers: [credit]
+retention: 30d
