@@ -131,18 +131,22 @@ def joined_operation(value: Value) -> str | None:
     return _operation(value.name.removeprefix(session.name)) if session else None
 
 
+def service_sessions(call: Call) -> list[Manager]:
+    """Return the `service_session` blocks in which a call runs."""
+    managers = [site for site in call.context if isinstance(site, Manager)]
+    return [site for site in managers if _SERVICE_SESSION.fullmatch(site.value.name)]
+
+
 def is_in_service_session(call: Call) -> bool:
     """Return whether a call runs in `service_session`, or in the application's own equivalent for a scoped session."""
-    managers = [site for site in call.context if isinstance(site, Manager)]
-    return any(_SERVICE_SESSION.fullmatch(site.value.name) for site in managers) or has_replaced_scoped_session(call)
+    return bool(service_sessions(call)) or has_replaced_scoped_session(call)
 
 
 def has_replaced_scoped_session(call: Call) -> bool:
     """Return whether a call runs in a context manager that points a scoped session at a session of its own."""
-    managers = [site for site in call.context if isinstance(site, Manager)]
-    services = [site.value for site in managers if _SERVICE_SESSION.fullmatch(site.value.name)]
-    if any(scoped_registry(given) is given for service in services for given in service.inputs):
+    if any(scoped_registry(given) is given for service in service_sessions(call) for given in service.value.inputs):
         return True
+    managers = [site for site in call.context if isinstance(site, Manager)]
     functions = [site.scope.value_of(site.node.func) for site in managers if isinstance(site.node, ast.Call)]
     return any(isinstance(function, Function) and function.uses("registry", "set") for function in functions)
 

@@ -1,0 +1,85 @@
+"""Find a nested Flask context or a `remove()` that gives a scoped session a transaction without the marker.
+
+The runtime's `service_session` joins such later sessions, so these checks are for standalone packages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from inboxgen.lint import database
+from inboxgen.lint.database import Transaction
+from inboxgen.lint.flow import Step, reachable
+from inboxgen.lint.paths import Paths
+from inboxgen.lint.rules import Violation, at_call
+from inboxgen.lint.tracer import Tracer
+from inboxgen.lint.values import Call, Caller, Manager, Provider, Site
+
+
+def check_calls(calls: Iterable[Call], transaction: Transaction) -> Iterator[Violation]:
+    """Check calls that all run in the marker's transaction, such as those of a handler."""
+    for call in calls:
+        if _opens_context(call):
+            yield at_call("W118", call, "opens a nested Flask context inside the transaction")
+        elif _removes_session(call, transaction):
+            yield at_call("W118", call, "discards the scoped session inside the transaction")
+
+
+def check_after_claim(claim: Call, tracer: Tracer, transaction: Transaction) -> Iterator[Violation]:
+    """Check the calls between a new message's claim and its commit."""
+    suspects = [call for call in tracer.calls if _opens_context(call) or _removes_session(call, transaction)]
+    if suspects:
+        span = _OpenTransaction(claim, tracer, transaction)
+        yield from check_calls(filter(span.contains, suspects), transaction)
+
+
+def _opens_context(call: Call) -> bool:
+    return call.method == "app_context"
+
+
+def _removes_session(call: Call, transaction: Transaction) -> bool:
+    """Return whether a call is the `remove()` of the marker's scoped session, or of one given to `service_session`."""
+    if call.method != "remove":
+        return False
+    factories = [given for service in database.service_sessions(call) for given in service.value.inputs]
+    is_of_service = any(call.target.relative_to(factory) == ".remove" for factory in factories)
+    return is_of_service or transaction.operation(call.target) == "remove"
+
+
+class _OpenTransaction:
+    """The code that runs while a claim's marker is uncommitted."""
+
+    def __init__(self, claim: Call, tracer: Tracer, transaction: Transaction) -> None:
+        paths = Paths(claim, tracer, transaction, is_new=True)
+        self._claim = claim
+        self._claims = set(paths.starts)
+        self._commits = paths.commits
+        ends = {step for step in paths.ends if step.call and not self._has_other_session(step.call)}
+        self._pending = reachable(paths.starts, ends.__contains__)
+        after_end = [successor for step in self._pending & ends for successor in step.successors]
+        self._later = reachable(after_end, self._claims.__contains__)
+
+    def contains(self, call: Call) -> bool:
+        """Return whether a call is known to run after the claim, and before its commit."""
+        if any(_steps_at(self._pending, service) for service in database.service_sessions(call)):
+            return True
+        if _steps_at(self._later, call.site):
+            return False  # It may be cleanup, such as a `finally` clause.
+        steps = _steps_at(self._pending, call.site)
+        if _opens_context(call):
+            # The flow omits what a generator does before its `yield`, so use the call of that generator.
+            generators = [
+                site for site in call.context if isinstance(site, Caller) and isinstance(site.value, Provider)
+            ]
+            steps += [step for site in generators for step in _steps_at(self._pending, site)]
+        return not self._commits.isdisjoint(reachable(steps, self._claims.__contains__))
+
+    def _has_other_session(self, call: Call) -> bool:
+        """Return whether a call runs in a service or a nested context, where a commit is not the marker's."""
+        managers = [site for site in call.context if isinstance(site, Manager) and site not in self._claim.context]
+        is_nested = any(site.value.name.endswith(".app_context()") for site in managers)
+        return is_nested or database.is_in_service_session(call)
+
+
+def _steps_at(steps: Iterable[Step], site: Site) -> list[Step]:
+    return [step for step in steps if step.call and step.call.node is site.node and step.call.scope is site.scope]
