@@ -124,6 +124,7 @@ _CAUGHT_ERROR = "a database error was caught outside a savepoint. Roll back."
 def _check_commit(connection: sa.Connection, twophase_id: object = None) -> None:
     try:
         if _has_failed.get(connection.get_transaction()):
+            _reject_lost_connection(connection)
             raise AtomicityError(_CAUGHT_ERROR)
         if connection.dialect.name == "postgresql" and _is_aborted(connection):
             raise AtomicityError(_CAUGHT_ERROR)
@@ -338,6 +339,12 @@ def _reject_autocommit(connection: sa.Connection) -> None:
         raise AtomicityError(f"the spec lacks the driver {connection.dialect.driver}")
     if autocommits:
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")
+
+
+def _reject_lost_connection(connection: sa.Connection) -> None:
+    """Report a caught disconnect with a cause that `classify` calls TRANSIENT."""
+    if connection.invalidated:
+        raise AtomicityError("the connection was lost") from exc.DisconnectionError()
 
 
 def _is_aborted(connection: sa.Connection) -> bool:

@@ -4,6 +4,7 @@
 import re
 from collections.abc import Iterator
 from enum import Enum
+from traceback import walk_tb
 from typing import Any
 
 from sqlalchemy import exc
@@ -23,14 +24,23 @@ class Verdict(Enum):
 def classify(error: BaseException) -> Verdict:
     """Classify an error by the driver's code and the name of the violated key."""
     for package, cause in _causes(error):
-        is_disconnect = getattr(cause, "connection_invalidated", False)
-        if is_disconnect or isinstance(cause, exc.TimeoutError):  # The pool's timeout.
+        is_pool_timeout = isinstance(cause, exc.TimeoutError)
+        if is_pool_timeout or _is_disconnect(cause):
             return Verdict.TRANSIENT
         if package in ("pyodbc", "pymssql", "mssql_python"):
             return _classify_mssql(cause)
         if package in ("psycopg", "psycopg2", "pg8000"):
             return _classify_postgresql(cause)
     return Verdict.OTHER
+
+
+def _is_disconnect(error: BaseException) -> bool:
+    if isinstance(error, exc.PendingRollbackError):
+        # After a caught disconnect, SQLAlchemy refuses to reconnect in this function.
+        functions = [frame.f_code.co_name for frame, _ in walk_tb(error.__traceback__)]
+        return "_revalidate_connection" in functions
+    is_invalidated = getattr(error, "connection_invalidated", False)
+    return is_invalidated or isinstance(error, exc.DisconnectionError)
 
 
 def _causes(error: Any) -> Iterator[tuple[str, Any]]:

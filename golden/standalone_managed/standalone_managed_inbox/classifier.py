@@ -24,8 +24,8 @@ class Verdict(Enum):
 def classify(error: BaseException) -> Verdict:
     """Classify an error by the driver's code and the name of the violated key."""
     for package, cause in _causes(error):
-        is_disconnect = getattr(cause, "connection_invalidated", False)
-        if is_disconnect or isinstance(cause, exc.TimeoutError):  # The pool's timeout.
+        is_pool_timeout = isinstance(cause, exc.TimeoutError)
+        if is_pool_timeout or _is_disconnect(cause):
             return Verdict.TRANSIENT
         if isinstance(cause, OSError):  # asyncpg does not wrap its network errors.
             frames = [frame for frame, _ in walk_tb(cause.__traceback__)]
@@ -57,6 +57,15 @@ def is_lock_timeout(error: BaseException) -> bool:
             code = getattr(cause, "sqlite_errorcode", 0)
             return code & 0xFF in (5, 6) and code != 517  # A stale snapshot.
     return False
+
+
+def _is_disconnect(error: BaseException) -> bool:
+    if isinstance(error, exc.PendingRollbackError):
+        # After a caught disconnect, SQLAlchemy refuses to reconnect in this function.
+        functions = [frame.f_code.co_name for frame, _ in walk_tb(error.__traceback__)]
+        return "_revalidate_connection" in functions
+    is_invalidated = getattr(error, "connection_invalidated", False)
+    return is_invalidated or isinstance(error, exc.DisconnectionError)
 
 
 def _causes(error: Any) -> Iterator[tuple[str, Any]]:
@@ -145,6 +154,9 @@ def _classify_mysql(error: BaseException) -> Verdict:
             "inbox.ix_inbox_message_id_consumer",
         )
         return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
+    if number == 1036:  # A read-only table. MariaDB reports innodb_read_only with it.
+        table = text.partition("'")[2].rpartition("'")[0]
+        return Verdict.TRANSIENT if table == "inbox" else Verdict.OTHER
     if number in _MYSQL_OUTAGE_TEXTS and text.startswith(_MYSQL_OUTAGE_TEXTS[number]):
         return Verdict.TRANSIENT
     return Verdict.TRANSIENT if number in _MYSQL_TRANSIENT else Verdict.OTHER

@@ -54,12 +54,16 @@ class ClassifierContext:
         return tuple(dict.fromkeys(messages))
 
     @property
+    def other_tables(self) -> tuple[str, ...]:
+        """The names of the inbox's tables, except the marker table."""
+        outbox = self.inbox.outbox.table if self.inbox.outbox else None
+        return tuple(table.name for table in (self.inbox.versions, self.inbox.letters, outbox) if table)
+
+    @property
     def quoted_tables(self) -> tuple[str, ...]:
         """Every spelling of the inbox's tables in a statement. SQLAlchemy quotes a schema only where necessary."""
         schema = self.fixed_schema
-        names = [table.name for table in (self.inbox.table, self.inbox.versions, self.inbox.letters) if table]
-        if self.inbox.outbox:
-            names.append(self.inbox.outbox.table.name)
+        names = (self.inbox.table.name, *self.other_tables)
         spellings = []
         for database in databases_of(self.inbox.dialects):
             for name in map(database.quoted, names):

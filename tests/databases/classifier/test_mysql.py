@@ -56,6 +56,7 @@ CASES = {
 }
 ABORTED = "The last transaction was aborted due to Zero Downtime Patch. Please retry."
 READ_ONLY_ENGINE = "Can't lock file (errno: 165 - Table is read only)"
+READ_ONLY_INBOX = ("Table 'inbox' is read only", "Tabelle 'inbox' ist nur lesbar")
 # The errors of proxies and of other configurations, which SIGNAL sends through the real driver.
 SIGNALED = {
     (9001, "Max connect timeout reached while reaching hostgroup 1 after 10000ms"): "UNAVAILABLE",
@@ -66,6 +67,11 @@ SIGNALED = {
     (1644, ABORTED): "OTHER",
     (1015, READ_ONLY_ENGINE): "UNAVAILABLE",
     (1015, "Can't lock file (errno: 22 - Invalid argument)"): "OTHER",
+    **{(1036, text): "UNAVAILABLE" for text in READ_ONLY_INBOX},
+    (1036, "Table 'inbox_archive' is read only"): "OTHER",
+    (1036, "Table 'old_inbox' is read only"): "OTHER",
+    (1036, "Table 'old'inbox' is read only"): "OTHER",
+    (1644, "Table 'inbox' is read only"): "OTHER",
 }
 # Translated messages have the names in other positions, followed by more words, but in the same order.
 LANGUAGES = ("czech", "french", "german", "hungarian", "japanese", "russian", "slovak", "ukrainian")
@@ -144,7 +150,8 @@ def test_outages_of_proxies_and_hosted_servers(connection: Connection, classifie
         for number, text in SIGNALED
     }
     assert {case: classifier.diagnose(error).name for case, error in errors.items()} == SIGNALED
-    assert [text for (_, text), error in errors.items() if classifier.is_read_only(error)] == [READ_ONLY_ENGINE]
+    read_only = [text for (_, text), error in errors.items() if classifier.is_read_only(error)]
+    assert read_only == [READ_ONLY_ENGINE, *READ_ONLY_INBOX]
 
 
 def test_duplicate_key_is_recognized_in_every_language(connection: Connection, classifier: Classifier) -> None:

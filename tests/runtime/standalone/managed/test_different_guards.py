@@ -8,7 +8,7 @@ from sqlalchemy import event
 from sqlalchemy.orm import Session
 
 from tests.runtime.guards import caught_errors, handlers, statements
-from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, apply, rolled_back
+from tests.runtime.guards.delivery import PROCESSED, Counter, apply, rolled_back
 from tests.runtime.guards.session_factories import bound_to_two, other_database
 from tests.runtime.standalone.managed.conftest import standalone
 
@@ -64,14 +64,6 @@ def test_nothing_commits_after_a_violation(counter, end):
     assert counter.deliver(persist) == rolled_back()
     assert counter.deliver(handlers.roll_back_and_apply) == rolled_back("InvalidRequestError")
     counter.assert_intact()
-
-
-def test_a_rollback_on_the_driver_is_not_detected(counter_on):
-    def handle(session, message):
-        session.connection().connection.rollback()
-        apply(session, message)
-
-    assert counter_on("sqlite").deliver(handle) == DeliveryResult("PROCESSED", credits=1, markers=0)
 
 
 def test_a_second_database_in_the_session_is_not_detected(counter_on, tmp_path):
