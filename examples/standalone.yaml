@@ -3,5 +3,6 @@ inbox: standalone
 dialects: [postgresql]
 runtime: none
 transaction: caller
+app: {scoped_sessions: false}  # omits the support for scoped_session
 consumers: [credit]
 retention: 30d

@@ -28,6 +28,7 @@ from sqlalchemy.orm import (
     scoped_session,
 )
 
+from ._errors import AtomicityError as AtomicityError
 from ._services import service_session as service_session
 from .classifier import Verdict as Verdict
 from .classifier import classify as classify
@@ -63,10 +64,6 @@ def _check_string(name: str, value: object, max_length: int) -> None:
         raise ValueError(f"{name} must not contain a backslash before a line break")
     if value.endswith(" "):  # SQL Server ignores it when it compares keys.
         raise ValueError(f"{name} must not end with a space")
-
-
-class AtomicityError(Exception):
-    """The marker and the message's writes cannot be committed together."""
 
 
 class RefusedWithoutMarker(Exception):

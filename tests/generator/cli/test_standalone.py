@@ -28,7 +28,8 @@ NEEDS_RUNTIME = r"_core|python -m|`probe`|deduplicate_|include_in_create_all|git
 GUARDS_BY_MODE = {
     "managed": [
         "a handler's writes in another session or database",
-        "a commit or rollback through the driver",
+        "a commit through the driver",
+        "a rollback through the driver",
         "a marker table without transactions",
         "staying on a read-only server after a failover",
     ],
@@ -224,7 +225,8 @@ def test_released_tree_gets_the_same_schema_as_with_the_runtime(released, tmp_pa
     assert "the package loses" in standalone.generate(spec=copy.spec + NONE)
     assert schema_files(standalone) == schema_files(copy)
     modules = {path.name for path in (standalone.root / "orders_inbox").iterdir()}
-    in_both_modes = {"__init__.py", "_services.py", "classifier.py", "column_types.py", "models.py"}
+    private = {"_errors.py", "_savepoints.py", "_scopes.py", "_services.py"}
+    in_both_modes = {"__init__.py", "classifier.py", "column_types.py", "models.py", *private}
     assert modules - {"handlers", "testing.py"} == in_both_modes
 
 

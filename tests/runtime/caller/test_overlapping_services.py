@@ -1,0 +1,309 @@
+"""One service's rollback or close() never silently undoes another service's write."""
+
+import asyncio
+from contextlib import contextmanager, suppress
+from importlib import import_module
+
+import pytest
+import sqlalchemy as sa
+from sqlalchemy import exc
+from sqlalchemy.orm import Session
+from sqlalchemy.util import await_only, greenlet_spawn
+
+from tests.runtime.caller.application import RACE_TIMEOUT, SPEC, Application, Entry, Rejected, Setting
+from tests.runtime.caller.conftest import on
+from tests.runtime.caller.modes import Caller, Claiming, Managed
+from tests.runtime.caller.scoped_sessions import current, scoped_like
+from tests.support.generated import generated
+from tests.support.library import runtime_module
+
+NONE = "runtime: none\n"
+UNDID = "also undid the work"
+INSERT = "INSERT INTO entry (message, name) VALUES (:message, 'effect')"
+
+
+class Block(Caller):
+    def deliver(self, handle):
+        with self.app.session() as session:
+            try:
+                with self.app.block(session) as is_new:
+                    handle(session)
+            except self.package.AtomicityError:
+                with suppress(exc.PendingRollbackError):  # The block may have aborted the transaction.
+                    session.commit()
+                raise
+            session.commit()
+        return is_new
+
+
+def standalone_claiming(app):
+    return Claiming(Application(app.observer, app.url.drivername, app.is_async, SPEC + NONE))
+
+
+MODES = {
+    "managed": Managed,
+    "block": Block,
+    "claim": Claiming,
+    "standalone managed": lambda app: Managed(app, NONE),
+    "standalone claim": standalone_claiming,
+}
+
+
+@pytest.fixture(params=MODES)
+def mode(request, app):
+    mode = MODES[request.param](app)
+    mode.app.message = app.message
+    return mode
+
+
+def read(session):
+    session.scalars(sa.select(Setting)).all()
+
+
+def store_in_service(mode, session, name="effect"):
+    with mode.service_session(session) as writer:
+        mode.app.add(writer, name)
+        writer.commit()
+
+
+def assert_fails(mode, handle):
+    with pytest.raises(mode.package.AtomicityError, match=UNDID):
+        mode.deliver(handle)
+    assert mode.app.committed() == set()
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("ending", ["close", "rollback", "raise"])
+@pytest.mark.parametrize("is_caught", [False, True])
+def test_undoing_a_nested_services_commit_fails_the_delivery(app, mode, ending, is_caught):
+    def handle(session):
+        caught = (Rejected, mode.package.AtomicityError) if is_caught else Rejected
+        with suppress(caught), mode.service_session(session) as reader:
+            read(reader)
+            store_in_service(mode, session)
+            if ending == "raise":
+                raise Rejected
+            getattr(reader, ending)()
+
+    assert_fails(mode, handle)
+    assert mode.deliver(lambda session: store_in_service(mode, session))
+    assert app.committed() == {"credit", "effect"}
+
+
+WRITES = {
+    "flush": lambda app, session: (app.add(session, "effect"), session.flush()),
+    "text": lambda app, session: session.execute(sa.text(f"/* SELECT */ {INSERT}"), {"message": app.message}),
+    "connection": lambda app, session: app.insert(session.connection(), "effect"),
+    "bulk": lambda app, session: session.bulk_insert_mappings(Entry, [{"message": app.message, "name": "effect"}]),
+    "with": lambda app, session: session.execute(
+        sa.text(f"WITH added AS ({INSERT} RETURNING name) SELECT name FROM added"), {"message": app.message}
+    ),
+}
+
+
+@on("postgresql")
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("write", WRITES)
+def test_undoing_an_enclosing_services_write_fails_the_delivery(app, mode, write):
+    def handle(session):
+        with mode.service_session(session) as writer:
+            read(writer)
+            with mode.service_session(session) as reader:
+                read(reader)
+                WRITES[write](app, writer)
+                reader.close()
+
+    assert_fails(mode, handle)
+
+
+READS = {
+    "orm": sa.select(Setting),
+    "locking": sa.select(Entry).where(Entry.message == "none").with_for_update(),
+    "text": sa.text("-- a comment\n select 'DELETE' as word"),
+    "with": sa.text("WITH one AS (SELECT 1 AS n) SELECT n FROM one"),
+    "orm with": sa.select(sa.select(Setting).cte()),
+}
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("query", READS)
+def test_nested_services_can_read_and_close(app, mode, query):
+    def handle(session):
+        with mode.service_session(session) as first:
+            first.execute(READS[query]).all()
+            for ending in ("commit", "close"):
+                with mode.service_session(session) as second:
+                    second.execute(READS[query]).all()
+                    first.execute(READS[query]).all()
+                    getattr(second, ending)()
+            first.close()
+        app.add(session, "effect")
+
+    assert mode.deliver(handle)
+    assert app.committed() == {"credit", "effect"}
+
+
+@on("sqlite", "postgresql")
+@pytest.mark.reduced_matrix
+def test_services_can_undo_their_own_writes(app, mode):
+    def handle(session):
+        with mode.service_session(session) as first:
+            read(first)
+            with mode.service_session(session) as second:
+                app.insert(second, "rolled back")
+                second.rollback()
+            store_in_service(mode, first, "opened on the first")
+            first.close()
+            read(first)
+            store_in_service(mode, session)
+
+    assert mode.deliver(handle)
+    assert app.committed() == {"credit", "effect"}
+
+
+@on("postgresql")
+@pytest.mark.reduced_matrix
+def test_a_rollback_after_a_failed_flush_undoes_no_later_write(app, mode):
+    def handle(session):
+        with mode.service_session(session) as first:
+            first.add(Entry(message=app.message, name="too long" * 10))
+            with pytest.raises(exc.DBAPIError):
+                first.flush()
+            store_in_service(mode, session)
+            first.rollback()
+
+    assert mode.deliver(handle)
+    assert app.committed() == {"credit", "effect"}
+
+
+@pytest.mark.parametrize("app", ["asyncpg"], indirect=True)
+@pytest.mark.parametrize("mode", ["managed", "standalone claim"], indirect=True)
+@pytest.mark.parametrize("reader_comes_first", [False, True])
+def test_gathered_services_whose_statements_alternate(app, mode, reader_comes_first):
+    """Neither task waits for the other's savepoint, so both savepoints precede the write."""
+    has_written, has_closed = asyncio.Event(), asyncio.Event()
+
+    def wait_for(event):
+        await_only(asyncio.wait_for(event.wait(), RACE_TIMEOUT))
+
+    def look_up(session):
+        with mode.service_session(session) as reader:
+            read(reader)
+            wait_for(has_written)
+            reader.close()
+            has_closed.set()
+
+    def store(session):
+        with mode.service_session(session) as writer:
+            app.insert(writer, "effect")
+            has_written.set()
+            wait_for(has_closed)
+
+    def handle(session):
+        services = [look_up, store] if reader_comes_first else [store, look_up]
+        tasks = (greenlet_spawn(service, session) for service in services)
+        await_only(asyncio.gather(*tasks, return_exceptions=True))
+
+    with pytest.raises((mode.package.AtomicityError, exc.SQLAlchemyError)):
+        mode.deliver(handle)
+    assert has_closed.is_set()
+    assert app.committed() == set()
+
+
+@on("postgresql")
+@pytest.mark.parametrize("is_standalone_first", [False, True])
+def test_a_standalone_service_and_one_of_the_runtime(app, is_standalone_first):
+    first, second = Managed(app), Managed(app, NONE)
+    if is_standalone_first:
+        first, second = second, first
+
+    def handle(session):
+        with suppress(first.package.AtomicityError), first.service_session(session) as reader:
+            read(reader)
+            store_in_service(second, session)
+            reader.close()
+
+    assert_fails(first, handle)
+
+
+def lose_a_write(mode, session):
+    with pytest.raises(mode.package.AtomicityError, match=UNDID), mode.service_session(session) as reader:
+        read(reader)
+        store_in_service(mode, session, "lost")
+        reader.close()
+
+
+@on("postgresql")
+@pytest.mark.reduced_matrix
+def test_rolling_back_the_enclosing_savepoint_allows_a_retry(app, mode):
+    def handle(session):
+        with pytest.raises(mode.package.AtomicityError, match=UNDID), session.begin_nested():
+            lose_a_write(mode, session)
+        store_in_service(mode, session)
+
+    assert mode.deliver(handle)
+    assert app.committed() == {"credit", "effect"}
+
+
+@pytest.mark.parametrize("app", ["psycopg"], indirect=True)
+@pytest.mark.parametrize("mode", ["claim", "standalone claim"], indirect=True)
+def test_the_connections_own_commit_fails_too(app, mode):
+    with app.session() as unused, unused.bind.connect() as connection:
+        with pytest.raises(mode.package.AtomicityError, match=UNDID), connection.begin():
+            session = Session(connection)
+            assert mode.app.claim(session)
+            lose_a_write(mode, session)
+        connection.commit()
+    assert app.committed() == set()
+
+
+@contextmanager
+def in_scope(scopes, name):
+    scopes.append(name)
+    yield
+    scopes.pop()
+
+
+@on("postgresql")
+@pytest.mark.parametrize("mode", ["managed", "claim"], indirect=True)
+@pytest.mark.parametrize("fails", [False, True])
+def test_within_a_service_the_commit_of_a_select_counts(app, mode, fails):
+    """A SELECT can write through a function."""
+
+    def handle(session):
+        scopes = ["first"]
+        scoped = scoped_like(app, session, lambda: scopes[-1])
+        with suppress(Rejected, mode.package.AtomicityError), mode.service_session(session, scoped):
+            read(current(scoped))
+            with in_scope(scopes, "nested"):
+                read(current(scoped))
+                current(scoped).commit()
+            if fails:
+                raise Rejected
+            current(scoped).close()
+
+    assert_fails(mode, handle)
+
+
+@pytest.mark.parametrize(
+    ("sql", "may_write"),
+    [
+        ("(SELECT 1) UNION (SELECT 2)", False),
+        ("SELECT * FROM t FOR\nNO KEY UPDATE", False),
+        ('SELECT last_update, "delete" FROM t', False),
+        ("SET LOCAL app.tenant = 'a'", False),
+        ("IF @@TRANCOUNT = 0 BEGIN TRANSACTION", False),
+        ("SAVE TRANSACTION sa_savepoint_1", False),
+        ("SELECT * INTO copy FROM t", True),
+        ("SELECT 1; delete FROM t", True),
+        ("WITH old AS (SELECT 1) UPDATE t SET n = 1", True),
+        ("WITH new AS (SELECT 1) REPLACE INTO t SELECT * FROM new", True),
+        ("CALL credit(1)", True),
+        ("selected_procedure 1", True),
+    ],
+)
+def test_both_runtimes_agree_on_what_may_write(sql, may_write):
+    spec = "inbox: orders\ndialects: [mssql]\nconsumers: [credit]\n"
+    standalone = import_module(f"{generated(spec + NONE).__name__}._savepoints")
+    for module in (runtime_module(generated(spec), "services.write_log"), standalone):
+        assert module._may_write(sql) is may_write
