@@ -1,0 +1,1 @@
+"""A seeded search for writes that a scoped session or a service loses, doubles or leaks."""
