@@ -233,7 +233,8 @@ class Relay:
                 attempt.errors = await self._publisher.send(attempt.wave)
         except Exception as error:
             # If one message is the cause, it must not block the others forever.
-            attempt.errors = [describe(error)] * len(attempt.wave)
+            unanswered = len(attempt.wave) - len(attempt.errors)
+            attempt.errors.extend([describe(error)] * unanswered)
             return False
         finally:
             await self._watchdog.hand_back()

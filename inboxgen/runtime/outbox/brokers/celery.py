@@ -39,7 +39,7 @@ class CeleryPublisher:
     `app` lacks, and about each alarm of RabbitMQ.
     """
 
-    is_serial = False
+    is_serial = True
 
     def __init__(self, url: str | None, app: Any, log: Logger | None = None) -> None:
         if not url and not app.conf.broker_write_url:

@@ -38,7 +38,7 @@ class Publisher(Protocol):
 
         Returns None for each confirmed message, and otherwise its error. A slow
         publisher may stop after one or more messages, and return only their results.
-        An exception counts as a failure of the whole wave.
+        An exception counts as a failure of each message that has no result yet.
         """
         ...
 
