@@ -40,6 +40,7 @@ class WriteLog:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self._start()
+        event.listen(connection, "before_cursor_execute", self._before_statement)
         event.listen(connection, "after_cursor_execute", self._after_statement)
         event.listen(connection, "commit", self._before_real_commit)
 
@@ -48,6 +49,7 @@ class WriteLog:
         savepoint = self._connection.get_nested_transaction()
         self._transaction = savepoint or self._connection.get_transaction()
         self.has_lost_write = False
+        self._is_ending_savepoint = False  # Stays set if that statement fails.
         self._writers: list[object] = []  # The key of each write's session, in order.
         # For each session's key, the keys of the sessions that may undo its writes.
         self._may_undo: dict[object, set[object]] = {}
@@ -81,9 +83,16 @@ class WriteLog:
     def _is_current(self) -> bool:
         return self._transaction is not None and self._transaction.is_active
 
+    def _before_statement(
+        self, _conn: object, _cursor: object, sql: str, *_: object
+    ) -> None:
+        if sql.startswith(("RELEASE", "ROLLBACK TO")):
+            self._is_ending_savepoint = True
+
     def _after_statement(
         self, _conn: object, _cursor: object, sql: str, *_: object
     ) -> None:
+        self._is_ending_savepoint = False
         key = _last_session.get()
         if self._savepoints and key in self._may_undo and _may_write(sql):
             self._writers.append(key)
@@ -110,6 +119,9 @@ class WriteLog:
         del self._writers[start:]
 
     def _before_real_commit(self, connection: Connection) -> None:
+        if self._is_ending_savepoint:
+            # Another service had ended it. PostgreSQL would now roll back silently.
+            self.has_lost_write = True
         try:
             self.check_commit()
         except AtomicityError:

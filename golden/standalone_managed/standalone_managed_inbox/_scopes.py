@@ -187,10 +187,11 @@ class _Redirection:
         """Distinguish the delivery's remove() from the cleanup after another one."""
         if self._shared.inherited():
             return True
-        if "inbox_scope" in self._shared.state:
-            return False  # A package of inboxgen 0.7 gets a session just to inspect it.
         if self._shared.last_used.get() not in self._shared.possible_deliveries():
             return False
+        if "inbox_scope" in self._shared.state:
+            # A standalone package of 0.7 also gets a session just to inspect it.
+            raise AtomicityError(_AMBIGUOUS)
         self._reject_guess()
         return True
 

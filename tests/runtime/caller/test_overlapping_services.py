@@ -307,3 +307,21 @@ def test_both_runtimes_agree_on_what_may_write(sql, may_write):
     standalone = import_module(f"{generated(spec + NONE).__name__}._savepoints")
     for module in (runtime_module(generated(spec), "services.write_log"), standalone):
         assert module._may_write(sql) is may_write
+
+
+@on("postgresql")
+@pytest.mark.filterwarnings("ignore:nested transaction already deassociated")
+@pytest.mark.parametrize("mode", ["claim", "standalone claim"], indirect=True)
+@pytest.mark.parametrize("ending", ["commit", "rollback"])
+def test_ending_a_savepoint_that_is_gone_fails_a_commit_without_a_claim(app, mode, ending):
+    """No guard watches such a session, which a standalone service gets after remove()."""
+    with app.session() as session:
+        app.insert(session, "effect")
+        with suppress(exc.DBAPIError), mode.service_session(session) as first, mode.service_session(session) as second:
+            read(first)
+            read(second)
+            first.commit()
+            getattr(second, ending)()
+        with pytest.raises(mode.package.AtomicityError, match=UNDID):
+            session.commit()
+    assert app.committed() == set()
