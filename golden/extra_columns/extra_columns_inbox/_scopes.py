@@ -68,7 +68,7 @@ class _Switch:
         return getattr(self._current() if is_scoped else self.original, name)
 
     def __setattr__(self, name: str, value: object) -> None:
-        # A package that inboxgen 0.7 has generated replaces `scopefunc`.
+        # A standalone package of release 0.7 replaces `scopefunc`.
         object.__setattr__(self.original if name == "scopefunc" else self, name, value)
 
 
@@ -76,7 +76,7 @@ class _Shared:
     """The state that all inboxes of a process keep on a scoped session."""
 
     def __init__(self, scoped: Any) -> None:
-        self.state = state = vars(scoped)
+        self.state = state = scoped.__dict__
         registry = scoped.registry
         self.switch: _Switch = state.setdefault(
             "inboxgen_registry_switch", _Switch(registry)
