@@ -127,6 +127,11 @@ _REJECTIONS = {
         "the folder holds only copied modules, and pull requests collapse it",
         "move it out of the folder, or delete it",
     ),
+    "R427": (
+        "this revision uses {detail} without importing it",
+        "Alembic's autogenerate omits the import, so `alembic upgrade` would fail on a new database",
+        "add the line `import {detail}` to the revision's imports, then run `{squashed}`",
+    ),
 }
 
 # These codes reject the run's --amend or --squashed, and so the --after that depends on them.

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import PurePosixPath
@@ -51,6 +52,35 @@ def after_squash(
         text = repository.read(path).text or ""
         entries += (Entry(path, FileKind.USER_OWNED.value, fingerprint(path, text)),)
     return replace(lock, head=head, entries=entries, earlier=_earlier(lock, head, environment))
+
+
+def reject_missing_imports(environment: AlembicEnvironment, repository: Repository, spec: str) -> None:
+    """Raise RepositoryError if a revision uses `column_types` without the import, which autogenerate omits (R427)."""
+    problems = [
+        rejection("R427", revision.path, spec, module)
+        for revision in environment.revisions.values()
+        for module in _missing_imports(repository.read(revision.path).text or "")
+    ]
+    if problems:
+        raise RepositoryError(problems)
+
+
+def _missing_imports(source: str) -> list[str]:
+    """Return each `<package>.column_types` that `source` uses without importing its package."""
+    try:
+        nodes = list(ast.walk(ast.parse(source)))
+    except SyntaxError:  # The project may use a newer Python than inboxgen does.
+        return []
+    imported = {node.asname or node.name for node in nodes if isinstance(node, ast.alias)}
+    packages = {
+        ast.unparse(node.value) for node in nodes if isinstance(node, ast.Attribute) and node.attr == "column_types"
+    }
+    return [
+        f"{package}.column_types"
+        for package in sorted(packages)
+        if f"{package}.column_types.Binary" in source
+        and not any(f"{name}.".startswith(f"{package}.") for name in imported)
+    ]
 
 
 def _missing_files(lock: Lock, repository: Repository) -> Iterator[Entry]:
