@@ -42,7 +42,7 @@ def key_column_conflicts(inbox: Inbox, column: KeyColumn, database: AltersInPlac
 
 
 def optional_column_conflict(inbox: Inbox, columns: Sequence[OptionalColumn], database: AltersInPlace) -> str:
-    """Return the query for other columns with the names of those that `add_optional` adds."""
+    """Return the query for other columns with the names of those that `add_optional_once` adds."""
     definitions = [
         ColumnDefinition(column.column, database.column_type(column.type), not column.default, column.default)
         for column in columns

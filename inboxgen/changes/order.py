@@ -161,7 +161,8 @@ It also adds the nullable columns and indexes that the generated code needs. The
 def rename_table(dialects: Sequence[Dialect], old_name: str, *, renames_columns: bool) -> str:
     """Return the notes for renaming or moving the table."""
     return (
-        "Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`.\n\n"
+        "Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`."
+        f"{_stop_first(dialects)}\n\n"
         f"{_alias_note(dialects, old_name, renames_columns=renames_columns)}\n"
     )
 
@@ -170,7 +171,7 @@ def rename_columns(dialects: Sequence[Dialect], name: str, temporary_name: str) 
     """Return the notes for the first release of a column rename."""
     return (
         "Two releases are needed. Migrate first, then deploy the code. Once every instance runs it, "
-        "`inboxgen new ... --settled` generates the second release.\n\n"
+        f"`inboxgen new ... --settled` generates the second release.{_stop_first(dialects)}\n\n"
         f"Until then, the table is named {temporary_name}. {_alias_note(dialects, name, renames_columns=True)}\n"
     )
 
@@ -179,7 +180,8 @@ def restore_table_name(dialects: Sequence[Dialect], name: str, temporary_name: s
     """Return the notes for the second release of a column rename."""
     return (
         "Wait until no instance uses the old column names: it would fail on every message. Migrate first, then deploy "
-        "the second release. Once every instance runs it, run `inboxgen new ... --settled`.\n\n"
+        "the second release. Once every instance runs it, run `inboxgen new ... --settled`."
+        f"{_stop_first(dialects)}\n\n"
         f"The table is named {name} again. {_alias_note(dialects, temporary_name, renames_columns=False)}\n"
     )
 
@@ -190,13 +192,19 @@ def database_names(dialects: Iterable[Dialect]) -> str:
     return f"{', '.join(others)} and {last}" if others else last
 
 
+def _stop_first(dialects: Sequence[Dialect]) -> str:
+    """Return the sentence for the databases on which a renamed table has no alias, if there are any."""
+    without_alias = [dialect for dialect in dialects if isinstance(DATABASES[dialect], RebuildsTable)]
+    return f" On {database_names(without_alias)}, stop the previous release first." if without_alias else ""
+
+
 def _alias_note(dialects: Sequence[Dialect], alias: str, *, renames_columns: bool) -> str:
     """Describe how the previous release reaches a renamed table, on these dialects only."""
     groups: dict[str, list[Dialect]] = {}
     for dialect in dialects:
         database = DATABASES[dialect]
         if isinstance(database, RebuildsTable):
-            note = "stop the previous release first: it cannot find the table and acknowledges no messages."
+            note = "the previous release cannot find the table and acknowledges no messages."
         elif database.has_synonyms and not renames_columns:
             note = f"the previous release keeps working through the synonym {alias}."
         else:

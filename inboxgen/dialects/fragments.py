@@ -10,7 +10,10 @@ from collections.abc import Iterable
 
 # Matches a fragment that has no other fragment inside.
 FRAGMENT = re.compile(r"\x02(?P<name>\w+)\x1a(?P<sql>[^\x02\x03]*)\x03")
+FRAGMENT_NAME = re.compile(r"\x02(\w+)\x1a")
 VARIABLE = re.compile(r"\x04(?P<name>\w+)\x05")
+# A fragment with such a name is a check, which is a constant even if it runs only once.
+CHECK_PREFIXES = ("CHECK_", "ABORT_", "REQUIRE_")
 
 
 def fragment(name: str, sql: str) -> str:

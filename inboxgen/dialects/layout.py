@@ -6,6 +6,7 @@ import re
 import textwrap
 
 from inboxgen.dialects.literals import text
+from inboxgen.model import Dialect
 
 INDENT = "    "
 # The width of text inside quotes, which `wrap` cannot break later. It fits at the deepest indentation of a revision.
@@ -13,6 +14,7 @@ QUOTED_WIDTH = 52
 
 # A bracket quotes a name in T-SQL. In PostgreSQL it follows a word or a parenthesis, and belongs to an array.
 _UNBREAKABLE = re.compile(r"""--[^\n]*|'[^']*'|"[^"]*"|`[^`]*`|(?<![\w)])\[(?:[^\]\n]|\]\])*\]""")
+_BEFORE_INSERT_CLAUSE = re.compile(rf"({_UNBREAKABLE.pattern})|(?<=\)) (?=VALUES \()|(?<=\S) (?=ON CONFLICT )")
 # Where to break a line, from the best place to the worst. Each pattern matches at a space.
 _BREAKS = (
     re.compile(r"(?<=,) | (?=(AND|FROM|GROUP|HAVING|JOIN|ON|OR|ORDER|SELECT|THEN|USING|WHERE)\b)"),
@@ -44,12 +46,24 @@ def continued_literal(message: str) -> str:
     return "\n".join(map(text, message_lines(message)))
 
 
-def wrap(sql: str, width: int) -> str:
-    """Break the lines that are longer than `width`, where that is possible outside quotes and comments."""
+def in_clauses(sql: str, width: int) -> str:
+    """Break an INSERT that is longer than `width` before its clauses, so that a diff shows a new column clearly."""
+    return _BEFORE_INSERT_CLAUSE.sub(lambda match: match[1] or "\n", sql) if len(sql) > width else sql
+
+
+def wrap(sql: str, width: int, dialect: Dialect | None = None, continuation: str = "") -> str:
+    """Break the lines that are longer than `width`, where that is possible outside quotes and comments.
+
+    SQLite stores DDL as it is written, and SQLAlchemy 2.0 reflects a constraint only if it is on one line. On that
+    dialect, a constraint is broken only if there is a `continuation`: a line break that the database will not see.
+    """
     masked = _UNBREAKABLE.sub(lambda match: re.sub(r"[^\n]", "_", match[0]), sql)
     lines = []
     for line, mask in zip(sql.split("\n"), masked.split("\n"), strict=True):
-        lines += _wrap_line(line, mask, width)
+        parts = _wrap_line(line, mask, width)
+        if len(parts) > 1 and dialect is Dialect.SQLITE and mask.lstrip().startswith("CONSTRAINT "):
+            parts = [continuation.join(_wrap_line(line, mask, width - len(continuation))) if continuation else line]
+        lines += parts
     return "\n".join(lines)
 
 

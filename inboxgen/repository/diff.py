@@ -28,17 +28,21 @@ class Change:
 
 
 def changes(plan: Plan, *, shows_core: bool = False) -> tuple[Change, ...]:
-    """Return the diff of each changed file: SQL first, then revisions, then the rest, each sorted by path.
+    """Return the diff of each changed file: every `schema.sql`, the other SQL, the revisions, and then the rest.
 
     Unless `shows_core` is set, the copy of the runtime comes last, as one line.
     """
     shown = plan.repository.shown
     steps, cores = (plan.changes, ()) if shows_core else split_core(plan.steps)
-    ordered = sorted(steps, key=lambda step: (not step.path.endswith(".sql"), step.kind != "frozen", step.path))
+    ordered = sorted(steps, key=_review_order)
     return (
         *(_change(step, shown(step.path)) for step in ordered),
         *(_summary(core, f"{shown(core.folder)}/") for core in cores),
     )
+
+
+def _review_order(step: Step) -> tuple[bool, bool, bool, str]:
+    return not step.path.endswith("/schema.sql"), not step.path.endswith(".sql"), step.kind != "frozen", step.path
 
 
 def unified(file_changes: Sequence[Change], color: bool = False) -> str:

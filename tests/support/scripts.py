@@ -14,7 +14,7 @@ _TRANSACTION = re.compile(r"^(BEGIN|BEGIN IMMEDIATE|COMMIT);\n", re.MULTILINE)
 # Options that are SQL Server's defaults.
 _DEFAULTS = re.compile(r"(?<=PRIMARY KEY) CLUSTERED|(?<=UNIQUE) NONCLUSTERED|(?<=DATETIME2)\(7\)")
 # MariaDB's compound statement, which saves a round trip.
-_COMPOUND = re.compile(r"^BEGIN NOT ATOMIC\n(.+;)\nSAVEPOINT inbox_marker;\nEND;$", re.MULTILINE)
+_COMPOUND = re.compile(r"^BEGIN NOT ATOMIC\n([^;]+;)\nSAVEPOINT inbox_marker;\nEND;$", re.MULTILINE)
 
 
 def without_defaults(sql: str) -> str:

@@ -7,6 +7,12 @@ Alembic's autogenerate writes the names of these classes into your revisions.
 from ._core.tables import mysql_types
 
 
+class BinaryUuid(mysql_types.BinaryUuid):
+    """A UUID stored as 16 bytes."""
+
+    cache_ok = True
+
+
 class BinaryText(mysql_types.BinaryText):
     """A string compared byte by byte."""
 

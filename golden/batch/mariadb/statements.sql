@@ -3,7 +3,8 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
 BEGIN NOT ATOMIC
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 SAVEPOINT inbox_marker;
 END;
 
@@ -19,7 +20,8 @@ RELEASE SAVEPOINT inbox_marker;
 SHOW CREATE TABLE `inbox`;
 
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`) VALUES (:message_id_0, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6)), (:message_id_1, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id_0, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6)), (:message_id_1, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT `inbox`.`message_id`

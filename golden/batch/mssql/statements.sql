@@ -4,7 +4,8 @@
 -- Claim a message. A duplicate is detected by the row or by the error.
 IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 THROW 50001, 'inbox claim needs an open transaction', 1;
 DECLARE @last decimal(38) = SCOPE_IDENTITY();
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at]) VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at])
+VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 
@@ -22,7 +23,8 @@ FROM [inbox]
 WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND [inbox].[id] = :id;
 
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at]) VALUES (:message_id_0, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME()), (:message_id_1, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at])
+VALUES (:message_id_0, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME()), (:message_id_1, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 IF @@ROWCOUNT <> 2 THROW 50002, 'not every marker was inserted', 1;
 
 -- Find the messages of a batch that have markers, after that rollback.

@@ -2,7 +2,8 @@
 -- Statements that the inbox batch executes on MySQL
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`
@@ -19,7 +20,8 @@ RELEASE SAVEPOINT inbox_marker;
 SHOW CREATE TABLE `inbox`;
 
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`) VALUES (:message_id_0, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6)), (:message_id_1, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id_0, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6)), (:message_id_1, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT `inbox`.`message_id`

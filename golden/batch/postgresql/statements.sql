@@ -3,7 +3,9 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp()) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -26,7 +28,8 @@ SELECT pg_logical_emit_message(true, 'inboxgen', '');
 
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") SELECT batch.value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp()
-FROM unnest(CAST(:message_id AS UUID[])) WITH ORDINALITY AS batch(value0, place) ORDER BY batch.place ON CONFLICT ("message_id", "consumer") DO NOTHING RETURNING 1;
+FROM unnest(CAST(:message_id AS UUID[])) WITH ORDINALITY AS batch(value0, place) ORDER BY batch.place
+ON CONFLICT ("message_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT "inbox"."message_id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby

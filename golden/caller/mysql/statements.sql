@@ -2,7 +2,8 @@
 -- Statements that the inbox caller executes on MySQL
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.
 SELECT `inbox`.`id`

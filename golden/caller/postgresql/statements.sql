@@ -2,7 +2,9 @@
 -- Statements that the inbox caller executes on PostgreSQL
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp()) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby

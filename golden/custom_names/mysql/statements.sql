@@ -2,7 +2,8 @@
 -- Statements that the inbox custom_names executes on MySQL
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO `group` (`from`, `Event "Id"`, `user`, `received at`, `o'clock`) VALUES (UNHEX(:from_), :event_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `group` (`from`, `Event "Id"`, `user`, `received at`, `o'clock`)
+VALUES (UNHEX(:from_), :event_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `group`.`order`

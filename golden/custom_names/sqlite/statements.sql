@@ -2,7 +2,9 @@
 -- Statements that the inbox custom_names executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "group" ("from", "Event ""Id""", "user", "received at", "o'clock") VALUES (:from_, :event_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("from", "Event ""Id""", "user") DO NOTHING;
+INSERT INTO "group" ("from", "Event ""Id""", "user", "received at", "o'clock")
+VALUES (:from_, :event_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("from", "Event ""Id""", "user") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "group"."order"

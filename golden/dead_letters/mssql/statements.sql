@@ -4,7 +4,8 @@
 -- Claim a message. A duplicate is detected by the row or by the error.
 IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 THROW 50001, 'inbox claim needs an open transaction', 1;
 DECLARE @last decimal(38) = SCOPE_IDENTITY();
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at], [fingerprint]) VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME(), :fingerprint);
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at], [fingerprint])
+VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME(), :fingerprint);
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 
@@ -30,7 +31,8 @@ WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND 
 -- Claim a message for an external effect, with a lease given in seconds.
 IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 THROW 50001, 'inbox claim needs an open transaction', 1;
 DECLARE @last decimal(38) = SCOPE_IDENTITY();
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at], [fingerprint], [state], [token], [leased_until], [attempt], [claim_idempotency_key]) VALUES (:message_id, :consumer, SYSUTCDATETIME(), NULL, :fingerprint, 'in progress', :token, DATEADD(second, CAST(:seconds AS int), SYSUTCDATETIME()), 1, :claim_idempotency_key);
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at], [fingerprint], [state], [token], [leased_until], [attempt], [claim_idempotency_key])
+VALUES (:message_id, :consumer, SYSUTCDATETIME(), NULL, :fingerprint, 'in progress', :token, DATEADD(second, CAST(:seconds AS int), SYSUTCDATETIME()), 1, :claim_idempotency_key);
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 
@@ -100,7 +102,8 @@ FROM [dead_letters_dead_letters] WITH (UPDLOCK)
 WHERE [dead_letters_dead_letters].[identity] = :identity;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO [dead_letters_dead_letters] ([consumer], [message_key], [state], [reason], [attempts], [first_at], [last_at], [error_class], [error], [identity], [headers], [body], [key_columns], [raw_headers], [body_size], [retries]) VALUES (:consumer, :message_key, :state, :reason, :attempts, SYSUTCDATETIME(), SYSUTCDATETIME(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO [dead_letters_dead_letters] ([consumer], [message_key], [state], [reason], [attempts], [first_at], [last_at], [error_class], [error], [identity], [headers], [body], [key_columns], [raw_headers], [body_size], [retries])
+VALUES (:consumer, :message_key, :state, :reason, :attempts, SYSUTCDATETIME(), SYSUTCDATETIME(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE [dead_letters_dead_letters] SET [state]=:state, [reason]=:reason, [attempts]=:attempts, [error_class]=:error_class, [error]=:error, [retries]=:retries WHERE [dead_letters_dead_letters].[identity] = :identity;

@@ -2,7 +2,8 @@
 -- Statements that the inbox dead_letters executes on MySQL
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`, `inbox`.`fingerprint`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`, `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS now
@@ -22,7 +23,8 @@ SHOW CREATE TABLE `inbox`;
 UPDATE `inbox` SET `processed_at`=UTC_TIMESTAMP(6), `state`='done', `token`=NULL WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`token` IS NOT NULL AND coalesce(`inbox`.`state`, '') = 'in progress' AND `inbox`.`leased_until` IS NULL;
 
 -- Claim a message for an external effect, with a lease given in seconds.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`, `state`, `token`, `leased_until`, `attempt`, `claim_idempotency_key`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), NULL, :fingerprint, 'in progress', :token, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, 1, :claim_idempotency_key);
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`, `state`, `token`, `leased_until`, `attempt`, `claim_idempotency_key`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), NULL, :fingerprint, 'in progress', :token, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, 1, :claim_idempotency_key);
 
 -- Verify the UPDATE privilege before the handler runs. Changes no rows.
 UPDATE `inbox` SET `state`=`inbox`.`state` WHERE 1 = 0;
@@ -79,7 +81,8 @@ FROM `dead_letters_dead_letters`
 WHERE `dead_letters_dead_letters`.`identity` = :identity FOR UPDATE;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO `dead_letters_dead_letters` (`consumer`, `message_key`, `state`, `reason`, `attempts`, `first_at`, `last_at`, `error_class`, `error`, `identity`, `headers`, `body`, `key_columns`, `raw_headers`, `body_size`, `retries`) VALUES (UNHEX(:consumer), :message_key, :state, :reason, :attempts, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), UNHEX(:error_class), UNHEX(:error), :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO `dead_letters_dead_letters` (`consumer`, `message_key`, `state`, `reason`, `attempts`, `first_at`, `last_at`, `error_class`, `error`, `identity`, `headers`, `body`, `key_columns`, `raw_headers`, `body_size`, `retries`)
+VALUES (UNHEX(:consumer), :message_key, :state, :reason, :attempts, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), UNHEX(:error_class), UNHEX(:error), :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE `dead_letters_dead_letters` SET `state`=:state, `reason`=:reason, `attempts`=:attempts, `error_class`=UNHEX(:error_class), `error`=UNHEX(:error), `retries`=:retries WHERE `dead_letters_dead_letters`.`identity` = :identity;

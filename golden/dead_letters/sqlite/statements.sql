@@ -2,7 +2,9 @@
 -- Statements that the inbox dead_letters executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "fingerprint") VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'), :fingerprint) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "fingerprint")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'), :fingerprint)
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", strftime('%Y-%m-%d %H:%M:%f000', 'now') AS now
@@ -22,7 +24,9 @@ PRAGMA database_list;
 UPDATE "inbox" SET "processed_at"=strftime('%Y-%m-%d %H:%M:%f000', 'now'), "state"='done', "token"=NULL WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND "inbox"."token" IS NOT NULL AND coalesce("inbox"."state", '') = 'in progress' AND "inbox"."leased_until" IS NULL;
 
 -- Claim a message for an external effect, with a lease given in seconds.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "fingerprint", "state", "token", "leased_until", "attempt", "claim_idempotency_key") VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), NULL, :fingerprint, 'in progress', :token, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds'), 1, :claim_idempotency_key) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "fingerprint", "state", "token", "leased_until", "attempt", "claim_idempotency_key")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), NULL, :fingerprint, 'in progress', :token, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds'), 1, :claim_idempotency_key)
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Verify the UPDATE privilege before the handler runs. Changes no rows.
 UPDATE "inbox" SET "state"="inbox"."state" WHERE 1 = 0;
@@ -79,7 +83,8 @@ FROM "dead_letters_dead_letters"
 WHERE "dead_letters_dead_letters"."identity" = :identity;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO "dead_letters_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries") VALUES (:consumer, :message_key, :state, :reason, :attempts, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO "dead_letters_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries")
+VALUES (:consumer, :message_key, :state, :reason, :attempts, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE "dead_letters_dead_letters" SET "state"=:state, "reason"=:reason, "attempts"=:attempts, "error_class"=:error_class, "error"=:error, "retries"=:retries WHERE "dead_letters_dead_letters"."identity" = :identity;

@@ -3,7 +3,9 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint") VALUES (:event_id, :consumer, statement_timestamp(), statement_timestamp(), :fingerprint) ON CONFLICT ("event_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint")
+VALUES (:event_id, :consumer, statement_timestamp(), statement_timestamp(), :fingerprint)
+ON CONFLICT ("event_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", statement_timestamp() AS now, current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -29,7 +31,9 @@ SELECT pg_logical_emit_message(true, 'inboxgen', '');
 UPDATE "inbox" SET "processed_at"=statement_timestamp(), "state"='done', "token"=NULL WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND "inbox"."token" IS NOT NULL AND coalesce("inbox"."state", '') = 'in progress' AND "inbox"."leased_until" IS NULL;
 
 -- Claim a message for an external effect, with a lease given in seconds.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint", "state", "token", "leased_until", "attempt", "claim_idempotency_key") VALUES (:event_id, :consumer, statement_timestamp(), NULL, :fingerprint, 'in progress', :token, statement_timestamp() + :seconds * INTERVAL '1 second', 1, :claim_idempotency_key) ON CONFLICT ("event_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint", "state", "token", "leased_until", "attempt", "claim_idempotency_key")
+VALUES (:event_id, :consumer, statement_timestamp(), NULL, :fingerprint, 'in progress', :token, statement_timestamp() + :seconds * INTERVAL '1 second', 1, :claim_idempotency_key)
+ON CONFLICT ("event_id", "consumer") DO NOTHING;
 
 -- Verify the UPDATE privilege before the handler runs. Changes no rows.
 UPDATE "inbox" SET "state"="inbox"."state" WHERE 1 = 0;
@@ -74,7 +78,8 @@ WHERE "inbox"."id" = :claim AND "inbox"."claim_idempotency_key" IS NULL FOR UPDA
 
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
 INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint") SELECT batch.value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp(), batch.value1
-FROM unnest(CAST(:event_id AS TEXT[]), CAST(:fingerprint AS TEXT[])) WITH ORDINALITY AS batch(value0, value1, place) ORDER BY batch.place ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
+FROM unnest(CAST(:event_id AS TEXT[]), CAST(:fingerprint AS TEXT[])) WITH ORDINALITY AS batch(value0, value1, place) ORDER BY batch.place
+ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT "inbox"."event_id", "inbox"."fingerprint", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", statement_timestamp() AS now, current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -95,7 +100,8 @@ FROM "each_dead_letters"
 WHERE "each_dead_letters"."identity" = :identity FOR UPDATE;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO "each_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries") VALUES (:consumer, :message_key, :state, :reason, :attempts, statement_timestamp(), statement_timestamp(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO "each_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries")
+VALUES (:consumer, :message_key, :state, :reason, :attempts, statement_timestamp(), statement_timestamp(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE "each_dead_letters" SET "state"=:state, "reason"=:reason, "attempts"=:attempts, "error_class"=:error_class, "error"=:error, "retries"=:retries WHERE "each_dead_letters"."identity" = :identity;

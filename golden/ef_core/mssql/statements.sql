@@ -4,7 +4,8 @@
 -- Claim a message. A duplicate is detected by the row or by the error.
 IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 THROW 50001, 'inbox claim needs an open transaction', 1;
 DECLARE @last decimal(38) = SCOPE_IDENTITY();
-INSERT INTO [Inbox] ([MessageId], [Consumer], [ReceivedUtc], [ProcessedUtc]) VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
+INSERT INTO [Inbox] ([MessageId], [Consumer], [ReceivedUtc], [ProcessedUtc])
+VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 

@@ -27,7 +27,7 @@ TABLE_COMMENT = (
 ID_TYPE = sa.BigInteger().with_variant(sa.Integer(), "sqlite")
 MESSAGE_ID_TYPE = (
     sa.String(100, collation="C")
-    .with_variant(sa.String(100, collation="BINARY"), "sqlite")
+    .with_variant(sa.String(collation="BINARY"), "sqlite")
     .with_variant(sa.NVARCHAR(100, collation="Latin1_General_100_BIN2"), "mssql")
     .with_variant(
         BinaryText(100, "utf8mb4", "utf8mb4_0900_bin", "utf8mb4_nopad_bin"),

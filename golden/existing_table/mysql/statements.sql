@@ -2,7 +2,8 @@
 -- Statements that the inbox existing_table executes on MySQL
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO `processed_messages` (`message_id`, `handler`, `created_at`, `done_at`) VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `processed_messages` (`message_id`, `handler`, `created_at`, `done_at`)
+VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `processed_messages`.`id`

@@ -2,7 +2,9 @@
 -- Statements that the inbox existing_table executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "processed_messages" ("message_id", "handler", "created_at", "done_at") VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("message_id", "handler") DO NOTHING;
+INSERT INTO "processed_messages" ("message_id", "handler", "created_at", "done_at")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "handler") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "processed_messages"."id"

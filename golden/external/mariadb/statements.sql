@@ -3,7 +3,8 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
 BEGIN NOT ATOMIC
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 SAVEPOINT inbox_marker;
 END;
 
@@ -26,7 +27,8 @@ UPDATE `inbox` SET `processed_at`=UTC_TIMESTAMP(6), `state`='done', `token`=NULL
 
 -- Claim a message for an external effect, with a lease given in seconds.
 BEGIN NOT ATOMIC
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `state`, `token`, `leased_until`, `attempt`, `claim_idempotency_key`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), NULL, 'in progress', :token, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, 1, :claim_idempotency_key);
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `state`, `token`, `leased_until`, `attempt`, `claim_idempotency_key`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), NULL, 'in progress', :token, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, 1, :claim_idempotency_key);
 SAVEPOINT inbox_marker;
 END;
 

@@ -4,7 +4,8 @@
 -- Claim a message. A duplicate is detected by the row or by the error.
 IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 THROW 50001, 'inbox claim needs an open transaction', 1;
 DECLARE @last decimal(38) = SCOPE_IDENTITY();
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at]) VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at])
+VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 
@@ -27,7 +28,8 @@ WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND 
 -- Claim a message for an external effect, with a lease given in seconds.
 IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 THROW 50001, 'inbox claim needs an open transaction', 1;
 DECLARE @last decimal(38) = SCOPE_IDENTITY();
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at], [state], [token], [leased_until], [attempt], [claim_idempotency_key]) VALUES (:message_id, :consumer, SYSUTCDATETIME(), NULL, 'in progress', :token, DATEADD(second, CAST(:seconds AS int), SYSUTCDATETIME()), 1, :claim_idempotency_key);
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at], [state], [token], [leased_until], [attempt], [claim_idempotency_key])
+VALUES (:message_id, :consumer, SYSUTCDATETIME(), NULL, 'in progress', :token, DATEADD(second, CAST(:seconds AS int), SYSUTCDATETIME()), 1, :claim_idempotency_key);
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 

@@ -3,7 +3,9 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp()) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", statement_timestamp() AS now, current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -28,7 +30,9 @@ SELECT pg_logical_emit_message(true, 'inboxgen', '');
 UPDATE "inbox" SET "processed_at"=statement_timestamp(), "state"='done', "token"=NULL WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND "inbox"."token" IS NOT NULL AND coalesce("inbox"."state", '') = 'in progress' AND "inbox"."leased_until" IS NULL;
 
 -- Claim a message for an external effect, with a lease given in seconds.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "state", "token", "leased_until", "attempt", "claim_idempotency_key") VALUES (:message_id, :consumer, statement_timestamp(), NULL, 'in progress', :token, statement_timestamp() + :seconds * INTERVAL '1 second', 1, :claim_idempotency_key) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "state", "token", "leased_until", "attempt", "claim_idempotency_key")
+VALUES (:message_id, :consumer, statement_timestamp(), NULL, 'in progress', :token, statement_timestamp() + :seconds * INTERVAL '1 second', 1, :claim_idempotency_key)
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Verify the UPDATE privilege before the handler runs. Changes no rows.
 UPDATE "inbox" SET "state"="inbox"."state" WHERE 1 = 0;

@@ -2,7 +2,9 @@
 -- Statements that the inbox external executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", strftime('%Y-%m-%d %H:%M:%f000', 'now') AS now
@@ -22,7 +24,9 @@ PRAGMA database_list;
 UPDATE "inbox" SET "processed_at"=strftime('%Y-%m-%d %H:%M:%f000', 'now'), "state"='done', "token"=NULL WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND "inbox"."token" IS NOT NULL AND coalesce("inbox"."state", '') = 'in progress' AND "inbox"."leased_until" IS NULL;
 
 -- Claim a message for an external effect, with a lease given in seconds.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "state", "token", "leased_until", "attempt", "claim_idempotency_key") VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), NULL, 'in progress', :token, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds'), 1, :claim_idempotency_key) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "state", "token", "leased_until", "attempt", "claim_idempotency_key")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), NULL, 'in progress', :token, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds'), 1, :claim_idempotency_key)
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Verify the UPDATE privilege before the handler runs. Changes no rows.
 UPDATE "inbox" SET "state"="inbox"."state" WHERE 1 = 0;

@@ -3,7 +3,9 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "currency", "event_type") VALUES (:event_id, :consumer, statement_timestamp(), statement_timestamp(), :currency, :event_type) ON CONFLICT ("event_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "currency", "event_type")
+VALUES (:event_id, :consumer, statement_timestamp(), statement_timestamp(), :currency, :event_type)
+ON CONFLICT ("event_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -29,7 +31,8 @@ SELECT current_setting('server_encoding') = 'UTF8' AND current_setting('client_e
 
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
 INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "currency", "event_type") SELECT batch.value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp(), batch.value1, batch.value2
-FROM unnest(CAST(:event_id AS TEXT[]), CAST(:currency AS TEXT[]), CAST(:event_type AS TEXT[])) WITH ORDINALITY AS batch(value0, value1, value2, place) ORDER BY batch.place ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
+FROM unnest(CAST(:event_id AS TEXT[]), CAST(:currency AS TEXT[]), CAST(:event_type AS TEXT[])) WITH ORDINALITY AS batch(value0, value1, value2, place) ORDER BY batch.place
+ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT "inbox"."event_id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby

@@ -2,7 +2,9 @@
 -- Statements that the inbox fields executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint") VALUES (:event_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'), :fingerprint) ON CONFLICT ("event_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint")
+VALUES (:event_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'), :fingerprint)
+ON CONFLICT ("event_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."result"
@@ -22,7 +24,9 @@ RELEASE SAVEPOINT inbox_marker;
 PRAGMA database_list;
 
 -- Record the entity's version after the claim. Changes no row unless the version is newer.
-INSERT INTO "fields_versions" ("consumer", "entity", "version", "applied_at") VALUES (:consumer, :entity, :version, strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("consumer", "entity") DO UPDATE SET "version" = excluded."version", "applied_at" = excluded."applied_at" WHERE "fields_versions"."version" < :version;
+INSERT INTO "fields_versions" ("consumer", "entity", "version", "applied_at")
+VALUES (:consumer, :entity, :version, strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("consumer", "entity") DO UPDATE SET "version" = excluded."version", "applied_at" = excluded."applied_at" WHERE "fields_versions"."version" < :version;
 
 -- Lock the dead-letter row of a failed or redelivered message, in a separate transaction.
 UPDATE "fields_dead_letters" SET "last_at"=strftime('%Y-%m-%d %H:%M:%f000', 'now') WHERE "fields_dead_letters"."identity" = :identity;
@@ -38,7 +42,8 @@ FROM "fields_dead_letters"
 WHERE "fields_dead_letters"."identity" = :identity;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO "fields_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries") VALUES (:consumer, :message_key, :state, :reason, :attempts, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO "fields_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries")
+VALUES (:consumer, :message_key, :state, :reason, :attempts, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE "fields_dead_letters" SET "state"=:state, "reason"=:reason, "attempts"=:attempts, "error_class"=:error_class, "error"=:error, "retries"=:retries WHERE "fields_dead_letters"."identity" = :identity;

@@ -3,7 +3,8 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
 BEGIN NOT ATOMIC
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
 SAVEPOINT inbox_marker;
 END;
 

@@ -2,7 +2,8 @@
 -- Statements that the inbox fingerprint executes on MySQL
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`, `inbox`.`fingerprint`

@@ -3,7 +3,9 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at") VALUES (:event_id, :consumer, statement_timestamp(), statement_timestamp()) ON CONFLICT ("event_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at")
+VALUES (:event_id, :consumer, statement_timestamp(), statement_timestamp())
+ON CONFLICT ("event_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -38,7 +40,8 @@ FROM "github_flask_dead_letters"
 WHERE "github_flask_dead_letters"."identity" = :identity FOR UPDATE;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO "github_flask_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries") VALUES (:consumer, :message_key, :state, :reason, :attempts, statement_timestamp(), statement_timestamp(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO "github_flask_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries")
+VALUES (:consumer, :message_key, :state, :reason, :attempts, statement_timestamp(), statement_timestamp(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE "github_flask_dead_letters" SET "state"=:state, "reason"=:reason, "attempts"=:attempts, "error_class"=:error_class, "error"=:error, "retries"=:retries WHERE "github_flask_dead_letters"."identity" = :identity;

@@ -3,7 +3,8 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
 BEGIN NOT ATOMIC
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 SAVEPOINT inbox_marker;
 END;
 
@@ -19,7 +20,8 @@ RELEASE SAVEPOINT inbox_marker;
 SHOW CREATE TABLE `inbox`;
 
 -- Insert the entity with the lowest version first, because updating a missing row takes a gap lock.
-INSERT INTO `ignore_older_versions` (`consumer`, `entity`, `version`, `applied_at`) VALUES (UNHEX(:consumer), UNHEX(:entity), -9223372036854775808, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE `version` = `ignore_older_versions`.`version`;
+INSERT INTO `ignore_older_versions` (`consumer`, `entity`, `version`, `applied_at`)
+VALUES (UNHEX(:consumer), UNHEX(:entity), -9223372036854775808, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE `version` = `ignore_older_versions`.`version`;
 
 -- Record the entity's version after the claim. Changes no row unless the version is newer.
 UPDATE `ignore_older_versions` SET `version`=:version, `applied_at`=UTC_TIMESTAMP(6) WHERE `ignore_older_versions`.`consumer` = UNHEX(:consumer) AND `ignore_older_versions`.`entity` = UNHEX(:entity) AND `ignore_older_versions`.`version` < :version;

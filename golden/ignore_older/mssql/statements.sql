@@ -4,7 +4,8 @@
 -- Claim a message. A duplicate is detected by the row or by the error.
 IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 THROW 50001, 'inbox claim needs an open transaction', 1;
 DECLARE @last decimal(38) = SCOPE_IDENTITY();
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at]) VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at])
+VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 
@@ -24,7 +25,8 @@ FROM [ignore_older_versions] WITH (UPDLOCK)
 WHERE [ignore_older_versions].[consumer] = :consumer AND [ignore_older_versions].[entity] = :entity;
 
 -- Insert the version if there is none. If a concurrent insert wins, the version is read again.
-INSERT INTO [ignore_older_versions] ([consumer], [entity], [version], [applied_at]) VALUES (:consumer, :entity, :version, SYSUTCDATETIME());
+INSERT INTO [ignore_older_versions] ([consumer], [entity], [version], [applied_at])
+VALUES (:consumer, :entity, :version, SYSUTCDATETIME());
 
 -- Record the entity's version after the claim. Changes no row unless the version is newer.
 UPDATE [ignore_older_versions] SET [version]=:version, [applied_at]=SYSUTCDATETIME() WHERE [ignore_older_versions].[consumer] = :consumer AND [ignore_older_versions].[entity] = :entity AND [ignore_older_versions].[version] < :version;

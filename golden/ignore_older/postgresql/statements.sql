@@ -3,7 +3,9 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp()) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -25,4 +27,6 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND 
 SELECT pg_logical_emit_message(true, 'inboxgen', '');
 
 -- Record the entity's version after the claim. Changes no row unless the version is newer.
-INSERT INTO "ignore_older_versions" ("consumer", "entity", "version", "applied_at") VALUES (:consumer, :entity, :version, statement_timestamp()) ON CONFLICT ("consumer", "entity") DO UPDATE SET "version" = excluded."version", "applied_at" = excluded."applied_at" WHERE "ignore_older_versions"."version" < :version;
+INSERT INTO "ignore_older_versions" ("consumer", "entity", "version", "applied_at")
+VALUES (:consumer, :entity, :version, statement_timestamp())
+ON CONFLICT ("consumer", "entity") DO UPDATE SET "version" = excluded."version", "applied_at" = excluded."applied_at" WHERE "ignore_older_versions"."version" < :version;

@@ -2,7 +2,9 @@
 -- Statements that the inbox ignore_older executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
@@ -19,4 +21,6 @@ RELEASE SAVEPOINT inbox_marker;
 PRAGMA database_list;
 
 -- Record the entity's version after the claim. Changes no row unless the version is newer.
-INSERT INTO "ignore_older_versions" ("consumer", "entity", "version", "applied_at") VALUES (:consumer, :entity, :version, strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("consumer", "entity") DO UPDATE SET "version" = excluded."version", "applied_at" = excluded."applied_at" WHERE "ignore_older_versions"."version" < :version;
+INSERT INTO "ignore_older_versions" ("consumer", "entity", "version", "applied_at")
+VALUES (:consumer, :entity, :version, strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("consumer", "entity") DO UPDATE SET "version" = excluded."version", "applied_at" = excluded."applied_at" WHERE "ignore_older_versions"."version" < :version;

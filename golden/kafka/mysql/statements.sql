@@ -2,7 +2,8 @@
 -- Statements that the inbox kafka executes on MySQL
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO `inbox` (`epoch`, `topic`, `partition`, `offset`, `consumer`, `received_at`, `processed_at`) VALUES (UNHEX(:epoch), UNHEX(:topic), :partition, :offset, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`epoch`, `topic`, `partition`, `offset`, `consumer`, `received_at`, `processed_at`)
+VALUES (UNHEX(:epoch), UNHEX(:topic), :partition, :offset, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`

@@ -2,7 +2,9 @@
 -- Statements that the inbox kafka executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("epoch", "topic", "partition", "offset", "consumer", "received_at", "processed_at") VALUES (:epoch, :topic, :partition, :offset, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("epoch", "topic", "partition", "offset", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("epoch", "topic", "partition", "offset", "consumer", "received_at", "processed_at")
+VALUES (:epoch, :topic, :partition, :offset, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("epoch", "topic", "partition", "offset", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"

@@ -3,7 +3,8 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
 BEGIN NOT ATOMIC
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 SAVEPOINT inbox_marker;
 END;
 
@@ -19,7 +20,8 @@ RELEASE SAVEPOINT inbox_marker;
 SHOW CREATE TABLE `inbox`;
 
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`) VALUES (:message_id_0, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6)), (:message_id_1, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id_0, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6)), (:message_id_1, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT `inbox`.`message_id`
@@ -40,7 +42,8 @@ FROM `outbox_dead_letters`
 WHERE `outbox_dead_letters`.`identity` = :identity FOR UPDATE;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO `outbox_dead_letters` (`consumer`, `message_key`, `state`, `reason`, `attempts`, `first_at`, `last_at`, `error_class`, `error`, `identity`, `headers`, `body`, `key_columns`, `raw_headers`, `body_size`, `retries`) VALUES (UNHEX(:consumer), :message_key, :state, :reason, :attempts, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), UNHEX(:error_class), UNHEX(:error), :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO `outbox_dead_letters` (`consumer`, `message_key`, `state`, `reason`, `attempts`, `first_at`, `last_at`, `error_class`, `error`, `identity`, `headers`, `body`, `key_columns`, `raw_headers`, `body_size`, `retries`)
+VALUES (UNHEX(:consumer), :message_key, :state, :reason, :attempts, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), UNHEX(:error_class), UNHEX(:error), :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE `outbox_dead_letters` SET `state`=:state, `reason`=:reason, `attempts`=:attempts, `error_class`=UNHEX(:error_class), `error`=UNHEX(:error), `retries`=:retries WHERE `outbox_dead_letters`.`identity` = :identity;
@@ -49,7 +52,8 @@ UPDATE `outbox_dead_letters` SET `state`=:state, `reason`=:reason, `attempts`=:a
 DELETE FROM `outbox_dead_letters` WHERE `outbox_dead_letters`.`identity` = :identity;
 
 -- Add a message to the outbox, in the transaction of the handler or the application.
-INSERT INTO `outbox_outbox` (`id`, `aggregatetype`, `aggregateid`, `type`, `payload`, `headers`, `created_at`) VALUES (:id, UNHEX(:aggregatetype), UNHEX(:aggregateid), UNHEX(:type), :payload, :headers, UTC_TIMESTAMP(6));
+INSERT INTO `outbox_outbox` (`id`, `aggregatetype`, `aggregateid`, `type`, `payload`, `headers`, `created_at`)
+VALUES (:id, UNHEX(:aggregatetype), UNHEX(:aggregateid), UNHEX(:type), :payload, :headers, UTC_TIMESTAMP(6));
 
 -- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
 SELECT `outbox_outbox`.`seq`, CAST(`outbox_outbox`.`id` AS CHAR(36)) AS id, CASE WHEN (`outbox_outbox`.`claimed_until` > UTC_TIMESTAMP(6)) THEN 1 END AS is_claimed, UTC_TIMESTAMP(6) AS found_at, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND AS expiry

@@ -4,7 +4,8 @@
 -- Claim a message. A duplicate is detected by the row or by the error.
 IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 THROW 50001, 'inbox claim needs an open transaction', 1;
 DECLARE @last decimal(38) = SCOPE_IDENTITY();
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at]) VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at])
+VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 
@@ -22,7 +23,8 @@ FROM [inbox]
 WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND [inbox].[id] = :id;
 
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at]) VALUES (:message_id_0, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME()), (:message_id_1, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at])
+VALUES (:message_id_0, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME()), (:message_id_1, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 IF @@ROWCOUNT <> 2 THROW 50002, 'not every marker was inserted', 1;
 
 -- Find the messages of a batch that have markers, after that rollback.
@@ -44,7 +46,8 @@ FROM [outbox_dead_letters] WITH (UPDLOCK)
 WHERE [outbox_dead_letters].[identity] = :identity;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO [outbox_dead_letters] ([consumer], [message_key], [state], [reason], [attempts], [first_at], [last_at], [error_class], [error], [identity], [headers], [body], [key_columns], [raw_headers], [body_size], [retries]) VALUES (:consumer, :message_key, :state, :reason, :attempts, SYSUTCDATETIME(), SYSUTCDATETIME(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO [outbox_dead_letters] ([consumer], [message_key], [state], [reason], [attempts], [first_at], [last_at], [error_class], [error], [identity], [headers], [body], [key_columns], [raw_headers], [body_size], [retries])
+VALUES (:consumer, :message_key, :state, :reason, :attempts, SYSUTCDATETIME(), SYSUTCDATETIME(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE [outbox_dead_letters] SET [state]=:state, [reason]=:reason, [attempts]=:attempts, [error_class]=:error_class, [error]=:error, [retries]=:retries WHERE [outbox_dead_letters].[identity] = :identity;
@@ -53,7 +56,8 @@ UPDATE [outbox_dead_letters] SET [state]=:state, [reason]=:reason, [attempts]=:a
 DELETE FROM [outbox_dead_letters] WHERE [outbox_dead_letters].[identity] = :identity;
 
 -- Add a message to the outbox, in the transaction of the handler or the application.
-INSERT INTO [outbox_outbox] ([id], [aggregatetype], [aggregateid], [type], [payload], [headers], [created_at]) VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, SYSUTCDATETIME());
+INSERT INTO [outbox_outbox] ([id], [aggregatetype], [aggregateid], [type], [payload], [headers], [created_at])
+VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, SYSUTCDATETIME());
 
 -- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
 SELECT TOP 1 [outbox_outbox].[seq], CAST([outbox_outbox].[id] AS VARCHAR(36)) AS id, CASE WHEN ([outbox_outbox].[claimed_until] > SYSUTCDATETIME()) THEN 1 END AS is_claimed, SYSUTCDATETIME() AS found_at, DATEADD(second, CAST(:seconds AS int), SYSUTCDATETIME()) AS expiry

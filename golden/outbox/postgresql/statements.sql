@@ -3,7 +3,9 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp()) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -26,7 +28,8 @@ SELECT pg_logical_emit_message(true, 'inboxgen', '');
 
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") SELECT batch.value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp()
-FROM unnest(CAST(:message_id AS UUID[])) WITH ORDINALITY AS batch(value0, place) ORDER BY batch.place ON CONFLICT ("message_id", "consumer") DO NOTHING RETURNING 1;
+FROM unnest(CAST(:message_id AS UUID[])) WITH ORDINALITY AS batch(value0, place) ORDER BY batch.place
+ON CONFLICT ("message_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT "inbox"."message_id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -47,7 +50,8 @@ FROM "outbox_dead_letters"
 WHERE "outbox_dead_letters"."identity" = :identity FOR UPDATE;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO "outbox_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries") VALUES (:consumer, :message_key, :state, :reason, :attempts, statement_timestamp(), statement_timestamp(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO "outbox_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries")
+VALUES (:consumer, :message_key, :state, :reason, :attempts, statement_timestamp(), statement_timestamp(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE "outbox_dead_letters" SET "state"=:state, "reason"=:reason, "attempts"=:attempts, "error_class"=:error_class, "error"=:error, "retries"=:retries WHERE "outbox_dead_letters"."identity" = :identity;
@@ -56,7 +60,8 @@ UPDATE "outbox_dead_letters" SET "state"=:state, "reason"=:reason, "attempts"=:a
 DELETE FROM "outbox_dead_letters" WHERE "outbox_dead_letters"."identity" = :identity;
 
 -- Add a message to the outbox, in the transaction of the handler or the application.
-INSERT INTO "outbox_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at") VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, statement_timestamp());
+INSERT INTO "outbox_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at")
+VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, statement_timestamp());
 
 -- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
 SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_outbox"."claimed_until" > statement_timestamp()) THEN 1 END AS is_claimed, statement_timestamp() AS found_at, statement_timestamp() + :seconds * INTERVAL '1 second' AS expiry

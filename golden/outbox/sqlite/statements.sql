@@ -2,7 +2,9 @@
 -- Statements that the inbox outbox executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
@@ -19,7 +21,9 @@ RELEASE SAVEPOINT inbox_marker;
 PRAGMA database_list;
 
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id_0, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')), (:message_id_1, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id_0, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')), (:message_id_1, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT "inbox"."message_id"
@@ -40,7 +44,8 @@ FROM "outbox_dead_letters"
 WHERE "outbox_dead_letters"."identity" = :identity;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO "outbox_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries") VALUES (:consumer, :message_key, :state, :reason, :attempts, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO "outbox_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries")
+VALUES (:consumer, :message_key, :state, :reason, :attempts, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE "outbox_dead_letters" SET "state"=:state, "reason"=:reason, "attempts"=:attempts, "error_class"=:error_class, "error"=:error, "retries"=:retries WHERE "outbox_dead_letters"."identity" = :identity;
@@ -49,7 +54,8 @@ UPDATE "outbox_dead_letters" SET "state"=:state, "reason"=:reason, "attempts"=:a
 DELETE FROM "outbox_dead_letters" WHERE "outbox_dead_letters"."identity" = :identity;
 
 -- Add a message to the outbox, in the transaction of the handler or the application.
-INSERT INTO "outbox_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at") VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, strftime('%Y-%m-%d %H:%M:%f000', 'now'));
+INSERT INTO "outbox_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at")
+VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, strftime('%Y-%m-%d %H:%M:%f000', 'now'));
 
 -- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
 SELECT "outbox_outbox"."seq", CAST("outbox_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed, strftime('%Y-%m-%d %H:%M:%f000', 'now') AS found_at, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') AS expiry

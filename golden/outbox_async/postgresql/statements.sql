@@ -3,7 +3,9 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp()) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -26,7 +28,8 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND 
 SELECT pg_logical_emit_message(true, 'inboxgen', '');
 
 -- Add a message to the outbox, in the transaction of the handler or the application.
-INSERT INTO "outbox_async_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at") VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, statement_timestamp());
+INSERT INTO "outbox_async_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at")
+VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, statement_timestamp());
 
 -- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
 SELECT "outbox_async_outbox"."seq", CAST("outbox_async_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_async_outbox"."claimed_until" > statement_timestamp()) THEN 1 END AS is_claimed, statement_timestamp() AS found_at, statement_timestamp() + :seconds * INTERVAL '1 second' AS expiry

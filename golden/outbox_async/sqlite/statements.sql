@@ -2,7 +2,9 @@
 -- Statements that the inbox outbox_async executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
@@ -19,7 +21,8 @@ RELEASE SAVEPOINT inbox_marker;
 PRAGMA database_list;
 
 -- Add a message to the outbox, in the transaction of the handler or the application.
-INSERT INTO "outbox_async_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at") VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, strftime('%Y-%m-%d %H:%M:%f000', 'now'));
+INSERT INTO "outbox_async_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at")
+VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, strftime('%Y-%m-%d %H:%M:%f000', 'now'));
 
 -- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
 SELECT "outbox_async_outbox"."seq", CAST("outbox_async_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_async_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed, strftime('%Y-%m-%d %H:%M:%f000', 'now') AS found_at, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') AS expiry

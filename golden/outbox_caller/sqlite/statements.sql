@@ -2,7 +2,9 @@
 -- Statements that the inbox outbox_caller executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.
 SELECT "inbox"."id"
@@ -10,7 +12,8 @@ FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 
 -- Add a message to the outbox, in the transaction of the handler or the application.
-INSERT INTO "outbox_caller_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at") VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, strftime('%Y-%m-%d %H:%M:%f000', 'now'));
+INSERT INTO "outbox_caller_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at")
+VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, strftime('%Y-%m-%d %H:%M:%f000', 'now'));
 
 -- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
 SELECT "outbox_caller_outbox"."seq", CAST("outbox_caller_outbox"."id" AS VARCHAR(36)) AS id, CASE WHEN ("outbox_caller_outbox"."claimed_until" > strftime('%Y-%m-%d %H:%M:%f000', 'now')) THEN 1 END AS is_claimed, strftime('%Y-%m-%d %H:%M:%f000', 'now') AS found_at, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds') AS expiry

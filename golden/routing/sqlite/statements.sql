@@ -2,7 +2,9 @@
 -- Statements that the inbox routing executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("source", "event_id", "consumer", "received_at", "processed_at") VALUES (:source, :event_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("source", "event_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("source", "event_id", "consumer", "received_at", "processed_at")
+VALUES (:source, :event_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("source", "event_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
@@ -19,7 +21,9 @@ RELEASE SAVEPOINT inbox_marker;
 PRAGMA database_list;
 
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
-INSERT INTO "inbox" ("source", "event_id", "consumer", "received_at", "processed_at") VALUES (:source_0, :event_id_0, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')), (:source_1, :event_id_1, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("source", "event_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("source", "event_id", "consumer", "received_at", "processed_at")
+VALUES (:source_0, :event_id_0, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')), (:source_1, :event_id_1, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("source", "event_id", "consumer") DO NOTHING;
 
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT "inbox"."source", "inbox"."event_id"

@@ -2,7 +2,8 @@
 -- Statements that the inbox standalone_managed executes on MariaDB
 
 -- Claim a message.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`) VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Read the marker after a rejected claim.
 SELECT `inbox`.`id`

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from inboxgen.dialects.alter import AltersInPlace, Names
+from inboxgen.dialects.fragments import fragment
 from inboxgen.dialects.layout import indented, message_lines
 from inboxgen.dialects.mssql.blocks import sequence, when
 from inboxgen.dialects.mssql.catalog import INDEX_COLUMNS, object_id, unicode
@@ -19,13 +20,12 @@ class Ownership(AltersInPlace):
 
     def abort_if_taken(self, description: str) -> list[str]:
         message = "\n    + ".join(map(unicode, (" ", *message_lines(NAME_IS_TAKEN))))
-        return [
-            sequence(
-                f"DECLARE @taken nvarchar(2048) = {description}",
-                f"DECLARE @taken_message nvarchar(2048) = @taken + {message}",
-                when("@taken IS NOT NULL", "THROW 50003, @taken_message, 1"),
-            )
-        ]
+        check = sequence(
+            f"DECLARE @taken nvarchar(2048) = {description}",
+            f"DECLARE @taken_message nvarchar(2048) = @taken + {message}",
+            when("@taken IS NOT NULL", "THROW 50003, @taken_message, 1"),
+        )
+        return [fragment("CHECK_NAMES", check)]
 
     def table_conflict(self, inbox: Inbox, table: TableDefinition) -> str:
         actual = (

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import groupby, takewhile
 
-from inboxgen.dialects.fragments import variable
+from inboxgen.dialects.fragments import fragment, variable
 from inboxgen.dialects.layout import exists
 from inboxgen.dialects.mssql.blocks import IndexBuild, dynamic, index_build, refuse_if, sequence
 from inboxgen.dialects.mssql.catalog import EXCLUSIVE_LOCK, unicode
@@ -70,7 +70,8 @@ class ClientScript(Script):
 
 def _refusals(checks: Sequence[Check]) -> str:
     """Return the statements that fail if a check finds a row."""
-    statements = [f"DECLARE @{name} bit = '{variable(name)}'" for name in overrides(checks)]
+    variables = [f"DECLARE @{name} bit = '{variable(name)}'" for name in overrides(checks)]
+    statements = []
     for override, group in groupby(checks, lambda check: check.override):
         if tables := [check.table for check in group if check.table and not check.proved_by_key]:
             statements.append(_refusal(replace(_no_security_policy(tables), override=override)))
@@ -81,7 +82,7 @@ def _refusals(checks: Sequence[Check]) -> str:
         if first.table and first.table != tables[0]:
             statements.append(f"DECLARE @lock int = (SELECT TOP (1) 1 FROM {tables[0]}{EXCLUSIVE_LOCK})")
     statements += [_refusal(check) for check in checks if check.locks]
-    return sequence(*statements)
+    return sequence(*variables, fragment(f"CHECK_{checks[-1].name.upper()}", sequence(*statements)))
 
 
 def _no_security_policy(tables: Sequence[str]) -> Check:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from inboxgen.dialects.fragments import variable
+from inboxgen.dialects.fragments import fragment, variable
 from inboxgen.dialects.layout import exists
 from inboxgen.dialects.mysql.choice import Branch, Choice, case, refusal, with_branches
 from inboxgen.dialects.script import Script, terminated
@@ -61,10 +61,10 @@ class ClientScript(Script):
 
 
 def _branch(check: Check) -> Branch:
-    condition = exists(check.query)
+    condition = fragment(f"CHECK_{check.name.upper()}", exists(check.query))
     if check.override:
         condition = f"NOT @{check.override} AND {condition}"
-    return condition, refusal(check.message)
+    return condition, fragment(f"ABORT_IF_{check.name.upper()}", refusal(check.message))
 
 
 def _store_refusal(branches: Sequence[Branch]) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from inboxgen.dialects.alter import RebuildsTable
+from inboxgen.dialects.fragments import fragment
 from inboxgen.dialects.layout import message_lines
 from inboxgen.dialects.literals import text
 from inboxgen.dialects.ownership import NAME_IS_TAKEN, ColumnDefinition, TableDefinition
@@ -19,11 +20,11 @@ class Ownership(RebuildsTable):
     def abort_if_taken(self, description: str) -> list[str]:
         """Create a table to take the write lock first. After a read, SQLite would not wait for that lock."""
         message = "\n    || ".join(map(text, (" ", *message_lines(NAME_IS_TAKEN))))
-        return [
+        check = (
             "-- Fails with the message as an invalid JSON path, unless that is NULL.\n"
-            f"CREATE TABLE {CHECK_TABLE} AS SELECT json_type('0', {description} || {message}) AS taken",
-            f"DROP TABLE {CHECK_TABLE}",
-        ]
+            f"CREATE TABLE {CHECK_TABLE} AS SELECT json_type('0', {description} || {message}) AS taken"
+        )
+        return [fragment("CHECK_NAMES", check), f"DROP TABLE {CHECK_TABLE}"]
 
     def table_conflict(self, inbox: Inbox, table: TableDefinition) -> str:
         actual = (

@@ -26,9 +26,12 @@ class ClientScript(Script):
         insert = f"INSERT INTO {CHECK_TABLE} SELECT {', '.join(map(_value, checks))}"
         if names := overrides(checks):
             insert += f"\nFROM (SELECT {', '.join(f'{variable(name)} AS {name}' for name in names)})"
-        return [f"CREATE TABLE {CHECK_TABLE} (\n{columns}\n)", insert, f"DROP TABLE {CHECK_TABLE}", *statements]
+        create = fragment("CHECK_TABLE", f"CREATE TABLE {CHECK_TABLE} (\n{columns}\n)")
+        return [create, insert, f"DROP TABLE {CHECK_TABLE}", *statements]
 
     def script_paragraphs(self, steps: Steps) -> list[str]:
+        if not steps.statements:
+            return ["-- There is nothing to change on SQLite."]
         if not steps.locks and len(steps.statements) == 1:
             return terminated(steps.statements)
         transaction = terminated(["BEGIN IMMEDIATE", *steps.statements, "COMMIT"])
@@ -43,5 +46,5 @@ def _column(check: Check) -> str:
 
 
 def _value(check: Check) -> str:
-    condition = exists(fragment(check.name.upper(), check.query))
+    condition = fragment(f"CHECK_{check.name.upper()}", exists(check.query))
     return f"NOT {check.override} AND {condition}" if check.override else condition

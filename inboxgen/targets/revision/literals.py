@@ -7,13 +7,16 @@ import textwrap
 
 from inboxgen.dialects.fragments import VARIABLE
 from inboxgen.dialects.layout import INDENT, wrap
+from inboxgen.model import Dialect
 from inboxgen.targets.rendering.formatting import LINE_LENGTH
 
 # What SQLAlchemy would read as a bind parameter, or as an escaped one.
 _BIND_PARAMETER = re.compile(r"(?<![:\w]):[\w$]|\\:")
+# Stands for a backslash at the end of a line, until the SQL has been escaped. A spec cannot contain this character.
+_CONTINUATION = " \x06"
 
 
-def with_literal(before: str, sql: str, after: str, margin: int) -> str:
+def with_literal(before: str, sql: str, after: str, margin: int, dialect: Dialect | None = None) -> str:
     """Return the code `before`, a literal for `sql`, and `after`, for a statement that is indented by `margin`."""
     if constant := VARIABLE.fullmatch(sql):
         return f"{before}{constant['name']}{after}"
@@ -27,7 +30,8 @@ def with_literal(before: str, sql: str, after: str, margin: int) -> str:
         line = f"{before}{prefix}{quote}{_escaped(sql, is_formatted)}{quote}{after}"
         if len(line) <= width:
             return line
-    body = textwrap.indent(_escaped(wrap(sql, width - len(INDENT)), is_formatted), INDENT)
+    parts = wrap(sql, width - len(INDENT), dialect, _CONTINUATION).split(_CONTINUATION)
+    body = textwrap.indent(" \\\n".join(_escaped(part, is_formatted) for part in parts), INDENT)
     end = f'"""{after}'
     last_line = body.rpartition("\n")[2]
     if last_line.endswith('"') or len(last_line + end) > width:

@@ -134,7 +134,10 @@ def _table(found: Any, name: str) -> dict[str, Any]:
         collation = getattr(column["type"], "collation", None)
         # The sequence of a table that is renamed keeps its name.
         default = None if column["name"] == "id" else column["default"]
-        columns[column["name"]] = (str(column["type"]), collation, column["nullable"], default)
+        type_ = str(column["type"])
+        if found.dialect.name == "sqlite" and type_.startswith("VARCHAR("):
+            type_ = "VARCHAR"  # SQLite ignores lengths, so a widening leaves the old one.
+        columns[column["name"]] = (type_, collation, column["nullable"], default)
     uniques = sorted(
         (constraint["name"], constraint["column_names"]) for constraint in found.get_unique_constraints(name)
     )

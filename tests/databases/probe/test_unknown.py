@@ -26,7 +26,8 @@ def ask_with_replacement(probed, old, new):
         ("postgresql", "current_setting('server_version_num')", "110022", "120000"),
         ("mysql", "VERSION()", "8.0.9-log", "8.0.17"),
         ("mariadb", "VERSION()", "10.5.27-MariaDB", "10.6.0-MariaDB"),
-        ("sqlite", "sqlite_version()", "3.9.2", "3.35.0"),
+        ("sqlite", "sqlite_version()", "3.9.2", "3.36.0"),
+        ("sqlite", "sqlite_version()", "3.35.4", "3.35.5"),
     ],
 )
 def test_a_version_below_the_oldest_is_reported(probed_on, on, function, too_old, oldest):

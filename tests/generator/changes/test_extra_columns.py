@@ -62,14 +62,16 @@ def test_both_releases_work_while_a_column_is_added_widened_and_removed(tmp_path
     assert first.deliver("message_id=a") == ["PROCESSED"]
     assert added.deliver("message_id=a,kind=late") == ["DUPLICATE"]
 
-    assert "Migrate first" in generate(repository, with_extra("kind: string(100)"))
+    has_lengths = url.get_backend_name() != "sqlite"
+    assert ("Migrate first" in generate(repository, with_extra("kind: string(100)"))) is has_lengths
     up(repository, url, "upgrade head", "check")
     widened = release("widened")
     assert added.deliver(f"message_id=b,kind={LONG}") == ["PROCESSED"]
     assert widened.deliver(f"message_id=c,kind={LONG}") == ["PROCESSED"]
     assert stored(url) == {"a": None, "b": LONG[:8], "c": LONG}
-    up(repository, url, "downgrade -1", "upgrade head")
-    assert stored(url)["c"] == (LONG if url.get_backend_name() == "sqlite" else LONG[:8])
+    if has_lengths:
+        up(repository, url, "downgrade -1", "upgrade head")
+        assert stored(url)["c"] == LONG[:8]
 
     assert "--settled" in generate(repository, with_extra(""))
     up(repository, url, "upgrade head", "check")
@@ -78,7 +80,8 @@ def test_both_releases_work_while_a_column_is_added_widened_and_removed(tmp_path
     assert "including their data" in generate(repository, with_extra(""), "--settled")
     up(repository, url, *ROUND)
     assert removed.deliver("message_id=d", "message_id=e") == ["DUPLICATE", "PROCESSED"]
-    assert revisions(repository) == {"create_inbox", "add_kind", "widen_kind", "drop_kind"}
+    widening = {"widen_kind"} if has_lengths else set()
+    assert revisions(repository) == {"create_inbox", "add_kind", *widening, "drop_kind"}
 
 
 @except_on("mariadb")
@@ -123,9 +126,12 @@ def test_renaming_only_the_field_needs_no_revision(tmp_path):
 
 
 def test_many_names_give_a_short_file_name(tmp_path):
-    repository = begin(tmp_path, spec(""))
+    repository = begin(tmp_path, spec("", dialect="postgresql"))
     for length in (10, 20):
-        generate(repository, spec(", ".join(f"{letter * 40}: string({length})" for letter in "abcdefgh")))
+        generate(
+            repository,
+            spec(", ".join(f"{letter * 40}: string({length})" for letter in "abcdefgh"), dialect="postgresql"),
+        )
     assert revisions(repository) == {"create_inbox", "add_extra_columns", "widen_extra_columns"}
 
 

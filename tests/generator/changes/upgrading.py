@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import sqlite3
 from contextlib import closing
 from pathlib import Path
@@ -27,7 +28,7 @@ def up(repository: Repository, url: URL, *commands: str) -> str:
 
 
 def assert_fresh(repository: Repository, url: URL, fresh: Path) -> None:
-    """Assert that the SQLite schema is identical to that of a new repository."""
+    """Assert that the SQLite schema has the same definitions as that of a new repository."""
     if url.get_backend_name() != "sqlite":
         return
     with closing(sqlite3.connect(fresh)) as made:
@@ -37,7 +38,15 @@ def assert_fresh(repository: Repository, url: URL, fresh: Path) -> None:
     found = [dict(engine.connect().execute(query).all()) for engine in engines]
     for engine in engines:
         engine.dispose()
-    assert {name: " ".join(str(sql).split()) for name, sql in found[0].items()} == {
-        name: " ".join(str(sql).split()) for name, sql in found[1].items()
-    }
+    migrated, created = ({name: _definitions(str(sql)) for name, sql in schema.items()} for schema in found)
+    assert migrated == created
     assert inspect(create_engine(url)).has_table(repository.inbox().table.name)
+
+
+def _definitions(ddl: str) -> list[str]:
+    """Split DDL into its columns and constraints. Changes in place affect their quotes, order and ignored lengths."""
+    words = re.sub(r'"|(?<=VARCHAR)\(\d+\)|(?<!NOT) NULL', "", " ".join(ddl.split()))
+    if not words.startswith("CREATE TABLE"):
+        return [words]
+    body = words.partition("(")[2].removesuffix(")")
+    return sorted(part.strip() for part in re.split(r",(?![^(]*\))", body))

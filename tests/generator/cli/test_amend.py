@@ -230,7 +230,7 @@ def test_amend_killed_at_any_write_is_completed_by_the_next_run(
             run_printed(output, "inboxgen new", cwd=repository.root)
             assert repository.files() == whole.files(), at
         at += 1
-    assert at > 10
+    assert at == 10
 
 
 def test_a_combined_edit_gets_one_downgrade_command(repository: Repository) -> None:

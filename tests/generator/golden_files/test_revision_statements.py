@@ -23,6 +23,7 @@ MAX_REFUSAL_BYTES = 192
 _REFUSAL = re.compile(r"'DO `(.*?)`'", re.DOTALL)
 _LITERAL_BREAK = re.compile(r"'\n\s*'")
 _PARENTHESIS = re.compile(r" ?([()]) ?")
+_COLUMN_OPERATION = re.compile(r'ALTER TABLE [\w".]+ (ADD|ALTER|DROP) COLUMN (?!IF )')
 _TSQL_SESSION_STATEMENT = re.compile(r"SET LOCK_TIMEOUT ")
 
 
@@ -47,6 +48,8 @@ def executed_sql(module: ModuleType, direction: str, dialect: Dialect) -> str:
 def steps(script: str) -> list[str]:
     """Return the statements on one line each, except those for the transaction and the session."""
     found = (_PARENTHESIS.sub(r"\1", " ".join(sql.split())) for sql in statements(script))
+    # Alembic's column operations quote only where they must, and omit the default NULL.
+    found = (re.sub(r'"|(?<!NOT)(?<!NOT ) ?NULL$', "", sql) if _COLUMN_OPERATION.match(sql) else sql for sql in found)
     return [sql for sql in found if not SESSION_STATEMENT.match(sql) and not _TSQL_SESSION_STATEMENT.match(sql)]
 
 

@@ -313,7 +313,10 @@ def test_a_pending_change_is_not_mistaken_for_somebody_elses_object(deployment, 
     deployment.create(FULL)
     deployment.spec.write_text(FULL.replace("message_id: string(100)", key))
     output = deployment.verify().output
-    assert "is pending" in output and "somebody else" not in output
+    if deployment.url.get_backend_name() == "sqlite" and key == "message_id: string(200)":
+        assert output == "orders.yaml: no problems found\n"  # A widening changes nothing there.
+    else:
+        assert "is pending" in output and "somebody else" not in output
 
 
 @pytest.mark.parametrize("on", ["postgresql"])

@@ -26,305 +26,6 @@ from sqlalchemy.exc import DBAPIError
 revision = "a7ca4c2194db"
 down_revision = None
 
-CHECK_NAMES = """
-    DO $$ DECLARE
-        _taken text := (
-            -- Find other objects with the names that are needed.
-            SELECT 'Relation ' || min(relname::text)
-            FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
-            WHERE relname = 'ix_processed_messages_message_id_handler'
-                AND relnamespace = (
-                SELECT relnamespace FROM pg_class
-                    WHERE oid = to_regclass('"processed_messages"')
-            ) AND (
-                indrelid = to_regclass('"processed_messages"') AND indisunique
-                AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2),
-                    '"()', '') = 'btree message_id, handler'
-            ) IS NOT TRUE AND indisvalid IS NOT TRUE
-        );
-    BEGIN
-        IF _taken IS NOT NULL THEN
-            RAISE USING MESSAGE = _taken || ' ' ||
-                'already exists, and this migration did not create '
-                'it. Rename it, and run the migration again.';
-        END IF;
-    END $$"""
-
-POSTGRESQL_COLUMN_PROBLEMS = """
-    SELECT CONCAT('Column ', spec_name, ' is ', COALESCE(type, 'missing'), '. Make it ',
-        spec_type, ', or change the spec''s `key` or `names`.') AS problem
-    FROM (
-        SELECT 'id' AS spec_name, 'auto-incrementing' AS spec_type
-        UNION ALL SELECT 'message_id', 'character varying(100) not null'
-        UNION ALL SELECT 'handler', 'character varying(200) not null'
-        UNION ALL SELECT 'created_at', 'timestamp with time zone not null'
-        UNION ALL SELECT 'done_at', 'timestamp with time zone'
-    ) AS spec LEFT JOIN (
-        SELECT attname AS name, CONCAT_WS(' ', format_type(atttypid, atttypmod),
-            CASE WHEN NOT collisdeterministic THEN 'nondeterministic' END,
-            CASE WHEN attnotnull THEN 'not null' END) AS type
-        FROM pg_attribute LEFT JOIN pg_collation ON oid = attcollation
-        WHERE attrelid = to_regclass('"processed_messages"') AND attnum > 0
-    ) AS actual ON name = spec_name
-    WHERE type IS NULL OR NOT (
-        type = spec_type
-        OR spec_name = 'id'
-        OR spec_name = 'handler' AND (
-            -- Unlimited, or at least 200 characters.
-            type IN ('text not null', 'character varying not null')
-            OR type LIKE 'character varying(___%) not null'
-                AND type NOT LIKE 'character varying(1__)%')
-        OR spec_name = 'created_at' AND type ~ '^timestamp.* with time zone( |$)'
-            AND type LIKE '% not null'
-        OR spec_name = 'done_at' AND type ~ '^timestamp.* with time zone( |$)'
-    )"""
-
-POSTGRESQL_TABLE_PROBLEMS = """
-    SELECT found.* FROM (VALUES (
-        to_regclass('"processed_messages"'),
-        to_regclass('"ix_processed_messages_message_id_handler"'),
-        ARRAY['message_id', 'handler'], ARRAY['created_at', 'done_at']
-    )) AS spec (inbox, dedup_key, key_columns, time_columns), LATERAL (
-        SELECT CONCAT(inbox,
-            ' is not a plain table. Use a durable one with exactly this name.')
-        FROM pg_class WHERE oid = inbox AND (relkind <> 'r' OR relpersistence <> 'p'
-            OR EXISTS (SELECT FROM pg_inherits WHERE inbox IN (inhrelid, inhparent)))
-        UNION ALL
-        SELECT CONCAT('Row-level security applies to ', inbox,
-            '. Use a role with BYPASSRLS.')
-        WHERE row_security_active(inbox)
-        UNION ALL
-        SELECT CONCAT('Claims do not set the column ', attname,
-            '. Give it a default, or make the id auto-incrementing.')
-        FROM pg_attribute WHERE attrelid = inbox AND attnum > 0 AND NOT attisdropped
-        AND (attnotnull OR attname = 'id') AND NOT atthasdef AND attidentity = ''
-        AND attname <> ALL (key_columns || time_columns)
-        UNION ALL
-        SELECT CONCAT('Index ', dedup_key,
-            ' is not the spec''s key. Change `names.dedup_key` or `uniqueness`.')
-        FROM pg_index WHERE indexrelid = dedup_key AND indisvalid AND NOT (
-            indrelid = inbox AND indisunique AND indimmediate AND indpred IS NULL
-            AND indnatts = 2 AND indnkeyatts = 2 AND key_columns = ARRAY(
-                SELECT attname::text FROM pg_attribute WHERE attrelid = inbox
-                AND attnum = ANY (indkey) ORDER BY array_position(indkey, attnum))
-            AND NOT indcollation::oid[]
-                && ARRAY(SELECT oid FROM pg_collation WHERE NOT collisdeterministic)
-            AND NOT EXISTS (SELECT FROM pg_constraint
-                WHERE conindid = dedup_key AND contype IN ('p', 'u')))
-        UNION ALL
-        SELECT CONCAT('The unique key ', indexrelid::regclass,
-            ' would reject valid claims. Drop it once no writer relies on it.')
-        FROM pg_index, LATERAL (SELECT ARRAY(
-            SELECT attname::text FROM pg_attribute WHERE attrelid = inbox
-            AND attnum = ANY ((indkey::int2[])[0 : indnkeyatts - 1]))) AS key (names)
-        WHERE indrelid = inbox AND (indisunique OR indisexclusion)
-        AND indexrelid IS DISTINCT FROM dedup_key AND CASE WHEN names <@ key_columns
-            THEN NOT (names @> key_columns AND indimmediate) OR EXISTS (
-                SELECT FROM pg_collation
-                WHERE oid = ANY (indcollation) AND NOT collisdeterministic)
-            ELSE NOT names @> key_columns AND COALESCE(indpred, indexprs) IS NULL
-            AND NOT EXISTS (  -- a column whose value or default differs between claims
-                SELECT FROM pg_attribute
-                LEFT JOIN pg_attrdef ON adrelid = inbox AND adnum = attnum,
-                COALESCE(pg_get_expr(adbin, inbox), 'NULL') AS value
-                WHERE attrelid = inbox AND attname = ANY (names) AND CASE
-                    WHEN attname = ANY (key_columns) THEN false
-                    WHEN attname = ANY (time_columns) OR attidentity <> '' THEN true
-                    WHEN value !~ '^NULL' THEN value !~ '^([''0-9]|true$|false$)'
-                    ELSE pg_get_indexdef(indexrelid) !~ 'NULLS NOT DISTINCT' END)
-        END
-        UNION ALL
-        SELECT CONCAT('The trigger ', tgname, ' could discard a claim. Drop it.')
-        FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
-        WHERE tgrelid = inbox AND tgtype & 7 = 7  -- for each row, before insert
-        AND tgenabled IN ('O', 'A') AND prosrc ~* '\\mreturn\\s+null\\M'
-        UNION ALL
-        SELECT CONCAT('The rule ', rulename, ' could discard a claim. Drop it.')
-        FROM pg_rewrite WHERE ev_type IN ('2', '3')  -- update, insert
-        AND ev_class = inbox AND ev_enabled IN ('O', 'A')
-    ) AS found"""
-
-POSTGRESQL_ROW_PROBLEMS = """
-    SELECT CONCAT('Rows without done_at would count as processed. ',
-        'Finish or remove them. If they were processed, ',
-        'pass -x adopt_unprocessed=processed_messages to Alembic. Found ', COUNT(*),
-        ' for ', "handler", '.') AS problem
-    FROM "processed_messages" WHERE NOT adopt_unprocessed
-    AND "done_at" IS NULL GROUP BY "handler"
-    UNION ALL
-    SELECT CONCAT('Rows match no consumer. Set `stored_as` and run ',
-        '`inboxgen new SPEC --amend`, or ',
-        'pass -x adopt_unknown_consumers=processed_messages to Alembic. ', 'Found ',
-        COUNT(*), ' for ', "handler", '.')
-    FROM "processed_messages" WHERE NOT adopt_unknown_consumers
-    AND "handler" NOT IN ('credit', 'email') GROUP BY "handler"
-    UNION ALL
-    SELECT CONCAT('Rows share a key. If they are one message, keep the oldest. Found ',
-        COUNT(*), ' for ', "message_id", ', ', "handler", '.')
-    FROM "processed_messages" GROUP BY "message_id", "handler" HAVING COUNT(*) > 1"""
-
-IS_ENFORCED = """
-    is_unique = 1 AND is_disabled = 0
-    AND has_filter = 0 AND ignore_dup_key = 0"""
-
-INDEX_COLUMNS = """
-    SELECT STRING_AGG(COL_NAME(object_id, column_id), N', ')
-        WITHIN GROUP (ORDER BY key_ordinal)
-    FROM sys.index_columns
-    WHERE object_id = indexes.object_id AND index_id = indexes.index_id
-        AND key_ordinal > 0"""
-
-MSSQL_ROW_PROBLEMS = """
-    SELECT CONCAT(N'Rows without done_at would count as processed. ',
-        N'Finish or remove them. If they were processed, ',
-        N'pass -x adopt_unprocessed=processed_messages to Alembic. Found ', COUNT(*),
-        N' for ', [handler] COLLATE DATABASE_DEFAULT, N'.') AS problem
-    FROM [processed_messages] WHERE @adopt_unprocessed = 0
-    AND [done_at] IS NULL GROUP BY [handler]
-    UNION ALL
-    SELECT CONCAT(N'Rows match no consumer. Set `stored_as` and run ',
-        N'`inboxgen new SPEC --amend`, or ',
-        N'pass -x adopt_unknown_consumers=processed_messages to Alembic. ', N'Found ',
-        COUNT(*), N' for ', [handler] COLLATE DATABASE_DEFAULT, N'.')
-    FROM [processed_messages] WHERE @adopt_unknown_consumers = 0
-    AND [handler] NOT IN (N'credit', N'email') GROUP BY [handler]
-    UNION ALL
-    SELECT CONCAT(N'Rows share a key. If they are one message, keep the oldest. Found ',
-        COUNT(*), N' for ', [message_id] COLLATE DATABASE_DEFAULT, N', ',
-        [handler] COLLATE DATABASE_DEFAULT, N'.')
-    FROM [processed_messages] GROUP BY [message_id], [handler] HAVING COUNT(*) > 1"""
-
-MYSQL_COLUMN_PROBLEMS = """
-    SELECT CONCAT('Column ', spec_name, ' is ', COALESCE(type, 'missing'), '. Make it ',
-        spec_type, ', or change the spec''s `key` or `names`.') AS problem
-    FROM (
-        SELECT 'id' AS spec_name, 'auto-incrementing' AS spec_type
-        UNION ALL SELECT 'message_id', 'varchar(100) collate utf8mb4_0900_bin not null'
-        UNION ALL SELECT 'handler', 'varchar(200) collate utf8mb4_0900_bin not null'
-        UNION ALL SELECT 'created_at', 'datetime(6) not null'
-        UNION ALL SELECT 'done_at', 'datetime(6)'
-    ) AS spec LEFT JOIN (
-        SELECT column_name AS name, CONCAT(
-            data_type, COALESCE(CONCAT('(', character_maximum_length, ')'), ''),
-            COALESCE(CONCAT(' collate ', collation_name), ''),
-                IF(is_nullable = 'NO', ' not null', '')
-        ) AS type
-        FROM information_schema.columns WHERE table_schema = DATABASE()
-            AND table_name = 'processed_messages'
-    ) AS actual ON CAST(name AS BINARY) = spec_name
-    WHERE type IS NULL OR NOT (
-        CAST(type AS BINARY) = spec_type
-        OR spec_name = 'id'
-        OR spec_name = 'handler' AND (
-            -- Unlimited, or at least 200 characters.
-            type IN ('text not null', 'varchar not null')
-            OR type LIKE 'varchar(___%) collate utf8mb4_0900_bin not null'
-                AND type NOT LIKE 'varchar(1__)%')
-        OR spec_name = 'created_at' AND type LIKE 'datetime%' AND type LIKE '% not null'
-        OR spec_name = 'done_at' AND type LIKE 'datetime%'
-    )"""
-
-MARIADB_TABLE_PROBLEMS = """
-    SELECT CONCAT(table_name,
-        ' is not a plain table. Use a durable one with exactly this name.')
-    FROM information_schema.tables
-    WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
-    AND (table_type <> 'BASE TABLE' OR engine <> 'InnoDB')
-    UNION ALL
-    SELECT CONCAT('Claims do not set the column ', column_name,
-        '. Give it a default, or make the id auto-incrementing.')
-    FROM information_schema.columns
-    WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
-    AND column_name NOT IN ('message_id', 'handler', 'created_at', 'done_at')
-    AND (is_nullable = 'NO' OR column_name = 'id') AND column_default IS NULL
-    AND extra NOT LIKE '%auto_increment%' AND extra NOT LIKE '%GENERATED%'
-    UNION ALL
-    SELECT CONCAT('Index ', index_name,
-        ' is not the spec''s key. Change `names.dedup_key` or `uniqueness`.')
-    FROM information_schema.statistics
-    WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
-    AND index_name = 'ix_processed_messages_message_id_handler' GROUP BY index_name
-    HAVING MAX(non_unique) = 1 OR COUNT(sub_part) > 0 OR COUNT(column_name) < COUNT(*)
-    OR CAST(GROUP_CONCAT(column_name ORDER BY seq_in_index SEPARATOR ', ') AS BINARY)
-        <> CAST('message_id, handler' AS BINARY)
-    UNION ALL
-    SELECT CONCAT('The unique key ', index_name,
-        ' would reject valid claims. Drop it once no writer relies on it.')
-    FROM information_schema.statistics
-    WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
-    AND non_unique = 0 AND index_name <> 'ix_processed_messages_message_id_handler'
-    GROUP BY index_name
-    HAVING COUNT(IF(column_name IN ('message_id', 'handler') AND sub_part IS NULL, 1,
-        NULL)) < 2
-    AND (COUNT(column_name) = COUNT(*)  -- no expression
-        OR COUNT(IF(column_name NOT IN ('message_id', 'handler'), 1, NULL)) = 0)
-    AND COUNT(IF(column_name NOT IN ('message_id', 'handler') AND column_name NOT IN (
-        -- the columns that have the same value in every claim
-        SELECT column_name FROM information_schema.columns
-        WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
-        AND column_name NOT IN ('created_at', 'done_at')
-            AND extra NOT LIKE '%GENERATED%'
-        AND column_default <> 'NULL' AND column_default NOT LIKE '%)'
-    ), 1, NULL)) = 0"""
-
-MARIADB_ROW_PROBLEMS = """
-    SELECT CONCAT('Rows without done_at would count as processed. ',
-        'Finish or remove them. If they were processed, ',
-        'pass -x adopt_unprocessed=processed_messages to Alembic. Found ', COUNT(*),
-        ' for ', `handler`, '.') AS problem
-    FROM `processed_messages` WHERE @adopt_unprocessed IS NOT TRUE
-    AND `done_at` IS NULL GROUP BY `handler`
-    UNION ALL
-    SELECT CONCAT('Rows match no consumer. Set `stored_as` and run ',
-        '`inboxgen new SPEC --amend`, or ',
-        'pass -x adopt_unknown_consumers=processed_messages to Alembic. ', 'Found ',
-        COUNT(*), ' for ', `handler`, '.')
-    FROM `processed_messages` WHERE @adopt_unknown_consumers IS NOT TRUE
-    AND `handler` NOT IN ('credit', 'email') GROUP BY `handler`
-    UNION ALL
-    SELECT CONCAT('Rows share a key. If they are one message, keep the oldest. Found ',
-        COUNT(*), ' for ', `message_id`, ', ', `handler`, '.')
-    FROM `processed_messages` GROUP BY `message_id`, `handler` HAVING COUNT(*) > 1"""
-
-NEW_KEY = "'ix_processed_messages_message_id_handler message_id,handler'"
-
-UNIQUE_KEYS = """
-    SELECT CONCAT(index_name, ' ', GROUP_CONCAT(column_name ORDER BY seq_in_index))
-        FROM information_schema.statistics
-    WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
-    AND NOT non_unique GROUP BY index_name
-    HAVING COUNT(column_name) = COUNT(*) AND COUNT(sub_part) = 0"""
-
-MARIADB_COLUMN_PROBLEMS = """
-    SELECT CONCAT('Column ', spec_name, ' is ', COALESCE(type, 'missing'), '. Make it ',
-        spec_type, ', or change the spec''s `key` or `names`.') AS problem
-    FROM (
-        SELECT 'id' AS spec_name, 'auto-incrementing' AS spec_type
-        UNION ALL SELECT 'message_id', 'varchar(100) collate utf8mb4_nopad_bin not null'
-        UNION ALL SELECT 'handler', 'varchar(200) collate utf8mb4_nopad_bin not null'
-        UNION ALL SELECT 'created_at', 'datetime(6) not null'
-        UNION ALL SELECT 'done_at', 'datetime(6)'
-    ) AS spec LEFT JOIN (
-        SELECT column_name AS name, CONCAT(
-            data_type, COALESCE(CONCAT('(', character_maximum_length, ')'), ''),
-            COALESCE(CONCAT(' collate ', collation_name), ''),
-                IF(is_nullable = 'NO', ' not null', '')
-        ) AS type
-        FROM information_schema.columns WHERE table_schema = DATABASE()
-            AND table_name = 'processed_messages'
-    ) AS actual ON CAST(name AS BINARY) = spec_name
-    WHERE type IS NULL OR NOT (
-        CAST(type AS BINARY) = spec_type
-        OR spec_name = 'id'
-        OR spec_name = 'handler' AND (
-            -- Unlimited, or at least 200 characters.
-            type IN ('text not null', 'varchar not null')
-            OR type LIKE 'varchar(___%) collate utf8mb4_nopad_bin not null'
-                AND type NOT LIKE 'varchar(1__)%')
-        OR spec_name = 'created_at' AND type LIKE 'datetime%' AND type LIKE '% not null'
-        OR spec_name = 'done_at' AND type LIKE 'datetime%'
-    )"""
-
 
 def upgrade() -> None:
     dialect = dialect_name()
@@ -549,6 +250,306 @@ def downgrade() -> None:
     """There is nothing to change."""
 
 
+CHECK_NAMES = """
+    DO $$ DECLARE
+        _taken text := (
+            -- Find other objects with the names that are needed.
+            SELECT 'Relation ' || min(relname::text)
+            FROM pg_class LEFT JOIN pg_index ON indexrelid = oid
+            WHERE relname = 'ix_processed_messages_message_id_handler'
+                AND relnamespace = (
+                SELECT relnamespace FROM pg_class
+                    WHERE oid = to_regclass('"processed_messages"')
+            ) AND (
+                indrelid = to_regclass('"processed_messages"') AND indisunique
+                AND translate(split_part(pg_get_indexdef(indexrelid), ' USING ', 2),
+                    '"()', '') = 'btree message_id, handler'
+            ) IS NOT TRUE AND indisvalid IS NOT TRUE
+        );
+    BEGIN
+        IF _taken IS NOT NULL THEN
+            RAISE USING MESSAGE = _taken || ' ' ||
+                'already exists, and this migration did not create '
+                'it. Rename it, and run the migration again.';
+        END IF;
+    END $$"""
+
+POSTGRESQL_COLUMN_PROBLEMS = """
+    SELECT CONCAT('Column ', spec_name, ' is ', COALESCE(type, 'missing'), '. Make it ',
+        spec_type, ', or change the spec''s `key` or `names`.') AS problem
+    FROM (
+        SELECT 'id' AS spec_name, 'auto-incrementing' AS spec_type
+        UNION ALL SELECT 'message_id', 'character varying(100) not null'
+        UNION ALL SELECT 'handler', 'character varying(200) not null'
+        UNION ALL SELECT 'created_at', 'timestamp with time zone not null'
+        UNION ALL SELECT 'done_at', 'timestamp with time zone'
+    ) AS spec LEFT JOIN (
+        SELECT attname AS name, CONCAT_WS(' ', format_type(atttypid, atttypmod),
+            CASE WHEN NOT collisdeterministic THEN 'nondeterministic' END,
+            CASE WHEN attnotnull THEN 'not null' END) AS type
+        FROM pg_attribute LEFT JOIN pg_collation ON oid = attcollation
+        WHERE attrelid = to_regclass('"processed_messages"') AND attnum > 0
+    ) AS actual ON name = spec_name
+    WHERE type IS NULL OR NOT (
+        type = spec_type
+        OR spec_name = 'id'
+        OR spec_name = 'handler' AND (
+            -- Unlimited, or at least 200 characters.
+            type IN ('text not null', 'character varying not null')
+            OR type LIKE 'character varying(___%) not null'
+                AND type NOT LIKE 'character varying(1__)%')
+        OR spec_name = 'created_at' AND type ~ '^timestamp.* with time zone( |$)'
+            AND type LIKE '% not null'
+        OR spec_name = 'done_at' AND type ~ '^timestamp.* with time zone( |$)'
+    )"""
+
+POSTGRESQL_TABLE_PROBLEMS = """
+    SELECT found.* FROM (VALUES (
+        to_regclass('"processed_messages"'),
+        to_regclass('"ix_processed_messages_message_id_handler"'),
+        ARRAY['message_id', 'handler'], ARRAY['created_at', 'done_at']
+    )) AS spec (inbox, dedup_key, key_columns, time_columns), LATERAL (
+        SELECT CONCAT(inbox,
+            ' is not a plain table. Use a durable one with exactly this name.')
+        FROM pg_class WHERE oid = inbox AND (relkind <> 'r' OR relpersistence <> 'p'
+            OR EXISTS (SELECT FROM pg_inherits WHERE inbox IN (inhrelid, inhparent)))
+        UNION ALL
+        SELECT CONCAT('Row-level security applies to ', inbox,
+            '. Use a role with BYPASSRLS.')
+        WHERE row_security_active(inbox)
+        UNION ALL
+        SELECT CONCAT('Claims do not set the column ', attname,
+            '. Give it a default, or make the id auto-incrementing.')
+        FROM pg_attribute WHERE attrelid = inbox AND attnum > 0 AND NOT attisdropped
+        AND (attnotnull OR attname = 'id') AND NOT atthasdef AND attidentity = ''
+        AND attname <> ALL (key_columns || time_columns)
+        UNION ALL
+        SELECT CONCAT('Index ', dedup_key,
+            ' is not the spec''s key. Change `names.dedup_key` or `uniqueness`.')
+        FROM pg_index WHERE indexrelid = dedup_key AND indisvalid AND NOT (
+            indrelid = inbox AND indisunique AND indimmediate AND indpred IS NULL
+            AND indnatts = 2 AND indnkeyatts = 2 AND key_columns = ARRAY(
+                SELECT attname::text FROM pg_attribute WHERE attrelid = inbox
+                AND attnum = ANY (indkey) ORDER BY array_position(indkey, attnum))
+            AND NOT indcollation::oid[]
+                && ARRAY(SELECT oid FROM pg_collation WHERE NOT collisdeterministic)
+            AND NOT EXISTS (SELECT FROM pg_constraint
+                WHERE conindid = dedup_key AND contype IN ('p', 'u')))
+        UNION ALL
+        SELECT CONCAT('The unique key ', indexrelid::regclass,
+            ' would reject valid claims. Drop it once no writer relies on it.')
+        FROM pg_index, LATERAL (SELECT ARRAY(
+            SELECT attname::text FROM pg_attribute WHERE attrelid = inbox
+            AND attnum = ANY ((indkey::int2[])[0 : indnkeyatts - 1]))) AS key (names)
+        WHERE indrelid = inbox AND (indisunique OR indisexclusion)
+        AND indexrelid IS DISTINCT FROM dedup_key AND CASE WHEN names <@ key_columns
+            THEN NOT (names @> key_columns AND indimmediate) OR EXISTS (
+                SELECT FROM pg_collation
+                WHERE oid = ANY (indcollation) AND NOT collisdeterministic)
+            ELSE NOT names @> key_columns AND COALESCE(indpred, indexprs) IS NULL
+            AND NOT EXISTS (  -- a column whose value or default differs between claims
+                SELECT FROM pg_attribute
+                LEFT JOIN pg_attrdef ON adrelid = inbox AND adnum = attnum,
+                COALESCE(pg_get_expr(adbin, inbox), 'NULL') AS value
+                WHERE attrelid = inbox AND attname = ANY (names) AND CASE
+                    WHEN attname = ANY (key_columns) THEN false
+                    WHEN attname = ANY (time_columns) OR attidentity <> '' THEN true
+                    WHEN value !~ '^NULL' THEN value !~ '^([''0-9]|true$|false$)'
+                    ELSE pg_get_indexdef(indexrelid) !~ 'NULLS NOT DISTINCT' END)
+        END
+        UNION ALL
+        SELECT CONCAT('The trigger ', tgname, ' could discard a claim. Drop it.')
+        FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
+        WHERE tgrelid = inbox AND tgtype & 7 = 7  -- for each row, before insert
+        AND tgenabled IN ('O', 'A') AND prosrc ~* '\\mreturn\\s+null\\M'
+        UNION ALL
+        SELECT CONCAT('The rule ', rulename, ' could discard a claim. Drop it.')
+        FROM pg_rewrite WHERE ev_type IN ('2', '3')  -- update, insert
+        AND ev_class = inbox AND ev_enabled IN ('O', 'A')
+    ) AS found"""
+
+POSTGRESQL_ROW_PROBLEMS = """
+    SELECT CONCAT('Rows without done_at would count as processed. ',
+        'Finish or remove them. If they were processed, ',
+        'pass -x adopt_unprocessed=processed_messages to Alembic. Found ', COUNT(*),
+        ' for ', "handler", '.') AS problem
+    FROM "processed_messages" WHERE NOT adopt_unprocessed
+    AND "done_at" IS NULL GROUP BY "handler"
+    UNION ALL
+    SELECT CONCAT('Rows match no consumer. Set `stored_as` and run ',
+        '`inboxgen new SPEC --amend`, or ',
+        'pass -x adopt_unknown_consumers=processed_messages to Alembic. ', 'Found ',
+        COUNT(*), ' for ', "handler", '.')
+    FROM "processed_messages" WHERE NOT adopt_unknown_consumers
+    AND "handler" NOT IN ('credit', 'email') GROUP BY "handler"
+    UNION ALL
+    SELECT CONCAT('Rows share a key. If they are one message, keep the oldest. Found ',
+        COUNT(*), ' for ', "message_id", ', ', "handler", '.')
+    FROM "processed_messages" GROUP BY "message_id", "handler" HAVING COUNT(*) > 1"""
+
+IS_ENFORCED = """
+    is_unique = 1 AND is_disabled = 0
+    AND has_filter = 0 AND ignore_dup_key = 0"""
+
+INDEX_COLUMNS = """
+    SELECT STRING_AGG(COL_NAME(object_id, column_id), N', ')
+        WITHIN GROUP (ORDER BY key_ordinal)
+    FROM sys.index_columns
+    WHERE object_id = indexes.object_id AND index_id = indexes.index_id
+        AND key_ordinal > 0"""
+
+MSSQL_ROW_PROBLEMS = """
+    SELECT CONCAT(N'Rows without done_at would count as processed. ',
+        N'Finish or remove them. If they were processed, ',
+        N'pass -x adopt_unprocessed=processed_messages to Alembic. Found ', COUNT(*),
+        N' for ', [handler] COLLATE DATABASE_DEFAULT, N'.') AS problem
+    FROM [processed_messages] WHERE @adopt_unprocessed = 0
+    AND [done_at] IS NULL GROUP BY [handler]
+    UNION ALL
+    SELECT CONCAT(N'Rows match no consumer. Set `stored_as` and run ',
+        N'`inboxgen new SPEC --amend`, or ',
+        N'pass -x adopt_unknown_consumers=processed_messages to Alembic. ', N'Found ',
+        COUNT(*), N' for ', [handler] COLLATE DATABASE_DEFAULT, N'.')
+    FROM [processed_messages] WHERE @adopt_unknown_consumers = 0
+    AND [handler] NOT IN (N'credit', N'email') GROUP BY [handler]
+    UNION ALL
+    SELECT CONCAT(N'Rows share a key. If they are one message, keep the oldest. Found ',
+        COUNT(*), N' for ', [message_id] COLLATE DATABASE_DEFAULT, N', ',
+        [handler] COLLATE DATABASE_DEFAULT, N'.')
+    FROM [processed_messages] GROUP BY [message_id], [handler] HAVING COUNT(*) > 1"""
+
+MYSQL_COLUMN_PROBLEMS = """
+    SELECT CONCAT('Column ', spec_name, ' is ', COALESCE(type, 'missing'), '. Make it ',
+        spec_type, ', or change the spec''s `key` or `names`.') AS problem
+    FROM (
+        SELECT 'id' AS spec_name, 'auto-incrementing' AS spec_type
+        UNION ALL SELECT 'message_id', 'varchar(100) collate utf8mb4_0900_bin not null'
+        UNION ALL SELECT 'handler', 'varchar(200) collate utf8mb4_0900_bin not null'
+        UNION ALL SELECT 'created_at', 'datetime(6) not null'
+        UNION ALL SELECT 'done_at', 'datetime(6)'
+    ) AS spec LEFT JOIN (
+        SELECT column_name AS name, CONCAT(
+            data_type, COALESCE(CONCAT('(', character_maximum_length, ')'), ''),
+            COALESCE(CONCAT(' collate ', collation_name), ''),
+                IF(is_nullable = 'NO', ' not null', '')
+        ) AS type
+        FROM information_schema.columns WHERE table_schema = DATABASE()
+            AND table_name = 'processed_messages'
+    ) AS actual ON CAST(name AS BINARY) = spec_name
+    WHERE type IS NULL OR NOT (
+        CAST(type AS BINARY) = spec_type
+        OR spec_name = 'id'
+        OR spec_name = 'handler' AND (
+            -- Unlimited, or at least 200 characters.
+            type IN ('text not null', 'varchar not null')
+            OR type LIKE 'varchar(___%) collate utf8mb4_0900_bin not null'
+                AND type NOT LIKE 'varchar(1__)%')
+        OR spec_name = 'created_at' AND type LIKE 'datetime%' AND type LIKE '% not null'
+        OR spec_name = 'done_at' AND type LIKE 'datetime%'
+    )"""
+
+MYSQL_TABLE_PROBLEMS = """
+    SELECT CONCAT(table_name,
+        ' is not a plain table. Use a durable one with exactly this name.')
+    FROM information_schema.tables
+    WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
+    AND (table_type <> 'BASE TABLE' OR engine <> 'InnoDB')
+    UNION ALL
+    SELECT CONCAT('Claims do not set the column ', column_name,
+        '. Give it a default, or make the id auto-incrementing.')
+    FROM information_schema.columns
+    WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
+    AND column_name NOT IN ('message_id', 'handler', 'created_at', 'done_at')
+    AND (is_nullable = 'NO' OR column_name = 'id') AND column_default IS NULL
+    AND extra NOT LIKE '%auto_increment%' AND extra NOT LIKE '%GENERATED%'
+    UNION ALL
+    SELECT CONCAT('Index ', index_name,
+        ' is not the spec''s key. Change `names.dedup_key` or `uniqueness`.')
+    FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
+    AND index_name = 'ix_processed_messages_message_id_handler' GROUP BY index_name
+    HAVING MAX(non_unique) = 1 OR COUNT(sub_part) > 0 OR COUNT(column_name) < COUNT(*)
+    OR CAST(GROUP_CONCAT(column_name ORDER BY seq_in_index SEPARATOR ', ') AS BINARY)
+        <> CAST('message_id, handler' AS BINARY)
+    UNION ALL
+    SELECT CONCAT('The unique key ', index_name,
+        ' would reject valid claims. Drop it once no writer relies on it.')
+    FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
+    AND non_unique = 0 AND index_name <> 'ix_processed_messages_message_id_handler'
+    GROUP BY index_name
+    HAVING COUNT(IF(column_name IN ('message_id', 'handler') AND sub_part IS NULL, 1,
+        NULL)) < 2
+    AND (COUNT(column_name) = COUNT(*)  -- no expression
+        OR COUNT(IF(column_name NOT IN ('message_id', 'handler'), 1, NULL)) = 0)
+    AND COUNT(IF(column_name NOT IN ('message_id', 'handler') AND column_name NOT IN (
+        -- the columns that have the same value in every claim
+        SELECT column_name FROM information_schema.columns
+        WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
+        AND column_name NOT IN ('created_at', 'done_at')
+            AND extra NOT LIKE '%GENERATED%'
+        AND column_default <> 'NULL' AND column_default NOT LIKE '%)'
+    ), 1, NULL)) = 0"""
+
+MYSQL_ROW_PROBLEMS = """
+    SELECT CONCAT('Rows without done_at would count as processed. ',
+        'Finish or remove them. If they were processed, ',
+        'pass -x adopt_unprocessed=processed_messages to Alembic. Found ', COUNT(*),
+        ' for ', `handler`, '.') AS problem
+    FROM `processed_messages` WHERE @adopt_unprocessed IS NOT TRUE
+    AND `done_at` IS NULL GROUP BY `handler`
+    UNION ALL
+    SELECT CONCAT('Rows match no consumer. Set `stored_as` and run ',
+        '`inboxgen new SPEC --amend`, or ',
+        'pass -x adopt_unknown_consumers=processed_messages to Alembic. ', 'Found ',
+        COUNT(*), ' for ', `handler`, '.')
+    FROM `processed_messages` WHERE @adopt_unknown_consumers IS NOT TRUE
+    AND `handler` NOT IN ('credit', 'email') GROUP BY `handler`
+    UNION ALL
+    SELECT CONCAT('Rows share a key. If they are one message, keep the oldest. Found ',
+        COUNT(*), ' for ', `message_id`, ', ', `handler`, '.')
+    FROM `processed_messages` GROUP BY `message_id`, `handler` HAVING COUNT(*) > 1"""
+
+NEW_KEY = "'ix_processed_messages_message_id_handler message_id,handler'"
+
+UNIQUE_KEYS = """
+    SELECT CONCAT(index_name, ' ', GROUP_CONCAT(column_name ORDER BY seq_in_index))
+        FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'processed_messages'
+    AND NOT non_unique GROUP BY index_name
+    HAVING COUNT(column_name) = COUNT(*) AND COUNT(sub_part) = 0"""
+
+MARIADB_COLUMN_PROBLEMS = """
+    SELECT CONCAT('Column ', spec_name, ' is ', COALESCE(type, 'missing'), '. Make it ',
+        spec_type, ', or change the spec''s `key` or `names`.') AS problem
+    FROM (
+        SELECT 'id' AS spec_name, 'auto-incrementing' AS spec_type
+        UNION ALL SELECT 'message_id', 'varchar(100) collate utf8mb4_nopad_bin not null'
+        UNION ALL SELECT 'handler', 'varchar(200) collate utf8mb4_nopad_bin not null'
+        UNION ALL SELECT 'created_at', 'datetime(6) not null'
+        UNION ALL SELECT 'done_at', 'datetime(6)'
+    ) AS spec LEFT JOIN (
+        SELECT column_name AS name, CONCAT(
+            data_type, COALESCE(CONCAT('(', character_maximum_length, ')'), ''),
+            COALESCE(CONCAT(' collate ', collation_name), ''),
+                IF(is_nullable = 'NO', ' not null', '')
+        ) AS type
+        FROM information_schema.columns WHERE table_schema = DATABASE()
+            AND table_name = 'processed_messages'
+    ) AS actual ON CAST(name AS BINARY) = spec_name
+    WHERE type IS NULL OR NOT (
+        CAST(type AS BINARY) = spec_type
+        OR spec_name = 'id'
+        OR spec_name = 'handler' AND (
+            -- Unlimited, or at least 200 characters.
+            type IN ('text not null', 'varchar not null')
+            OR type LIKE 'varchar(___%) collate utf8mb4_nopad_bin not null'
+                AND type NOT LIKE 'varchar(1__)%')
+        OR spec_name = 'created_at' AND type LIKE 'datetime%' AND type LIKE '% not null'
+        OR spec_name = 'done_at' AND type LIKE 'datetime%'
+    )"""
+
+
 def check_postgresql_table() -> None:
     adopt_unprocessed = has_x_argument("adopt_unprocessed=processed_messages")
     adopt_unknown_consumers = has_x_argument(
@@ -733,7 +734,7 @@ def check_mysql_table() -> None:
         SELECT COALESCE((
             {MYSQL_COLUMN_PROBLEMS}
             UNION ALL
-            {MARIADB_TABLE_PROBLEMS}
+            {MYSQL_TABLE_PROBLEMS}
             LIMIT 1
         ), '') INTO @table_problem""")
     op.execute("""
@@ -742,7 +743,7 @@ def check_mysql_table() -> None:
             IF(@@sql_notes, 'ON', 'OFF'))""")
     op.execute(f"""
         SELECT COALESCE((
-            {MARIADB_ROW_PROBLEMS}
+            {MYSQL_ROW_PROBLEMS}
             LIMIT 1
         ), '') INTO @row_problem""")
     op.execute("""
@@ -763,7 +764,7 @@ def check_mariadb_table() -> None:
         SELECT COALESCE((
             {MARIADB_COLUMN_PROBLEMS}
             UNION ALL
-            {MARIADB_TABLE_PROBLEMS}
+            {MYSQL_TABLE_PROBLEMS}
             LIMIT 1
         ), '') INTO @table_problem""")
     op.execute("""
@@ -772,7 +773,7 @@ def check_mariadb_table() -> None:
             IF(@@sql_notes, 'ON', 'OFF'))""")
     op.execute(f"""
         SELECT COALESCE((
-            {MARIADB_ROW_PROBLEMS}
+            {MYSQL_ROW_PROBLEMS}
             LIMIT 1
         ), '') INTO @row_problem""")
     op.execute("""

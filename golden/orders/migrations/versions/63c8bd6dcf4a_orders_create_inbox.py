@@ -16,30 +16,6 @@ from sqlalchemy.exc import DBAPIError
 revision = "63c8bd6dcf4a"
 down_revision = None
 
-TABLE_DEFINITION = """
-    SELECT CAST(CONCAT_WS(' ',
-        column_name, REPLACE(column_type, 'int(20)', 'int'),
-        IF(column_name IN ('consumer'), collation_name, NULL),
-        IF(is_nullable = 'NO', 'not null', NULL)
-    ) AS BINARY) AS definition
-    FROM information_schema.columns
-    WHERE table_schema = DATABASE() AND table_name = 'inbox'
-    UNION ALL SELECT CAST(CONCAT(index_name, ' ',
-        GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part) ORDER BY seq_in_index))
-        AS BINARY)
-    FROM information_schema.statistics
-    WHERE table_schema = DATABASE() AND table_name = 'inbox'
-    AND NOT non_unique GROUP BY index_name
-    UNION ALL SELECT table_comment FROM information_schema.tables
-    WHERE table_schema = DATABASE() AND table_name = 'inbox'"""
-
-ABORT_IF_TAKEN = """
-    -- Fails with the message as an invalid value, or changes nothing.
-    SET sql_notes = COALESCE(CONCAT(@taken, ' ',
-        'already exists, and this migration did not create '
-        'it. Rename it, and run the migration again.'
-    ), IF(@@sql_notes, 'ON', 'OFF'))"""
-
 
 def upgrade() -> None:
     dialect = dialect_name()
@@ -93,23 +69,7 @@ def upgrade() -> None:
                     ON "inbox" ("message_id", "consumer")""")
     elif dialect == "mysql":
         with reason_last():
-            op.execute(f"""
-                SELECT (
-                    -- Find other objects with the names that are needed.
-                    SELECT CASE WHEN COUNT(*) > 0
-                    AND (COUNT(*) <> 8 OR SUM(CASE WHEN definition IN (
-                        'id bigint not null',
-                        'message_id binary(16) not null',
-                        'consumer varchar(200) utf8mb4_0900_bin not null',
-                        'received_at datetime(6) not null',
-                        'processed_at datetime(6)',
-                        'PRIMARY id',
-                        'ix_inbox_message_id_consumer message_id,consumer',
-                        'Processed messages. Deleting a row lets its message '
-                        'be processed again.'
-                    ) THEN 1 ELSE 0 END) < 8) THEN 'Table inbox' END
-                    FROM ({TABLE_DEFINITION}) AS actual
-                ) INTO @taken""")
+            op.execute(CHECK_NAMES)
             op.execute(ABORT_IF_TAKEN)
             op.execute("""
                 CREATE TABLE IF NOT EXISTS `inbox` (
@@ -125,14 +85,10 @@ def upgrade() -> None:
                 ) ENGINE=InnoDB
                 COMMENT='Processed messages. Deleting a row lets its message be processed again.'
             """)
-            op.execute("""
+            op.execute(f"""
                 SELECT CASE
-                    WHEN EXISTS (
-                        SELECT 1 FROM `inbox`
-                    ) THEN
-                        'DO `inbox already exists and holds markers. If they '
-                        'are this inbox''s, stamp this revision. Otherwise '
-                        'change table.name.`'
+                    WHEN {CHECK_MARKERS} THEN
+                        {ABORT_IF_MARKERS}
                 END INTO @refusal""")
             execute_result("""
                 CASE
@@ -141,23 +97,7 @@ def upgrade() -> None:
                 END""")
     elif dialect == "mariadb":
         with reason_last():
-            op.execute(f"""
-                SELECT (
-                    -- Find other objects with the names that are needed.
-                    SELECT CASE WHEN COUNT(*) > 0
-                    AND (COUNT(*) <> 8 OR SUM(CASE WHEN definition IN (
-                        'id bigint not null',
-                        'message_id binary(16) not null',
-                        'consumer varchar(200) utf8mb4_nopad_bin not null',
-                        'received_at datetime(6) not null',
-                        'processed_at datetime(6)',
-                        'PRIMARY id',
-                        'ix_inbox_message_id_consumer message_id,consumer',
-                        'Processed messages. Deleting a row lets its message '
-                        'be processed again.'
-                    ) THEN 1 ELSE 0 END) < 8) THEN 'Table inbox' END
-                    FROM ({TABLE_DEFINITION}) AS actual
-                ) INTO @taken""")
+            op.execute(CHECK_NAMES_2)
             op.execute(ABORT_IF_TAKEN)
             op.execute("""
                 CREATE TABLE IF NOT EXISTS `inbox` (
@@ -173,14 +113,10 @@ def upgrade() -> None:
                 ) ENGINE=InnoDB
                 COMMENT='Processed messages. Deleting a row lets its message be processed again.'
             """)
-            op.execute("""
+            op.execute(f"""
                 SELECT CASE
-                    WHEN EXISTS (
-                        SELECT 1 FROM `inbox`
-                    ) THEN
-                        'DO `inbox already exists and holds markers. If they '
-                        'are this inbox''s, stamp this revision. Otherwise '
-                        'change table.name.`'
+                    WHEN {CHECK_MARKERS} THEN
+                        {ABORT_IF_MARKERS}
                 END INTO @refusal""")
             execute_result("""
                 CASE
@@ -198,68 +134,20 @@ def downgrade() -> None:
                 DO $$ DECLARE
                     drop_inbox boolean := {drop_inbox};
                 BEGIN
-                    IF NOT drop_inbox THEN
-                        IF row_security_active('"inbox"')
-                        OR current_setting('transaction_isolation') <> 'read committed'
-                            THEN
-                            RAISE 'Rows could be hidden. Use a role with BYPASSRLS and '
-                                  'READ COMMITTED.';
-                        END IF;
-                        LOCK TABLE "inbox";
-                        IF EXISTS (
-                            SELECT 1 FROM "inbox"
-                                WHERE "received_at"
-                                > statement_timestamp() - INTERVAL '5708400 seconds'
-                                OR "processed_at"
-                                > statement_timestamp() - INTERVAL '5708400 seconds'
-                        ) THEN
-                            RAISE 'inbox holds markers within the retention period. '
-                                  'Their messages could be processed twice. To skip '
-                                  'this check, pass -x drop_inbox=inbox to Alembic.';
-                        END IF;
-                    END IF;
+                    {CHECK_NEEDED_MARKERS_POSTGRESQL}
                     DROP TABLE "inbox";
                 END $$""")
     elif dialect == "mssql":
         execute_batch(f"""
             DECLARE @drop_inbox bit = '{drop_inbox}';
-            IF @drop_inbox = 0 AND EXISTS (
-                SELECT 1 FROM sys.security_predicates
-                WHERE target_object_id IN (OBJECT_ID(N'[inbox]'))
-                AND predicate_type_desc = 'FILTER' AND object_id IN
-                    (SELECT object_id FROM sys.security_policies WHERE is_enabled = 1)
-            )
-                THROW 50003, N'A security policy could hide rows. Disable it.', 1;
-            DECLARE @needed_markers nvarchar(2048) =
-                N'inbox holds markers within the retention period. '
-                + N'Their messages could be processed twice. To skip '
-                + N'this check, pass -x drop_inbox=inbox to Alembic.';
-            IF @drop_inbox = 0 AND EXISTS (
-                SELECT 1 FROM [inbox] WITH (TABLOCKX, HOLDLOCK)
-                    WHERE [received_at] > DATEADD(second, -5708400, SYSUTCDATETIME())
-                    OR [processed_at] > DATEADD(second, -5708400, SYSUTCDATETIME())
-            )
-                THROW 50003, @needed_markers, 1;
+            {CHECK_NEEDED_MARKERS_MSSQL};
             DROP TABLE [inbox]""")
     elif dialect == "sqlite":
         with sqlite_transaction(), reason_last():
-            op.execute("""
-                CREATE TABLE inboxgen_check (
-                    needed_markers CONSTRAINT
-                        "inbox holds markers within the retention period.
-                        Their messages could be processed twice. To skip
-                        this check, pass -x drop_inbox=inbox to Alembic."
-                        CHECK (NOT needed_markers)
-                )""")
+            op.execute(CHECK_TABLE)
             op.execute(f"""
-                INSERT INTO inboxgen_check SELECT NOT drop_inbox AND EXISTS (
-                    SELECT 1 FROM "inbox"
-                        WHERE "received_at"
-                        > strftime('%Y-%m-%d %H:%M:%f', 'now', '-5708400 seconds')
-                        || '000' OR "processed_at"
-                        > strftime('%Y-%m-%d %H:%M:%f', 'now', '-5708400 seconds')
-                        || '000'
-                )
+                INSERT INTO inboxgen_check SELECT NOT drop_inbox
+                    AND {CHECK_NEEDED_MARKERS_SQLITE}
                 FROM (SELECT {drop_inbox} AS drop_inbox)""")
             op.execute("DROP TABLE inboxgen_check")
             op.execute('DROP TABLE "inbox"')
@@ -267,21 +155,155 @@ def downgrade() -> None:
         with short_lock_wait_timeout(), reason_last():
             op.execute(f"SET @drop_inbox = {drop_inbox}")
             op.execute("LOCK TABLES `inbox` WRITE")
-            execute_result("""
+            execute_result(f"""
                 CASE
-                    WHEN NOT @drop_inbox AND EXISTS (
-                        SELECT 1 FROM `inbox`
-                            WHERE `received_at`
-                            > UTC_TIMESTAMP(6) - INTERVAL 5708400 SECOND
-                            OR `processed_at`
-                            > UTC_TIMESTAMP(6) - INTERVAL 5708400 SECOND
-                    ) THEN
-                        'DO `inbox holds markers within the retention period. '
-                        'Their messages could be processed twice. To skip '
-                        'this check, pass -x drop_inbox=inbox to Alembic.`'
+                    WHEN NOT @drop_inbox AND {CHECK_NEEDED_MARKERS_MYSQL} THEN
+                        {ABORT_IF_NEEDED_MARKERS}
                     ELSE 'DROP TABLE `inbox`'
                 END""")
             op.execute("UNLOCK TABLES")
+
+
+TABLE_DEFINITION = """
+    SELECT CAST(CONCAT_WS(' ',
+        column_name, REPLACE(column_type, 'int(20)', 'int'),
+        IF(column_name IN ('consumer'), collation_name, NULL),
+        IF(is_nullable = 'NO', 'not null', NULL)
+    ) AS BINARY) AS definition
+    FROM information_schema.columns
+    WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    UNION ALL SELECT CAST(CONCAT(index_name, ' ',
+        GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part) ORDER BY seq_in_index))
+        AS BINARY)
+    FROM information_schema.statistics
+    WHERE table_schema = DATABASE() AND table_name = 'inbox'
+    AND NOT non_unique GROUP BY index_name
+    UNION ALL SELECT table_comment FROM information_schema.tables
+    WHERE table_schema = DATABASE() AND table_name = 'inbox'"""
+
+ABORT_IF_TAKEN = """
+    -- Fails with the message as an invalid value, or changes nothing.
+    SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+        'already exists, and this migration did not create '
+        'it. Rename it, and run the migration again.'
+    ), IF(@@sql_notes, 'ON', 'OFF'))"""
+
+CHECK_MARKERS = """
+    EXISTS (
+        SELECT 1 FROM `inbox`
+    )"""
+
+ABORT_IF_MARKERS = """
+    'DO `inbox already exists and holds markers. If they '
+    'are this inbox''s, stamp this revision. Otherwise '
+    'change table.name.`'"""
+
+CHECK_NEEDED_MARKERS_POSTGRESQL = """
+    IF NOT drop_inbox THEN
+        IF row_security_active('"inbox"')
+        OR current_setting('transaction_isolation') <> 'read committed' THEN
+            RAISE 'Rows could be hidden. Use a role with BYPASSRLS and '
+                  'READ COMMITTED.';
+        END IF;
+        LOCK TABLE "inbox";
+        IF EXISTS (
+            SELECT 1 FROM "inbox"
+                WHERE "received_at" > statement_timestamp() - INTERVAL '5708400 seconds'
+                OR "processed_at" > statement_timestamp() - INTERVAL '5708400 seconds'
+        ) THEN
+            RAISE 'inbox holds markers within the retention period. '
+                  'Their messages could be processed twice. To skip '
+                  'this check, pass -x drop_inbox=inbox to Alembic.';
+        END IF;
+    END IF;"""
+
+CHECK_NEEDED_MARKERS_MSSQL = """
+    IF @drop_inbox = 0 AND EXISTS (
+        SELECT 1 FROM sys.security_predicates
+        WHERE target_object_id IN (OBJECT_ID(N'[inbox]'))
+        AND predicate_type_desc = 'FILTER' AND object_id IN
+            (SELECT object_id FROM sys.security_policies WHERE is_enabled = 1)
+    )
+        THROW 50003, N'A security policy could hide rows. Disable it.', 1;
+    DECLARE @needed_markers nvarchar(2048) =
+        N'inbox holds markers within the retention period. '
+        + N'Their messages could be processed twice. To skip '
+        + N'this check, pass -x drop_inbox=inbox to Alembic.';
+    IF @drop_inbox = 0 AND EXISTS (
+        SELECT 1 FROM [inbox] WITH (TABLOCKX, HOLDLOCK)
+            WHERE [received_at] > DATEADD(second, -5708400, SYSUTCDATETIME())
+            OR [processed_at] > DATEADD(second, -5708400, SYSUTCDATETIME())
+    )
+        THROW 50003, @needed_markers, 1"""
+
+CHECK_TABLE = """
+    CREATE TABLE inboxgen_check (
+        needed_markers CONSTRAINT
+            "inbox holds markers within the retention period.
+            Their messages could be processed twice. To skip
+            this check, pass -x drop_inbox=inbox to Alembic."
+            CHECK (NOT needed_markers)
+    )"""
+
+CHECK_NEEDED_MARKERS_SQLITE = """
+    EXISTS (
+        SELECT 1 FROM "inbox" WHERE "received_at"
+            > strftime('%Y-%m-%d %H:%M:%f', 'now', '-5708400 seconds') || '000'
+            OR "processed_at" > strftime('%Y-%m-%d %H:%M:%f', 'now', '-5708400 seconds')
+            || '000'
+    )"""
+
+CHECK_NEEDED_MARKERS_MYSQL = """
+    EXISTS (
+        SELECT 1 FROM `inbox` WHERE `received_at`
+            > UTC_TIMESTAMP(6) - INTERVAL 5708400 SECOND
+            OR `processed_at` > UTC_TIMESTAMP(6) - INTERVAL 5708400 SECOND
+    )"""
+
+ABORT_IF_NEEDED_MARKERS = """
+    'DO `inbox holds markers within the retention period. '
+    'Their messages could be processed twice. To skip '
+    'this check, pass -x drop_inbox=inbox to Alembic.`'"""
+
+CHECK_NAMES = f"""
+    SELECT (
+        -- Find other objects with the names that are needed.
+        SELECT CASE WHEN COUNT(*) > 0
+        AND (COUNT(*) <> 8 OR SUM(CASE WHEN definition IN (
+            'id bigint not null',
+            'message_id binary(16) not null',
+            'consumer varchar(200) utf8mb4_0900_bin not null',
+            'received_at datetime(6) not null',
+            'processed_at datetime(6)',
+            'PRIMARY id',
+            'ix_inbox_message_id_consumer message_id,consumer',
+            'Processed messages. Deleting a row lets its message '
+            'be processed again.'
+        ) THEN 1 ELSE 0 END) < 8) THEN 'Table inbox' END
+        FROM (
+            {TABLE_DEFINITION}
+        ) AS actual
+    ) INTO @taken"""
+
+CHECK_NAMES_2 = f"""
+    SELECT (
+        -- Find other objects with the names that are needed.
+        SELECT CASE WHEN COUNT(*) > 0
+        AND (COUNT(*) <> 8 OR SUM(CASE WHEN definition IN (
+            'id bigint not null',
+            'message_id binary(16) not null',
+            'consumer varchar(200) utf8mb4_nopad_bin not null',
+            'received_at datetime(6) not null',
+            'processed_at datetime(6)',
+            'PRIMARY id',
+            'ix_inbox_message_id_consumer message_id,consumer',
+            'Processed messages. Deleting a row lets its message '
+            'be processed again.'
+        ) THEN 1 ELSE 0 END) < 8) THEN 'Table inbox' END
+        FROM (
+            {TABLE_DEFINITION}
+        ) AS actual
+    ) INTO @taken"""
 
 
 def has_x_argument(argument: str) -> bool:

@@ -67,44 +67,50 @@ def downgrade() -> None:
                 DO $$ DECLARE
                     drop_inbox boolean := {drop_inbox};
                 BEGIN
-                    IF NOT drop_inbox THEN
-                        IF row_security_active('"inbox"')
-                        OR current_setting('transaction_isolation') <> 'read committed'
-                            THEN
-                            RAISE 'Rows could be hidden. Use a role with BYPASSRLS and '
-                                  'READ COMMITTED.';
-                        END IF;
-                        LOCK TABLE "inbox";
-                        IF EXISTS (
-                            SELECT 1 FROM "inbox"
-                        ) THEN
-                            RAISE 'inbox holds markers. Their messages could be '
-                                  'processed twice. To skip this check, pass '
-                                  '-x drop_inbox=inbox to Alembic.';
-                        END IF;
-                    END IF;
+                    {CHECK_NEEDED_MARKERS_POSTGRESQL}
                     DROP TABLE "inbox";
                 END $$""")
     elif dialect == "mssql":
         require_untranslated_schema("SCHEMA_NAME()")
         execute_batch(f"""
             DECLARE @drop_inbox bit = '{drop_inbox}';
-            IF @drop_inbox = 0 AND EXISTS (
-                SELECT 1 FROM sys.security_predicates
-                WHERE target_object_id IN (OBJECT_ID(N'[inbox]'))
-                AND predicate_type_desc = 'FILTER' AND object_id IN
-                    (SELECT object_id FROM sys.security_policies WHERE is_enabled = 1)
-            )
-                THROW 50003, N'A security policy could hide rows. Disable it.', 1;
-            DECLARE @needed_markers nvarchar(2048) =
-                N'inbox holds markers. Their messages could be '
-                + N'processed twice. To skip this check, pass '
-                + N'-x drop_inbox=inbox to Alembic.';
-            IF @drop_inbox = 0 AND EXISTS (
-                SELECT 1 FROM [inbox] WITH (TABLOCKX, HOLDLOCK)
-            )
-                THROW 50003, @needed_markers, 1;
+            {CHECK_NEEDED_MARKERS_MSSQL};
             DROP TABLE [inbox]""")
+
+
+CHECK_NEEDED_MARKERS_POSTGRESQL = """
+    IF NOT drop_inbox THEN
+        IF row_security_active('"inbox"')
+        OR current_setting('transaction_isolation') <> 'read committed' THEN
+            RAISE 'Rows could be hidden. Use a role with BYPASSRLS and '
+                  'READ COMMITTED.';
+        END IF;
+        LOCK TABLE "inbox";
+        IF EXISTS (
+            SELECT 1 FROM "inbox"
+        ) THEN
+            RAISE 'inbox holds markers. Their messages could be '
+                  'processed twice. To skip this check, pass '
+                  '-x drop_inbox=inbox to Alembic.';
+        END IF;
+    END IF;"""
+
+CHECK_NEEDED_MARKERS_MSSQL = """
+    IF @drop_inbox = 0 AND EXISTS (
+        SELECT 1 FROM sys.security_predicates
+        WHERE target_object_id IN (OBJECT_ID(N'[inbox]'))
+        AND predicate_type_desc = 'FILTER' AND object_id IN
+            (SELECT object_id FROM sys.security_policies WHERE is_enabled = 1)
+    )
+        THROW 50003, N'A security policy could hide rows. Disable it.', 1;
+    DECLARE @needed_markers nvarchar(2048) =
+        N'inbox holds markers. Their messages could be '
+        + N'processed twice. To skip this check, pass '
+        + N'-x drop_inbox=inbox to Alembic.';
+    IF @drop_inbox = 0 AND EXISTS (
+        SELECT 1 FROM [inbox] WITH (TABLOCKX, HOLDLOCK)
+    )
+        THROW 50003, @needed_markers, 1"""
 
 
 def has_x_argument(argument: str) -> bool:

@@ -105,59 +105,72 @@ def downgrade() -> None:
                 DO $$ DECLARE
                     drop_inbox boolean := {drop_inbox};
                 BEGIN
-                    IF NOT drop_inbox THEN
-                        IF row_security_active('"inbox"')
-                        OR row_security_active('"rabbitmq_dead_letters"')
-                        OR current_setting('transaction_isolation') <> 'read committed'
-                            THEN
-                            RAISE 'Rows could be hidden. Use a role with BYPASSRLS and '
-                                  'READ COMMITTED.';
-                        END IF;
-                        LOCK TABLE "inbox", "rabbitmq_dead_letters";
-                        IF EXISTS (
-                            SELECT 1 FROM "inbox"
-                        ) THEN
-                            RAISE 'inbox holds markers. Their messages could be '
-                                  'processed twice. To skip this check, pass '
-                                  '-x drop_inbox=inbox to Alembic.';
-                        END IF;
-                        IF EXISTS (
-                            SELECT 1 FROM "rabbitmq_dead_letters" WHERE "state" = 'dead'
-                        ) THEN
-                            RAISE 'rabbitmq_dead_letters holds unprocessed messages. '
-                                  'Replay or drop them first, with code that has '
-                                  'dead_letters. To skip this check, pass '
-                                  '-x drop_inbox=inbox to Alembic.';
-                        END IF;
-                    END IF;
+                    {CHECK_DEAD_LETTERS_POSTGRESQL}
                     DROP TABLE "inbox", "rabbitmq_dead_letters";
                 END $$""")
     elif dialect == "sqlite":
         with sqlite_transaction(), reason_last():
-            op.execute("""
-                CREATE TABLE inboxgen_check (
-                    needed_markers CONSTRAINT
-                        "inbox holds markers. Their messages could be
-                        processed twice. To skip this check, pass
-                        -x drop_inbox=inbox to Alembic."
-                        CHECK (NOT needed_markers),
-                    dead_letters CONSTRAINT
-                        "rabbitmq_dead_letters holds unprocessed messages.
-                        Replay or drop them first, with code that has
-                        dead_letters. To skip this check, pass
-                        -x drop_inbox=inbox to Alembic."
-                        CHECK (NOT dead_letters)
-                )""")
+            op.execute(CHECK_TABLE)
             op.execute(f"""
-                INSERT INTO inboxgen_check SELECT NOT drop_inbox AND EXISTS (
-                    SELECT 1 FROM "inbox"
-                ), NOT drop_inbox AND EXISTS (
-                    SELECT 1 FROM "rabbitmq_dead_letters" WHERE "state" = 'dead'
-                )
+                INSERT INTO inboxgen_check SELECT NOT drop_inbox
+                    AND {CHECK_NEEDED_MARKERS}, NOT drop_inbox
+                    AND {CHECK_DEAD_LETTERS_SQLITE}
                 FROM (SELECT {drop_inbox} AS drop_inbox)""")
             op.execute("DROP TABLE inboxgen_check")
             op.execute('DROP TABLE "inbox"')
             op.execute('DROP TABLE "rabbitmq_dead_letters"')
+
+
+CHECK_DEAD_LETTERS_POSTGRESQL = """
+    IF NOT drop_inbox THEN
+        IF row_security_active('"inbox"')
+        OR row_security_active('"rabbitmq_dead_letters"')
+        OR current_setting('transaction_isolation') <> 'read committed' THEN
+            RAISE 'Rows could be hidden. Use a role with BYPASSRLS and '
+                  'READ COMMITTED.';
+        END IF;
+        LOCK TABLE "inbox", "rabbitmq_dead_letters";
+        IF EXISTS (
+            SELECT 1 FROM "inbox"
+        ) THEN
+            RAISE 'inbox holds markers. Their messages could be '
+                  'processed twice. To skip this check, pass '
+                  '-x drop_inbox=inbox to Alembic.';
+        END IF;
+        IF EXISTS (
+            SELECT 1 FROM "rabbitmq_dead_letters" WHERE "state" = 'dead'
+        ) THEN
+            RAISE 'rabbitmq_dead_letters holds unprocessed messages. '
+                  'Replay or drop them first, with code that has '
+                  'dead_letters. To skip this check, pass '
+                  '-x drop_inbox=inbox to Alembic.';
+        END IF;
+    END IF;"""
+
+CHECK_TABLE = """
+    CREATE TABLE inboxgen_check (
+        needed_markers CONSTRAINT
+            "inbox holds markers. Their messages could be
+            processed twice. To skip this check, pass
+            -x drop_inbox=inbox to Alembic."
+            CHECK (NOT needed_markers),
+        dead_letters CONSTRAINT
+            "rabbitmq_dead_letters holds unprocessed messages.
+            Replay or drop them first, with code that has
+            dead_letters. To skip this check, pass
+            -x drop_inbox=inbox to Alembic."
+            CHECK (NOT dead_letters)
+    )"""
+
+CHECK_NEEDED_MARKERS = """
+    EXISTS (
+        SELECT 1 FROM "inbox"
+    )"""
+
+CHECK_DEAD_LETTERS_SQLITE = """
+    EXISTS (
+        SELECT 1 FROM "rabbitmq_dead_letters" WHERE "state" = 'dead'
+    )"""
 
 
 def has_x_argument(argument: str) -> bool:

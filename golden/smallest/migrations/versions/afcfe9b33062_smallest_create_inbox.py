@@ -60,41 +60,50 @@ def downgrade() -> None:
                 DO $$ DECLARE
                     drop_inbox boolean := {drop_inbox};
                 BEGIN
-                    IF NOT drop_inbox THEN
-                        IF row_security_active('"inbox"')
-                        OR current_setting('transaction_isolation') <> 'read committed'
-                            THEN
-                            RAISE 'Rows could be hidden. Use a role with BYPASSRLS and '
-                                  'READ COMMITTED.';
-                        END IF;
-                        LOCK TABLE "inbox";
-                        IF EXISTS (
-                            SELECT 1 FROM "inbox"
-                        ) THEN
-                            RAISE 'inbox holds markers. Their messages could be '
-                                  'processed twice. To skip this check, pass '
-                                  '-x drop_inbox=inbox to Alembic.';
-                        END IF;
-                    END IF;
+                    {CHECK_NEEDED_MARKERS_POSTGRESQL}
                     DROP TABLE "inbox";
                 END $$""")
     elif dialect == "sqlite":
         with sqlite_transaction(), reason_last():
-            op.execute("""
-                CREATE TABLE inboxgen_check (
-                    needed_markers CONSTRAINT
-                        "inbox holds markers. Their messages could be
-                        processed twice. To skip this check, pass
-                        -x drop_inbox=inbox to Alembic."
-                        CHECK (NOT needed_markers)
-                )""")
+            op.execute(CHECK_TABLE)
             op.execute(f"""
-                INSERT INTO inboxgen_check SELECT NOT drop_inbox AND EXISTS (
-                    SELECT 1 FROM "inbox"
-                )
+                INSERT INTO inboxgen_check SELECT NOT drop_inbox
+                    AND {CHECK_NEEDED_MARKERS_SQLITE}
                 FROM (SELECT {drop_inbox} AS drop_inbox)""")
             op.execute("DROP TABLE inboxgen_check")
             op.execute('DROP TABLE "inbox"')
+
+
+CHECK_NEEDED_MARKERS_POSTGRESQL = """
+    IF NOT drop_inbox THEN
+        IF row_security_active('"inbox"')
+        OR current_setting('transaction_isolation') <> 'read committed' THEN
+            RAISE 'Rows could be hidden. Use a role with BYPASSRLS and '
+                  'READ COMMITTED.';
+        END IF;
+        LOCK TABLE "inbox";
+        IF EXISTS (
+            SELECT 1 FROM "inbox"
+        ) THEN
+            RAISE 'inbox holds markers. Their messages could be '
+                  'processed twice. To skip this check, pass '
+                  '-x drop_inbox=inbox to Alembic.';
+        END IF;
+    END IF;"""
+
+CHECK_TABLE = """
+    CREATE TABLE inboxgen_check (
+        needed_markers CONSTRAINT
+            "inbox holds markers. Their messages could be
+            processed twice. To skip this check, pass
+            -x drop_inbox=inbox to Alembic."
+            CHECK (NOT needed_markers)
+    )"""
+
+CHECK_NEEDED_MARKERS_SQLITE = """
+    EXISTS (
+        SELECT 1 FROM "inbox"
+    )"""
 
 
 def has_x_argument(argument: str) -> bool:

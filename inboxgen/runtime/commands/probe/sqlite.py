@@ -12,8 +12,10 @@ SERVER_CHECKS = (
     Check(
         "version",
         "SELECT sqlite_version()\n"
-        f"WHERE CAST(substr(sqlite_version(), 3) AS INTEGER) < {_OLDEST_MINOR}",
-        f"Upgrade to SQLite {OLDEST_VERSION} or later",
+        f"WHERE CAST(substr(sqlite_version(), 3) AS INTEGER) < {_OLDEST_MINOR}\n"
+        # In these releases, DROP COLUMN can corrupt the table.
+        f"OR sqlite_version() GLOB '{OLDEST_VERSION}.[0-4]'",
+        f"Upgrade to SQLite {OLDEST_VERSION}.5 or later",
     ),
 )
 

@@ -58,8 +58,8 @@ def model_modules(inbox: Inbox) -> dict[str, StandaloneModelsContext | CopiedCon
     models = StandaloneModelsContext(inbox)
     modules: dict[str, StandaloneModelsContext | CopiedContext] = {"models": models}
     if models.custom_types:
-        # The consumer's column always needs BinaryText.
-        modules["column_types"] = CopiedContext("mysql_types", {"BinaryUuid"} - models.custom_types)
+        # A squashed revision can use a class that the models no longer need.
+        modules["column_types"] = CopiedContext("mysql_types", ())
     if models.keeps_existing_objects:
         modules["_adopted"] = CopiedContext("adopted", () if models.table_comment else ("keep_existing_comment",))
     return modules

@@ -4,7 +4,8 @@
 -- Claim a message. A duplicate is detected by the row or by the error.
 IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 THROW 50001, 'inbox claim needs an open transaction', 1;
 DECLARE @last decimal(38) = SCOPE_IDENTITY();
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at], [fingerprint]) VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME(), :fingerprint);
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at], [fingerprint])
+VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME(), :fingerprint);
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 
@@ -27,7 +28,8 @@ FROM [orders_versions] WITH (UPDLOCK)
 WHERE [orders_versions].[consumer] = :consumer AND [orders_versions].[entity] = :entity;
 
 -- Insert the version if there is none. If a concurrent insert wins, the version is read again.
-INSERT INTO [orders_versions] ([consumer], [entity], [version], [applied_at]) VALUES (:consumer, :entity, :version, SYSUTCDATETIME());
+INSERT INTO [orders_versions] ([consumer], [entity], [version], [applied_at])
+VALUES (:consumer, :entity, :version, SYSUTCDATETIME());
 
 -- Record the entity's version after the claim. Changes no row unless the version is newer.
 UPDATE [orders_versions] SET [version]=:version, [applied_at]=SYSUTCDATETIME() WHERE [orders_versions].[consumer] = :consumer AND [orders_versions].[entity] = :entity AND [orders_versions].[version] < :version;
@@ -46,7 +48,8 @@ FROM [orders_dead_letters] WITH (UPDLOCK)
 WHERE [orders_dead_letters].[identity] = :identity;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO [orders_dead_letters] ([consumer], [message_key], [state], [reason], [attempts], [first_at], [last_at], [error_class], [error], [identity], [headers], [body], [key_columns], [raw_headers], [body_size], [retries]) VALUES (:consumer, :message_key, :state, :reason, :attempts, SYSUTCDATETIME(), SYSUTCDATETIME(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO [orders_dead_letters] ([consumer], [message_key], [state], [reason], [attempts], [first_at], [last_at], [error_class], [error], [identity], [headers], [body], [key_columns], [raw_headers], [body_size], [retries])
+VALUES (:consumer, :message_key, :state, :reason, :attempts, SYSUTCDATETIME(), SYSUTCDATETIME(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE [orders_dead_letters] SET [state]=:state, [reason]=:reason, [attempts]=:attempts, [error_class]=:error_class, [error]=:error, [retries]=:retries WHERE [orders_dead_letters].[identity] = :identity;

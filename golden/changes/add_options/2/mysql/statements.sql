@@ -2,7 +2,8 @@
 -- Statements that the inbox orders executes on MySQL
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`) VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`)
+VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`, `inbox`.`fingerprint`, `inbox`.`result`
@@ -22,7 +23,8 @@ RELEASE SAVEPOINT inbox_marker;
 SHOW CREATE TABLE `inbox`;
 
 -- Insert the entity with the lowest version first, because updating a missing row takes a gap lock.
-INSERT INTO `orders_versions` (`consumer`, `entity`, `version`, `applied_at`) VALUES (UNHEX(:consumer), UNHEX(:entity), -9223372036854775808, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE `version` = `orders_versions`.`version`;
+INSERT INTO `orders_versions` (`consumer`, `entity`, `version`, `applied_at`)
+VALUES (UNHEX(:consumer), UNHEX(:entity), -9223372036854775808, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE `version` = `orders_versions`.`version`;
 
 -- Record the entity's version after the claim. Changes no row unless the version is newer.
 UPDATE `orders_versions` SET `version`=:version, `applied_at`=UTC_TIMESTAMP(6) WHERE `orders_versions`.`consumer` = UNHEX(:consumer) AND `orders_versions`.`entity` = UNHEX(:entity) AND `orders_versions`.`version` < :version;
@@ -41,7 +43,8 @@ FROM `orders_dead_letters`
 WHERE `orders_dead_letters`.`identity` = :identity FOR UPDATE;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO `orders_dead_letters` (`consumer`, `message_key`, `state`, `reason`, `attempts`, `first_at`, `last_at`, `error_class`, `error`, `identity`, `headers`, `body`, `key_columns`, `raw_headers`, `body_size`, `retries`) VALUES (UNHEX(:consumer), :message_key, :state, :reason, :attempts, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), UNHEX(:error_class), UNHEX(:error), :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO `orders_dead_letters` (`consumer`, `message_key`, `state`, `reason`, `attempts`, `first_at`, `last_at`, `error_class`, `error`, `identity`, `headers`, `body`, `key_columns`, `raw_headers`, `body_size`, `retries`)
+VALUES (UNHEX(:consumer), :message_key, :state, :reason, :attempts, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), UNHEX(:error_class), UNHEX(:error), :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE `orders_dead_letters` SET `state`=:state, `reason`=:reason, `attempts`=:attempts, `error_class`=UNHEX(:error_class), `error`=UNHEX(:error), `retries`=:retries WHERE `orders_dead_letters`.`identity` = :identity;

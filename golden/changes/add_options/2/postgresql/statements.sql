@@ -3,7 +3,9 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "fingerprint") VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp(), :fingerprint) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "fingerprint")
+VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp(), :fingerprint)
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."result", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
@@ -28,7 +30,9 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND 
 SELECT pg_logical_emit_message(true, 'inboxgen', '');
 
 -- Record the entity's version after the claim. Changes no row unless the version is newer.
-INSERT INTO "orders_versions" ("consumer", "entity", "version", "applied_at") VALUES (:consumer, :entity, :version, statement_timestamp()) ON CONFLICT ("consumer", "entity") DO UPDATE SET "version" = excluded."version", "applied_at" = excluded."applied_at" WHERE "orders_versions"."version" < :version;
+INSERT INTO "orders_versions" ("consumer", "entity", "version", "applied_at")
+VALUES (:consumer, :entity, :version, statement_timestamp())
+ON CONFLICT ("consumer", "entity") DO UPDATE SET "version" = excluded."version", "applied_at" = excluded."applied_at" WHERE "orders_versions"."version" < :version;
 
 -- Lock the dead-letter row of a failed or redelivered message, in a separate transaction.
 UPDATE "orders_dead_letters" SET "last_at"=statement_timestamp() WHERE "orders_dead_letters"."identity" = :identity;
@@ -44,7 +48,8 @@ FROM "orders_dead_letters"
 WHERE "orders_dead_letters"."identity" = :identity FOR UPDATE;
 
 -- Insert the dead-letter row if there is none.
-INSERT INTO "orders_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries") VALUES (:consumer, :message_key, :state, :reason, :attempts, statement_timestamp(), statement_timestamp(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO "orders_dead_letters" ("consumer", "message_key", "state", "reason", "attempts", "first_at", "last_at", "error_class", "error", "identity", "headers", "body", "key_columns", "raw_headers", "body_size", "retries")
+VALUES (:consumer, :message_key, :state, :reason, :attempts, statement_timestamp(), statement_timestamp(), :error_class, :error, :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Update the failure count and the last error.
 UPDATE "orders_dead_letters" SET "state"=:state, "reason"=:reason, "attempts"=:attempts, "error_class"=:error_class, "error"=:error, "retries"=:retries WHERE "orders_dead_letters"."identity" = :identity;

@@ -14,12 +14,6 @@
 BEGIN IMMEDIATE;
 
 CREATE TABLE inboxgen_check (
-    unknown_objects CONSTRAINT
-        "inbox has indexes, triggers, columns, views or
-        foreign keys that are not in the spec. A rebuild
-        would lose them. Drop them first, and re-create them
-        afterwards."
-        CHECK (NOT unknown_objects),
     incomplete_claims CONSTRAINT
         "inbox has incomplete claims, which would count as
         processed messages. Complete, release or delete them
@@ -28,41 +22,23 @@ CREATE TABLE inboxgen_check (
 );
 
 INSERT INTO inboxgen_check SELECT EXISTS (
-    SELECT name FROM sqlite_master
-    WHERE tbl_name = 'inbox' COLLATE NOCASE AND type <> 'table' AND sql IS NOT NULL
-        AND NOT (type = 'index' AND name IN ('ix_inbox_message_id_consumer', 'ix_orders_unfinished'))
-    UNION ALL SELECT name FROM sqlite_master
-    WHERE type = 'view' AND lower(sql) || ' ' GLOB lower('*[^a-z0-9_]inbox[^a-z0-9_]*')
-    UNION ALL SELECT name FROM pragma_table_info('inbox')
-    WHERE name NOT IN ('id', 'message_id', 'consumer', 'received_at', 'processed_at', 'state', 'token', 'leased_until',
-        'attempt', 'reason', 'claim_idempotency_key')
-    UNION ALL SELECT name FROM sqlite_master, pragma_foreign_key_list(name)
-    WHERE "table" = 'inbox' COLLATE NOCASE
-        AND (SELECT foreign_keys FROM pragma_foreign_keys)
-), EXISTS (
     SELECT 1 FROM "inbox" WHERE "state" <> 'done'
 );
 
 DROP TABLE inboxgen_check;
 
-CREATE TABLE "inbox_new" (
-    "id" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT,
-    "message_id" VARCHAR(100) COLLATE "BINARY" NOT NULL,
-    "consumer" VARCHAR(200) COLLATE "BINARY" NOT NULL,
-    "received_at" DATETIME NOT NULL,
-    "processed_at" DATETIME
-);
+DROP INDEX "ix_orders_unfinished";
 
-INSERT INTO sqlite_sequence
-SELECT 'inbox_new', seq FROM sqlite_sequence WHERE name = 'inbox';
+ALTER TABLE "inbox" DROP COLUMN "state";
 
-INSERT INTO "inbox_new" ("id", "message_id", "consumer", "received_at", "processed_at")
-SELECT "id", "message_id", "consumer", "received_at", "processed_at" FROM "inbox";
+ALTER TABLE "inbox" DROP COLUMN "token";
 
-DROP TABLE "inbox";
+ALTER TABLE "inbox" DROP COLUMN "leased_until";
 
-ALTER TABLE "inbox_new" RENAME TO "inbox";
+ALTER TABLE "inbox" DROP COLUMN "attempt";
 
-CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer");
+ALTER TABLE "inbox" DROP COLUMN "reason";
+
+ALTER TABLE "inbox" DROP COLUMN "claim_idempotency_key";
 
 COMMIT;

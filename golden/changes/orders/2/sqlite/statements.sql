@@ -2,7 +2,9 @@
 -- Statements that the inbox orders executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "inbox" ("message_id", "source", "consumer", "received_at", "processed_at") VALUES (:message_id, :source, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("message_id", "source", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("message_id", "source", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :source, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "source", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"

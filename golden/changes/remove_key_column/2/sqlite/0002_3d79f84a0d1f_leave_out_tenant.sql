@@ -3,7 +3,7 @@
 -- The previous release keeps working, but fails on a message that differs from a marker only in the removed column. The
 -- new code reports such a message as a duplicate.
 --
--- Writers are blocked until the commit.
+-- The table is rebuilt, which copies every marker. Writers are blocked until the commit.
 --
 -- Run with `sqlite3 DATABASE < FILE`. Do not paste it into a prompt, which continues after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 3d79f84a0d1f`.

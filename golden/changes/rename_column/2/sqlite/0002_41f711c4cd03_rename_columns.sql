@@ -1,10 +1,10 @@
 -- Two releases are needed. Migrate first, then deploy the code. Once every instance runs it, `inboxgen new ...
--- --settled` generates the second release.
+-- --settled` generates the second release. On SQLite, stop the previous release first.
 --
--- Until then, the table is named inbox_next. On SQLite, stop the previous release first: it cannot find the table and
--- acknowledges no messages.
+-- Until then, the table is named inbox_next. On SQLite, the previous release cannot find the table and acknowledges no
+-- messages.
 --
--- Writers are blocked until the commit.
+-- The table is rebuilt, which copies every marker. Writers are blocked until the commit.
 --
 -- Run with `sqlite3 DATABASE < FILE`. Do not paste it into a prompt, which continues after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 41f711c4cd03`.

@@ -1,10 +1,10 @@
 -- Wait until no instance uses the old column names: it would fail on every message. Migrate first, then deploy the
--- second release. Once every instance runs it, run `inboxgen new ... --settled`.
+-- second release. Once every instance runs it, run `inboxgen new ... --settled`. On SQLite, stop the previous release
+-- first.
 --
--- The table is named inbox again. On SQLite, stop the previous release first: it cannot find the table and acknowledges
--- no messages.
+-- The table is named inbox again. On SQLite, the previous release cannot find the table and acknowledges no messages.
 --
--- Writers are blocked until the commit.
+-- The table is rebuilt, which copies every marker. Writers are blocked until the commit.
 --
 -- Run with `sqlite3 DATABASE < FILE`. Do not paste it into a prompt, which continues after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp e9c1773bd377`.

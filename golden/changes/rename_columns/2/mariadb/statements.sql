@@ -3,7 +3,8 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
 BEGIN NOT ATOMIC
-INSERT INTO `orders_markers` (`event_id`, `tenant`, `handler`, `received_at`, `done_at`) VALUES (UNHEX(:event_id), :tenant, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+INSERT INTO `orders_markers` (`event_id`, `tenant`, `handler`, `received_at`, `done_at`)
+VALUES (UNHEX(:event_id), :tenant, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 SAVEPOINT inbox_marker;
 END;
 

@@ -2,7 +2,9 @@
 -- Statements that the inbox orders executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "orders_markers" ("event_id", "tenant", "handler", "received_at", "done_at") VALUES (:event_id, :tenant, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("event_id", "tenant", "handler") DO NOTHING;
+INSERT INTO "orders_markers" ("event_id", "tenant", "handler", "received_at", "done_at")
+VALUES (:event_id, :tenant, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("event_id", "tenant", "handler") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "orders_markers"."id"

@@ -2,7 +2,9 @@
 -- Statements that the inbox orders executes on SQLite
 
 -- Claim a message. A duplicate is detected by the row count or by the error.
-INSERT INTO "orders_markers" ("message_id", "consumer", "received_at", "processed_at") VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')) ON CONFLICT ("message_id", "consumer") DO NOTHING;
+INSERT INTO "orders_markers" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "orders_markers"."id"

@@ -1,8 +1,9 @@
--- Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`.
+-- Migrate first, then deploy the code. Once every instance runs it, run `inboxgen new ... --settled`. On SQLite, stop
+-- the previous release first.
 --
--- On SQLite, stop the previous release first: it cannot find the table and acknowledges no messages.
+-- On SQLite, the previous release cannot find the table and acknowledges no messages.
 --
--- Writers are blocked until the commit.
+-- The table is rebuilt, which copies every marker. Writers are blocked until the commit.
 --
 -- Run with `sqlite3 DATABASE < FILE`. Do not paste it into a prompt, which continues after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp b9d118fb860f`.

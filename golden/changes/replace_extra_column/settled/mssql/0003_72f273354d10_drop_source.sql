@@ -15,7 +15,7 @@ DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
 
-ALTER TABLE [inbox] DROP COLUMN IF EXISTS [source];
+ALTER TABLE [inbox] DROP COLUMN [source];
 
 WHILE @@TRANCOUNT > @outer_transactions COMMIT;
 SET LOCK_TIMEOUT -1;

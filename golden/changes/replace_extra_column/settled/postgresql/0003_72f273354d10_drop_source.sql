@@ -12,7 +12,6 @@ BEGIN;
 
 SET LOCAL lock_timeout = '2s';
 
-ALTER TABLE "inbox"
-    DROP COLUMN IF EXISTS "source";
+ALTER TABLE "inbox" DROP COLUMN "source";
 
 COMMIT;

@@ -2,7 +2,7 @@
 --
 -- The previous release keeps working.
 --
--- Writers are blocked until the commit.
+-- The table is rebuilt, which copies every marker. Writers are blocked until the commit.
 --
 -- Run with `sqlite3 DATABASE < FILE`. Do not paste it into a prompt, which continues after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp eb5eddebf025`.

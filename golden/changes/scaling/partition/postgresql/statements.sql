@@ -3,7 +3,9 @@
 
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
-INSERT INTO "inbox" ("tenant", "message_id", "consumer", "received_at", "processed_at") VALUES (:tenant, :message_id, :consumer, statement_timestamp(), statement_timestamp()) ON CONFLICT ("tenant", "message_id", "consumer") DO NOTHING;
+INSERT INTO "inbox" ("tenant", "message_id", "consumer", "received_at", "processed_at")
+VALUES (:tenant, :message_id, :consumer, statement_timestamp(), statement_timestamp())
+ON CONFLICT ("tenant", "message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby

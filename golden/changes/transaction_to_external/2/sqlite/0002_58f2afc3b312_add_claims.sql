@@ -14,66 +14,17 @@
 
 BEGIN IMMEDIATE;
 
--- Fails with the message as an invalid JSON path, unless that is NULL.
-CREATE TABLE inboxgen_check AS SELECT json_type('0', (
-    -- Find other objects with the names that are needed.
-    SELECT 'Column inbox.' || MIN(name) FROM pragma_table_xinfo('inbox')
-    WHERE name COLLATE NOCASE IN ('state', 'token', 'leased_until', 'attempt', 'reason', 'claim_idempotency_key')
-) || ' '
-    || 'already exists, and this migration did not create '
-    || 'it. Rename it, and run the migration again.') AS taken;
+ALTER TABLE "inbox" ADD COLUMN "state" VARCHAR(12) DEFAULT 'done' NOT NULL;
 
-DROP TABLE inboxgen_check;
+ALTER TABLE "inbox" ADD COLUMN "token" VARCHAR(32) NULL;
 
-CREATE TABLE inboxgen_check (
-    unknown_objects CONSTRAINT
-        "inbox has indexes, triggers, columns, views or
-        foreign keys that are not in the spec. A rebuild
-        would lose them. Drop them first, and re-create them
-        afterwards."
-        CHECK (NOT unknown_objects)
-);
+ALTER TABLE "inbox" ADD COLUMN "leased_until" DATETIME NULL;
 
-INSERT INTO inboxgen_check SELECT EXISTS (
-    SELECT name FROM sqlite_master
-    WHERE tbl_name = 'inbox' COLLATE NOCASE AND type <> 'table' AND sql IS NOT NULL
-        AND NOT (type = 'index' AND name IN ('ix_inbox_message_id_consumer'))
-    UNION ALL SELECT name FROM sqlite_master
-    WHERE type = 'view' AND lower(sql) || ' ' GLOB lower('*[^a-z0-9_]inbox[^a-z0-9_]*')
-    UNION ALL SELECT name FROM pragma_table_info('inbox')
-    WHERE name NOT IN ('id', 'message_id', 'consumer', 'received_at', 'processed_at')
-    UNION ALL SELECT name FROM sqlite_master, pragma_foreign_key_list(name)
-    WHERE "table" = 'inbox' COLLATE NOCASE
-        AND (SELECT foreign_keys FROM pragma_foreign_keys)
-);
+ALTER TABLE "inbox" ADD COLUMN "attempt" BIGINT NULL;
 
-DROP TABLE inboxgen_check;
+ALTER TABLE "inbox" ADD COLUMN "reason" VARCHAR(400) COLLATE "BINARY" NULL;
 
-CREATE TABLE "inbox_new" (
-    "id" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT,
-    "message_id" VARCHAR(100) COLLATE "BINARY" NOT NULL,
-    "consumer" VARCHAR(200) COLLATE "BINARY" NOT NULL,
-    "received_at" DATETIME NOT NULL,
-    "processed_at" DATETIME,
-    "state" VARCHAR(12) DEFAULT 'done' NOT NULL,
-    "token" VARCHAR(32),
-    "leased_until" DATETIME,
-    "attempt" BIGINT,
-    "reason" VARCHAR(400) COLLATE "BINARY",
-    "claim_idempotency_key" VARCHAR(32)
-);
-
-INSERT INTO sqlite_sequence
-SELECT 'inbox_new', seq FROM sqlite_sequence WHERE name = 'inbox';
-
-INSERT INTO "inbox_new" ("id", "message_id", "consumer", "received_at", "processed_at")
-SELECT "id", "message_id", "consumer", "received_at", "processed_at" FROM "inbox";
-
-DROP TABLE "inbox";
-
-ALTER TABLE "inbox_new" RENAME TO "inbox";
-
-CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer");
+ALTER TABLE "inbox" ADD COLUMN "claim_idempotency_key" VARCHAR(32) NULL;
 
 CREATE INDEX "ix_orders_unfinished" ON "inbox" ("state", "id") WHERE "state" <> 'done';
 

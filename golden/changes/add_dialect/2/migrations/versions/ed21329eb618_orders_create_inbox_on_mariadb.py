@@ -22,46 +22,8 @@ def upgrade() -> None:
     if dialect_name() != "mariadb":
         return
     with reason_last():
-        op.execute("""
-            SELECT (
-                -- Find other objects with the names that are needed.
-                SELECT CASE WHEN COUNT(*) > 0
-                AND (COUNT(*) <> 8 OR SUM(CASE WHEN definition IN (
-                    'id bigint not null',
-                    'message_id varchar(100) utf8mb4_nopad_bin not null',
-                    'consumer varchar(200) utf8mb4_nopad_bin not null',
-                    'received_at datetime(6) not null',
-                    'processed_at datetime(6)',
-                    'PRIMARY id',
-                    'ix_inbox_message_id_consumer message_id,consumer',
-                    'Processed messages. Deleting a row lets its message '
-                    'be processed again.'
-                ) THEN 1 ELSE 0 END) < 8) THEN 'Table inbox' END
-                FROM (
-                    SELECT CAST(CONCAT_WS(' ',
-                        column_name, REPLACE(column_type, 'int(20)', 'int'),
-                        IF(column_name IN ('message_id', 'consumer'), collation_name,
-                            NULL),
-                        IF(is_nullable = 'NO', 'not null', NULL)
-                    ) AS BINARY) AS definition
-                    FROM information_schema.columns
-                    WHERE table_schema = DATABASE() AND table_name = 'inbox'
-                    UNION ALL SELECT CAST(CONCAT(index_name, ' ',
-                        GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part)
-                        ORDER BY seq_in_index)) AS BINARY)
-                    FROM information_schema.statistics
-                    WHERE table_schema = DATABASE() AND table_name = 'inbox'
-                    AND NOT non_unique GROUP BY index_name
-                    UNION ALL SELECT table_comment FROM information_schema.tables
-                    WHERE table_schema = DATABASE() AND table_name = 'inbox'
-                ) AS actual
-            ) INTO @taken""")
-        op.execute("""
-            -- Fails with the message as an invalid value, or changes nothing.
-            SET sql_notes = COALESCE(CONCAT(@taken, ' ',
-                'already exists, and this migration did not create '
-                'it. Rename it, and run the migration again.'
-            ), IF(@@sql_notes, 'ON', 'OFF'))""")
+        op.execute(CHECK_NAMES)
+        op.execute(ABORT_IF_TAKEN)
         op.execute("""
             CREATE TABLE IF NOT EXISTS `inbox` (
                 `id` BIGINT NOT NULL AUTO_INCREMENT,
@@ -76,14 +38,10 @@ def upgrade() -> None:
             ) ENGINE=InnoDB
             COMMENT='Processed messages. Deleting a row lets its message be processed again.'
         """)
-        op.execute("""
+        op.execute(f"""
             SELECT CASE
-                WHEN EXISTS (
-                    SELECT 1 FROM `inbox`
-                ) THEN
-                    'DO `inbox already exists and holds markers. If they '
-                    'are this inbox''s, stamp this revision. Otherwise '
-                    'change table.name.`'
+                WHEN {CHECK_MARKERS} THEN
+                    {ABORT_IF_MARKERS}
             END INTO @refusal""")
         execute_result("""
             CASE
@@ -99,17 +57,70 @@ def downgrade() -> None:
     with short_lock_wait_timeout(), reason_last():
         op.execute(f"SET @drop_inbox = {drop_inbox}")
         op.execute("LOCK TABLES `inbox` WRITE")
-        execute_result("""
+        execute_result(f"""
             CASE
-                WHEN NOT @drop_inbox AND EXISTS (
-                    SELECT 1 FROM `inbox`
-                ) THEN
-                    'DO `inbox holds markers. Their messages could be '
-                    'processed twice. To skip this check, pass '
-                    '-x drop_inbox=inbox to Alembic.`'
+                WHEN NOT @drop_inbox AND {CHECK_MARKERS} THEN
+                    {ABORT_IF_NEEDED_MARKERS}
                 ELSE 'DROP TABLE `inbox`'
             END""")
         op.execute("UNLOCK TABLES")
+
+
+ABORT_IF_TAKEN = """
+    -- Fails with the message as an invalid value, or changes nothing.
+    SET sql_notes = COALESCE(CONCAT(@taken, ' ',
+        'already exists, and this migration did not create '
+        'it. Rename it, and run the migration again.'
+    ), IF(@@sql_notes, 'ON', 'OFF'))"""
+
+CHECK_MARKERS = """
+    EXISTS (
+        SELECT 1 FROM `inbox`
+    )"""
+
+ABORT_IF_MARKERS = """
+    'DO `inbox already exists and holds markers. If they '
+    'are this inbox''s, stamp this revision. Otherwise '
+    'change table.name.`'"""
+
+ABORT_IF_NEEDED_MARKERS = """
+    'DO `inbox holds markers. Their messages could be '
+    'processed twice. To skip this check, pass '
+    '-x drop_inbox=inbox to Alembic.`'"""
+
+CHECK_NAMES = """
+    SELECT (
+        -- Find other objects with the names that are needed.
+        SELECT CASE WHEN COUNT(*) > 0
+        AND (COUNT(*) <> 8 OR SUM(CASE WHEN definition IN (
+            'id bigint not null',
+            'message_id varchar(100) utf8mb4_nopad_bin not null',
+            'consumer varchar(200) utf8mb4_nopad_bin not null',
+            'received_at datetime(6) not null',
+            'processed_at datetime(6)',
+            'PRIMARY id',
+            'ix_inbox_message_id_consumer message_id,consumer',
+            'Processed messages. Deleting a row lets its message '
+            'be processed again.'
+        ) THEN 1 ELSE 0 END) < 8) THEN 'Table inbox' END
+        FROM (
+            SELECT CAST(CONCAT_WS(' ',
+                column_name, REPLACE(column_type, 'int(20)', 'int'),
+                IF(column_name IN ('message_id', 'consumer'), collation_name, NULL),
+                IF(is_nullable = 'NO', 'not null', NULL)
+            ) AS BINARY) AS definition
+            FROM information_schema.columns
+            WHERE table_schema = DATABASE() AND table_name = 'inbox'
+            UNION ALL SELECT CAST(CONCAT(index_name, ' ',
+                GROUP_CONCAT(CONCAT_WS(' ', column_name, sub_part)
+                ORDER BY seq_in_index)) AS BINARY)
+            FROM information_schema.statistics
+            WHERE table_schema = DATABASE() AND table_name = 'inbox'
+            AND NOT non_unique GROUP BY index_name
+            UNION ALL SELECT table_comment FROM information_schema.tables
+            WHERE table_schema = DATABASE() AND table_name = 'inbox'
+        ) AS actual
+    ) INTO @taken"""
 
 
 def has_x_argument(argument: str) -> bool:

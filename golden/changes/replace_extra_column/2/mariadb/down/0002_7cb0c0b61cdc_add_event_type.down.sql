@@ -10,14 +10,6 @@ SET NAMES utf8mb4;
 
 SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5;
 
-SET @step = CASE
-    WHEN 'event_type' NOT IN (
-        SELECT column_name FROM information_schema.columns
-        WHERE table_schema = DATABASE() AND table_name = 'inbox'
-    ) THEN 'DO 0'
-    ELSE 'ALTER TABLE `inbox` DROP COLUMN `event_type`, LOCK=SHARED'
-END;
-PREPARE step FROM @step;
-EXECUTE step;
+ALTER TABLE `inbox` DROP COLUMN `event_type`, LOCK=SHARED;
 
 SET lock_wait_timeout = @wait;

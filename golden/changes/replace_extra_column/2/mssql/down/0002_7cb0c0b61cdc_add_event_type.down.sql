@@ -12,7 +12,7 @@ DECLARE @outer_transactions int = @@TRANCOUNT;
 BEGIN TRY
 BEGIN TRANSACTION;
 
-ALTER TABLE [inbox] DROP COLUMN IF EXISTS [event_type];
+ALTER TABLE [inbox] DROP COLUMN [event_type];
 
 WHILE @@TRANCOUNT > @outer_transactions COMMIT;
 SET LOCK_TIMEOUT -1;

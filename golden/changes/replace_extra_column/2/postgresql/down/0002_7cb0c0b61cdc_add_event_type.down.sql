@@ -9,7 +9,6 @@ BEGIN;
 
 SET LOCAL lock_timeout = '2s';
 
-ALTER TABLE "inbox"
-    DROP COLUMN IF EXISTS "event_type";
+ALTER TABLE "inbox" DROP COLUMN "event_type";
 
 COMMIT;

@@ -10,44 +10,6 @@ SET NAMES utf8mb4;
 
 SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5;
 
-SELECT COALESCE((
-    -- Find other objects with the names that are needed.
-    SELECT CASE WHEN COUNT(*) > 0 AND SUM(CASE WHEN definition IN (
-        'source varchar(100) utf8mb4_0900_bin'
-    ) THEN 1 ELSE 0 END) < 1 THEN CONCAT('Column inbox.', MIN(name)) END
-    FROM (
-        SELECT column_name AS name, CAST(CONCAT_WS(' ',
-            column_name, REPLACE(column_type, 'int(20)', 'int'),
-            IF(column_name IN ('source'), collation_name, NULL),
-            IF(is_nullable = 'NO', 'not null', NULL)
-        ) AS BINARY) AS definition
-        FROM information_schema.columns
-        WHERE table_schema = DATABASE() AND table_name = 'inbox'
-    ) AS actual WHERE name IN ('source')
-), (
-    SELECT 'Column inbox.source'
-    -- If the table lacks the column, this row provides it.
-    FROM (SELECT NULL AS `source`) AS missing WHERE EXISTS (
-        SELECT 1 FROM `inbox` WHERE `source` IS NOT NULL
-    )
-)) INTO @taken;
-
--- Fails with the message as an invalid value, or changes nothing.
-SET sql_notes = COALESCE(CONCAT(@taken, ' ',
-    'already exists, and this migration did not create '
-    'it. Rename it, and run the migration again.'
-), IF(@@sql_notes, 'ON', 'OFF'));
-
-SET @step = CASE
-    WHEN 'source' IN (
-        SELECT column_name FROM information_schema.columns
-        WHERE table_schema = DATABASE() AND table_name = 'inbox'
-    ) THEN 'DO 0'
-    ELSE 'ALTER TABLE `inbox` ADD COLUMN `source` VARCHAR(100)
-        CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin NULL,
-        LOCK=SHARED'
-END;
-PREPARE step FROM @step;
-EXECUTE step;
+ALTER TABLE `inbox` ADD COLUMN `source` VARCHAR(100) CHARACTER SET utf8mb4 COLLATE utf8mb4_0900_bin NULL, LOCK=SHARED;
 
 SET lock_wait_timeout = @wait;

@@ -17,6 +17,89 @@ from sqlalchemy.exc import DBAPIError
 revision = "ea6469936bca"
 down_revision = "8b8c0265dd9b"
 
+
+def upgrade() -> None:
+    if op.get_context().dialect.name != "postgresql":
+        return
+    with short_lock_timeout(), reason_last():
+        op.execute("""
+            -- Consumers wait here until the commit, and then use the copy.
+            LOCK TABLE "inbox"
+        """)
+        op.execute(REQUIRE_COMPLETE_COPY)
+        op.execute('ALTER TABLE "inbox" RENAME TO "inbox_replaced"')
+        op.execute("""
+            -- LIKE keeps the columns that the spec does not describe.
+            CREATE TABLE "inbox" (
+                LIKE "inbox_replaced" INCLUDING ALL EXCLUDING INDEXES EXCLUDING IDENTITY
+            ) PARTITION BY HASH ("message_id")""")
+        for number in range(4):
+            op.execute(f"""
+                CREATE TABLE "orders_markers_p{number}" PARTITION OF "inbox"
+                    FOR VALUES WITH (MODULUS 4, REMAINDER {number})""")
+        op.execute('INSERT INTO "inbox" SELECT * FROM "inbox_replaced"')
+        op.execute(COPY_PROPERTIES)
+        op.execute(DROP_OLD_TABLE)
+        op.execute("""
+            -- The old table held the names of the indexes until now.
+            ALTER TABLE "inbox" ADD CONSTRAINT "pk_inbox" PRIMARY KEY
+                ("id", "message_id")""")
+        op.execute("""
+            CREATE UNIQUE INDEX "ix_inbox_tenant_message_id_consumer"
+                ON "inbox" ("tenant", "message_id", "consumer")""")
+        op.execute("""
+            -- Consumers recognize a duplicate by the names of these indexes.
+            DO $inbox$
+            DECLARE child record;
+            BEGIN
+                FOR child IN
+                    SELECT indexrelid::regclass AS path, index.relname AS name,
+                        'ix_inbox_tenant_message_id_consumer_p'
+                            || substring(partition.relname FROM '[0-9]+$') AS new_name
+                    FROM pg_inherits JOIN pg_index ON indexrelid = inhrelid
+                    JOIN pg_class AS index ON index.oid = indexrelid
+                    JOIN pg_class AS partition ON partition.oid = indrelid
+                    WHERE inhparent =
+                        to_regclass('"ix_inbox_tenant_message_id_consumer"')
+                LOOP
+                    CONTINUE WHEN child.name = child.new_name;
+                    EXECUTE 'ALTER INDEX ' || child.path || ' RENAME TO '
+                        || quote_ident(child.new_name);
+                END LOOP;
+            END
+            $inbox$""")
+        op.execute('ANALYZE "inbox"')
+        op.execute(KEEP_IN_CITUS)
+
+
+def downgrade() -> None:
+    if op.get_context().dialect.name != "postgresql":
+        return
+    with short_lock_timeout(), reason_last():
+        op.execute("""
+            -- Consumers wait here until the commit, and then use the copy.
+            LOCK TABLE "inbox"
+        """)
+        op.execute(REQUIRE_COMPLETE_COPY)
+        op.execute('ALTER TABLE "inbox" RENAME TO "inbox_replaced"')
+        op.execute("""
+            -- LIKE keeps the columns that the spec does not describe.
+            CREATE TABLE "inbox" (
+                LIKE "inbox_replaced" INCLUDING ALL EXCLUDING INDEXES EXCLUDING IDENTITY
+            )""")
+        op.execute('INSERT INTO "inbox" SELECT * FROM "inbox_replaced"')
+        op.execute(COPY_PROPERTIES)
+        op.execute(DROP_OLD_TABLE)
+        op.execute("""
+            -- The old table held the names of the indexes until now.
+            ALTER TABLE "inbox" ADD CONSTRAINT "pk_inbox" PRIMARY KEY ("id")""")
+        op.execute("""
+            CREATE UNIQUE INDEX "ix_inbox_tenant_message_id_consumer"
+                ON "inbox" ("tenant", "message_id", "consumer")""")
+        op.execute('ANALYZE "inbox"')
+        op.execute(KEEP_IN_CITUS)
+
+
 REQUIRE_COMPLETE_COPY = """
     DO $$ DECLARE
         -- Objects that the spec does not describe.
@@ -131,88 +214,6 @@ KEEP_IN_CITUS = """
         EXECUTE 'COMMENT ON TABLE "inbox" IS ' || quote_nullable(description);
     END
     $inbox$"""
-
-
-def upgrade() -> None:
-    if op.get_context().dialect.name != "postgresql":
-        return
-    with short_lock_timeout(), reason_last():
-        op.execute("""
-            -- Consumers wait here until the commit, and then use the copy.
-            LOCK TABLE "inbox"
-        """)
-        op.execute(REQUIRE_COMPLETE_COPY)
-        op.execute('ALTER TABLE "inbox" RENAME TO "inbox_replaced"')
-        op.execute("""
-            -- LIKE keeps the columns that the spec does not describe.
-            CREATE TABLE "inbox" (
-                LIKE "inbox_replaced" INCLUDING ALL EXCLUDING INDEXES EXCLUDING IDENTITY
-            ) PARTITION BY HASH ("message_id")""")
-        for number in range(4):
-            op.execute(f"""
-                CREATE TABLE "orders_markers_p{number}" PARTITION OF "inbox"
-                    FOR VALUES WITH (MODULUS 4, REMAINDER {number})""")
-        op.execute('INSERT INTO "inbox" SELECT * FROM "inbox_replaced"')
-        op.execute(COPY_PROPERTIES)
-        op.execute(DROP_OLD_TABLE)
-        op.execute("""
-            -- The old table held the names of the indexes until now.
-            ALTER TABLE "inbox" ADD CONSTRAINT "pk_inbox" PRIMARY KEY
-                ("id", "message_id")""")
-        op.execute("""
-            CREATE UNIQUE INDEX "ix_inbox_tenant_message_id_consumer"
-                ON "inbox" ("tenant", "message_id", "consumer")""")
-        op.execute("""
-            -- Consumers recognize a duplicate by the names of these indexes.
-            DO $inbox$
-            DECLARE child record;
-            BEGIN
-                FOR child IN
-                    SELECT indexrelid::regclass AS path, index.relname AS name,
-                        'ix_inbox_tenant_message_id_consumer_p'
-                            || substring(partition.relname FROM '[0-9]+$') AS new_name
-                    FROM pg_inherits JOIN pg_index ON indexrelid = inhrelid
-                    JOIN pg_class AS index ON index.oid = indexrelid
-                    JOIN pg_class AS partition ON partition.oid = indrelid
-                    WHERE inhparent =
-                        to_regclass('"ix_inbox_tenant_message_id_consumer"')
-                LOOP
-                    CONTINUE WHEN child.name = child.new_name;
-                    EXECUTE 'ALTER INDEX ' || child.path || ' RENAME TO '
-                        || quote_ident(child.new_name);
-                END LOOP;
-            END
-            $inbox$""")
-        op.execute('ANALYZE "inbox"')
-        op.execute(KEEP_IN_CITUS)
-
-
-def downgrade() -> None:
-    if op.get_context().dialect.name != "postgresql":
-        return
-    with short_lock_timeout(), reason_last():
-        op.execute("""
-            -- Consumers wait here until the commit, and then use the copy.
-            LOCK TABLE "inbox"
-        """)
-        op.execute(REQUIRE_COMPLETE_COPY)
-        op.execute('ALTER TABLE "inbox" RENAME TO "inbox_replaced"')
-        op.execute("""
-            -- LIKE keeps the columns that the spec does not describe.
-            CREATE TABLE "inbox" (
-                LIKE "inbox_replaced" INCLUDING ALL EXCLUDING INDEXES EXCLUDING IDENTITY
-            )""")
-        op.execute('INSERT INTO "inbox" SELECT * FROM "inbox_replaced"')
-        op.execute(COPY_PROPERTIES)
-        op.execute(DROP_OLD_TABLE)
-        op.execute("""
-            -- The old table held the names of the indexes until now.
-            ALTER TABLE "inbox" ADD CONSTRAINT "pk_inbox" PRIMARY KEY ("id")""")
-        op.execute("""
-            CREATE UNIQUE INDEX "ix_inbox_tenant_message_id_consumer"
-                ON "inbox" ("tenant", "message_id", "consumer")""")
-        op.execute('ANALYZE "inbox"')
-        op.execute(KEEP_IN_CITUS)
 
 
 @contextmanager

@@ -11,12 +11,6 @@
 BEGIN IMMEDIATE;
 
 CREATE TABLE inboxgen_check (
-    unknown_objects CONSTRAINT
-        "inbox has indexes, triggers, columns, views or
-        foreign keys that are not in the spec. A rebuild
-        would lose them. Drop them first, and re-create them
-        afterwards."
-        CHECK (NOT unknown_objects),
     long_message_id CONSTRAINT
         "inbox has markers whose message_id is longer than
         100. Delete them once they cannot be redelivered, or
@@ -25,40 +19,9 @@ CREATE TABLE inboxgen_check (
 );
 
 INSERT INTO inboxgen_check SELECT EXISTS (
-    SELECT name FROM sqlite_master
-    WHERE tbl_name = 'inbox' COLLATE NOCASE AND type <> 'table' AND sql IS NOT NULL
-        AND NOT (type = 'index' AND name IN ('ix_inbox_message_id_consumer'))
-    UNION ALL SELECT name FROM sqlite_master
-    WHERE type = 'view' AND lower(sql) || ' ' GLOB lower('*[^a-z0-9_]inbox[^a-z0-9_]*')
-    UNION ALL SELECT name FROM pragma_table_info('inbox')
-    WHERE name NOT IN ('id', 'message_id', 'consumer', 'received_at', 'processed_at')
-    UNION ALL SELECT name FROM sqlite_master, pragma_foreign_key_list(name)
-    WHERE "table" = 'inbox' COLLATE NOCASE
-        AND (SELECT foreign_keys FROM pragma_foreign_keys)
-), EXISTS (
     SELECT 1 FROM "inbox" WHERE LENGTH("message_id") > 100
 );
 
 DROP TABLE inboxgen_check;
-
-CREATE TABLE "inbox_new" (
-    "id" INTEGER NOT NULL PRIMARY KEY AUTOINCREMENT,
-    "message_id" VARCHAR(100) COLLATE "BINARY" NOT NULL,
-    "consumer" VARCHAR(200) COLLATE "BINARY" NOT NULL,
-    "received_at" DATETIME NOT NULL,
-    "processed_at" DATETIME
-);
-
-INSERT INTO sqlite_sequence
-SELECT 'inbox_new', seq FROM sqlite_sequence WHERE name = 'inbox';
-
-INSERT INTO "inbox_new" ("id", "message_id", "consumer", "received_at", "processed_at")
-SELECT "id", "message_id", "consumer", "received_at", "processed_at" FROM "inbox";
-
-DROP TABLE "inbox";
-
-ALTER TABLE "inbox_new" RENAME TO "inbox";
-
-CREATE UNIQUE INDEX "ix_inbox_message_id_consumer" ON "inbox" ("message_id", "consumer");
 
 COMMIT;
