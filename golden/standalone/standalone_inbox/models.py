@@ -51,6 +51,8 @@ def with_inbox(
     if metadata is None:
         return None  # Given only the inbox, autogenerate would drop your tables.
     yours = [metadata] if isinstance(metadata, sa.MetaData) else metadata
-    combined = _TargetMetadata([*yours, Base.metadata])
+    combined = _TargetMetadata(
+        yours if Base.metadata in yours else [*yours, Base.metadata]
+    )
     combined.naming_convention = getattr(metadata, "naming_convention", None)
     return combined

@@ -76,7 +76,9 @@ def with_inbox(
         return None  # Given only the inbox, autogenerate would drop your tables.
     event.listen(sa.Table, "column_reflect", _ignore_id_generation)
     yours = [metadata] if isinstance(metadata, sa.MetaData) else metadata
-    combined = _TargetMetadata([*yours, Base.metadata])
+    combined = _TargetMetadata(
+        yours if Base.metadata in yours else [*yours, Base.metadata]
+    )
     combined.naming_convention = getattr(metadata, "naming_convention", None)
     return combined
 

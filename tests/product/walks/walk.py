@@ -79,7 +79,7 @@ class Walk:
 
     def _generate(self, spec):
         before = self.tree.files()
-        answer = self.tree.new(as_yaml(spec))
+        answer = self.tree.new(as_yaml(spec), "--configure")  # After a rename, env.py must use `with_inbox`.
         if answer.code == REJECTED:
             (self.tree.root / SPEC).write_text(before[SPEC])
             assert self.tree.files() == before, "a rejected edit changed the tree"
