@@ -12,9 +12,9 @@ from inboxgen.adoption.expressions import column_sql, condition_problems
 from inboxgen.adoption.live import RowStatistics, failed_checks, read_statistics
 from inboxgen.adoption.roles import Roles, find_roles
 from inboxgen.adoption.spec_text import SpecWriter, bullets, comment, simple_name
-from inboxgen.adoption.standalone import GUIDE, key_warnings, spec_lines
+from inboxgen.adoption.standalone import GUIDE, inbox_name, key_warnings, spec_lines
 from inboxgen.adoption.table import Table
-from inboxgen.model import Inbox
+from inboxgen.model import Dialect, Inbox
 from inboxgen.spec.check import check
 from inboxgen.spec.report import Report
 from inboxgen.spec.rules import build
@@ -36,6 +36,8 @@ class Choices:
 class Proposal:
     """A spec, the table's `hazards`, the `assumptions` to check, and the `edits` that the spec needs before use."""
 
+    inbox_name: str
+    dialect: Dialect
     spec: str
     hazards: list[str]
     assumptions: list[str]
@@ -82,7 +84,7 @@ def propose(table: Table, choices: Choices, connection: sa.Connection | None = N
         edits += condition_problems(choices.processed, table)
     if roles.consumer and not rows.consumers:
         edits.append(f"list the values of {roles.consumer.name} under `consumers`")
-    return Proposal("\n".join([*header, "", *body, ""]), hazards, assumptions, edits)
+    return Proposal(writer.name, table.dialect, "\n".join([*header, "", *body, ""]), hazards, assumptions, edits)
 
 
 def propose_standalone(
@@ -103,7 +105,14 @@ def propose_standalone(
         edits = [f"list one name for each value of {roles.consumer.name} under `consumers`"]
     else:
         _, edits = _validate(body)
-    return Proposal("\n".join([*header, "", *body, ""]), warnings, assumptions, edits)
+    return Proposal(inbox_name(table), table.dialect, "\n".join([*header, "", *body, ""]), warnings, assumptions, edits)
+
+
+def added_problems(spec: str, changed_spec: str) -> list[str]:
+    """Return the problems that a change adds to a spec, which may itself be incomplete."""
+    _, before = _validate([spec])
+    _, after = _validate([changed_spec])
+    return [problem for problem in after if problem not in before]
 
 
 def _evident_condition(table: Table, roles: Roles, rows: RowStatistics) -> str:

@@ -25,10 +25,15 @@ _MAX_STRING_LENGTH = 4000  # SQL Server's longest nvarchar(N)
 _DIGEST = KeyType(Kind.DIGEST)
 
 
+def inbox_name(table: Table) -> str:
+    """Derive the inbox's name from the old table's."""
+    name = simple_name(table.name, "inbox").removesuffix("_inbox")
+    return "messages" if name == "inbox" else name
+
+
 def spec_lines(table: Table, roles: Roles, consumers: Sequence[str], used_names: str) -> Iterator[str]:
     """Yield the spec. `consumers` has the old table's names for them, and `used_names` the database's objects."""
-    name = simple_name(table.name, "inbox").removesuffix("_inbox")
-    name = "messages" if name == "inbox" else name
+    name = inbox_name(table)
     event_type = best_match([column for column in table.columns if not holds_document(column)], EVENT_TYPE)
     fields = key_fields(roles)
     yield f"inbox: {scalar(name)}"

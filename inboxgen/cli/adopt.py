@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ if TYPE_CHECKING:
     from sqlalchemy import Connection
 
     from inboxgen.adoption.proposal import Choices, Proposal
+    from inboxgen.model import Dialect
 
 # Listed here because importing the model would slow down `--help`.
 _DIALECTS = ("postgresql", "mssql", "sqlite", "mysql", "mariadb")
@@ -54,7 +56,6 @@ def adopt(
     The database is not changed.
     """
     from inboxgen.adoption.proposal import Choices
-    from inboxgen.cli.spec_file import create_spec
 
     if standalone and processed is not None:
         raise click.UsageError(
@@ -71,20 +72,72 @@ def adopt(
             raise click.UsageError("Pass either FILE and --dialect, or --url and --table.")
     except AdoptionError as error:
         raise click.ClickException(f"{file}: {error}" if file else str(error)) from None
+    if standalone:
+        _write_standalone(proposal, output)
+    else:
+        _write(proposal, output)
+        print_message(f"{_STANDALONE_NOTE}Next: {_generate_step(output)}\n")
+
+
+def _write(proposal: Proposal, output: str) -> None:
+    """Print or save the spec, and report what to review in it."""
+    from inboxgen.cli.spec_file import create_spec
+
     if output == "-":
         print_result(proposal.spec)
-        next_step = "save and review the spec, then run `inboxgen new SPEC`"
     else:
         create_spec(Path(output), proposal.spec, fix_if_exists="choose another name, or delete the file")
         print_result(f"create {output}\n")
-        next_step = f"review the spec, then run `inboxgen new {quote(output)}`"
     for hazard in proposal.hazards:
         print_message(f"warning: {hazard}\n")
     for assumption in proposal.assumptions:
         print_message(f"assumed: {assumption}\n")
     for edit in proposal.edits:
         print_message(f"to complete the spec: {edit}\n")
-    print_message(_cutover_steps(next_step) if standalone else f"{_STANDALONE_NOTE}Next: {next_step}\n")
+
+
+def _write_standalone(proposal: Proposal, output: str) -> None:
+    """Write the spec with the project's settings. A printed spec has paths relative to the working directory."""
+    from inboxgen.cli.detected_settings import detect_application, detected_settings, fill_in, report_detection
+
+    application = detect_application(Path(output).parent, standalone=True)
+    dialects, notes = _choose_dialects(proposal, application.dialects)
+    unused = tuple(dialect for dialect in application.unused_dialects if dialect not in dialects)
+    application = replace(application, dialects=dialects, unused_dialects=unused)
+    settings = detected_settings(application, proposal.inbox_name)
+    _write(replace(proposal, spec=fill_in(proposal.spec, settings, application.alembic_folders)), output)
+    report_detection(application, settings, proposal.inbox_name)
+    for note in notes:
+        print_message(f"{note}\n")
+    options = [] if application.alembic_folders else ["--init-alembic"]
+    print_message(_cutover_steps(_generate_step(output, *options)))
+
+
+def _choose_dialects(proposal: Proposal, detected: tuple[Dialect, ...]) -> tuple[tuple[Dialect, ...], list[str]]:
+    """Return the spec's databases, and a note for each detected one that is left out."""
+    from inboxgen.adoption.proposal import added_problems
+    from inboxgen.cli.detected_settings import fill_in
+    from inboxgen.model import Dialect
+
+    dialects = [proposal.dialect]
+    notes = []
+    with_sqlite = fill_in(proposal.spec, {"dialects": f"[{proposal.dialect}, sqlite]"}, ())
+    for dialect in detected:
+        if dialect is proposal.dialect:
+            continue
+        if dialect is not Dialect.SQLITE:  # Another server may hold unrelated data.
+            notes.append(f"found {dialect} too: add it to `dialects` if the inbox will use it")
+        elif problems := added_problems(proposal.spec, with_sqlite):
+            notes.append(f"found sqlite, but the spec would be invalid with it in `dialects`: {'; '.join(problems)}")
+        else:
+            dialects.append(dialect)
+    return tuple(dialects), notes
+
+
+def _generate_step(output: str, *options: str) -> str:
+    action, spec = ("save and review", "SPEC") if output == "-" else ("review", quote(output))
+    command = " ".join(("inboxgen new", spec, "--configure", *options))
+    return f"{action} the spec, then run `{command}`"
 
 
 def _cutover_steps(first_step: str) -> str:

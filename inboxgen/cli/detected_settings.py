@@ -1,17 +1,31 @@
-"""Fill in a starter spec with the settings that were detected in the repository."""
+"""Fill in the spec of `init` or `adopt --standalone` with the settings that were detected in the repository."""
 
 from __future__ import annotations
 
 import re
+from dataclasses import replace
+from pathlib import Path
 
 import yaml
 
-from inboxgen.repository.application import Application
+from inboxgen.cli.output import print_message
+from inboxgen.repository.application import Application, read_application
 
 _NO_SCOPED_SESSIONS = "scoped_sessions: false"
 _NO_SCOPED_SESSIONS_COMMENT = (
     f"# `{_NO_SCOPED_SESSIONS}` omits the code for scoped sessions, as none was found. Remove it if you add one."
 )
+
+
+def detect_application(spec_folder: Path, *, standalone: bool) -> Application:
+    """Inspect the project, and keep what applies to this kind of inbox."""
+    try:
+        application = read_application(spec_folder)
+    except OSError:  # Detection is optional, and an unusable path is reported when the spec is written.
+        return Application()
+    if standalone:  # The application passes its sessions to each call.
+        return replace(application, app={}, app_candidates=())
+    return replace(application, only_plain_sessions=False)  # The runtime ignores `app.scoped_sessions`.
 
 
 def detected_settings(application: Application, name: str) -> dict[str, str]:
@@ -51,6 +65,32 @@ def fill_in(starter: str, settings: dict[str, str], alembic_folders: tuple[str, 
         starter += "\n# Uncomment the Alembic environment of the database that your handlers write to.\n"
         starter += "".join(f"# migrations: {_migrations(folder)}\n" for folder in alembic_folders)
     return starter
+
+
+def report_detection(application: Application, settings: dict[str, str], name: str) -> None:
+    """Print the detected settings, and the choices that are left to the user."""
+    for key, value in settings.items():
+        print_message(f"detected {key}: {value}\n")
+    if unused := ", ".join(application.unused_dialects):
+        print_message(
+            f"found a driver but no URL for {unused}: add a database to `dialects` if the inbox will use it\n"
+        )
+    if application.unnamed_module:
+        print_message(
+            f"could not find the import name of {application.unnamed_module}: set `package` in the spec to the "
+            f"inbox's directory, and `import_name` to its dotted name, such as shop.{name}_inbox\n"
+        )
+    for key, candidates, purpose in (
+        ("app", application.app_candidates, "use your sessions"),
+        ("app.metadata", application.metadata_candidates, "declare the inbox on your metadata"),
+    ):
+        if candidates:
+            amount = "several candidates" if len(candidates) > 1 else "a candidate"
+            print_message(f"found {amount} for `{key}` ({', '.join(candidates)}): set it in the spec to {purpose}\n")
+    if len(application.alembic_folders) > 1:
+        print_message("found several Alembic environments: choose one at the end of the spec\n")
+    if not application.alembic_folders:
+        print_message("found no Alembic environment: --init-alembic creates one, unless you set `migrations: none`\n")
 
 
 def _migrations(folder: str) -> str:

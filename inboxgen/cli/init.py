@@ -31,23 +31,15 @@ def init(spec: str, producer: str | None, standalone: bool) -> None:
     The databases, sync or async, the sessions, the metadata, the Alembic environment and the locations of the package
     and the test are filled in from the repository's files.
     """
-    from inboxgen.cli.detected_settings import detected_settings, fill_in
+    from inboxgen.cli.detected_settings import detect_application, detected_settings, fill_in, report_detection
     from inboxgen.cli.output import print_message, print_result
     from inboxgen.cli.spec_file import create_spec
-    from inboxgen.repository.application import Application, read_application
 
     if standalone and producer is not None:
         raise click.UsageError("--standalone cannot be combined with --producer: decoding messages needs the runtime.")
     path = Path(spec)
     name = _inbox_name(path)
-    try:
-        application = read_application(path.parent)
-    except OSError:  # Detection is optional, and an unusable path is reported below.
-        application = Application()
-    if standalone:  # The application passes its sessions to each call.
-        application = replace(application, app={}, app_candidates=())
-    else:  # The runtime ignores `app.scoped_sessions`.
-        application = replace(application, only_plain_sessions=False)
+    application = detect_application(path.parent, standalone=standalone)
     starter = _starter(name, producer, is_async=application.is_async, standalone=standalone)
     if producer and ("\napi: async" in starter) != application.is_async:
         application = replace(application, app={})
@@ -59,28 +51,7 @@ def init(spec: str, producer: str | None, standalone: bool) -> None:
     fix = f"choose another name, or edit the file and run `{generate}`"
     create_spec(path, fill_in(starter, settings, application.alembic_folders), fix_if_exists=fix)
     print_result(f"create {spec}\n")
-    for key, value in settings.items():
-        print_message(f"detected {key}: {value}\n")
-    if unused := ", ".join(application.unused_dialects):
-        print_message(
-            f"found a driver but no URL for {unused}: add a database to `dialects` if the inbox will use it\n"
-        )
-    if application.unnamed_module:
-        print_message(
-            f"could not find the import name of {application.unnamed_module}: set `package` in the spec to the "
-            f"inbox's directory, and `import_name` to its dotted name, such as shop.{name}_inbox\n"
-        )
-    for key, candidates, purpose in (
-        ("app", application.app_candidates, "use your sessions"),
-        ("app.metadata", application.metadata_candidates, "declare the inbox on your metadata"),
-    ):
-        if candidates:
-            amount = "several candidates" if len(candidates) > 1 else "a candidate"
-            print_message(f"found {amount} for `{key}` ({', '.join(candidates)}): set it in the spec to {purpose}\n")
-    if len(application.alembic_folders) > 1:
-        print_message("found several Alembic environments: choose one at the end of the spec\n")
-    if not application.alembic_folders:
-        print_message("found no Alembic environment: --init-alembic creates one, unless you set `migrations: none`\n")
+    report_detection(application, settings, name)
     if not standalone and producer is None:
         print_message("note: for a short package without workers or an outbox, set `runtime: none` in the spec\n")
     print_message(f"Next: edit the spec, then run `{generate}`\n")

@@ -83,6 +83,7 @@ def new(
         raise click.UsageError(f"--after applies only to the first revision, and {spec} already has one. Omit --after.")
     from inboxgen.cli.standalone_notes import standalone_note
     from inboxgen.cli.summary import dead_letters_note, format_changed_files, format_warnings, next_steps
+    from inboxgen.cli.template_steps import file_template_note
     from inboxgen.pipeline.planning import prepare
     from inboxgen.repository.apply import apply
     from inboxgen.repository.plan import Options
@@ -115,6 +116,7 @@ def new(
         print_message(dead_letters_note(inbox))
         print_message(standalone_note(inbox, plan))
     if not dry_run:
+        print_message(file_template_note(plan))
         print_message(next_steps(inbox, plan))
     return Exit.DONE
 

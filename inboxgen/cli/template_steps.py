@@ -1,4 +1,4 @@
-"""Report the functions of the project's revision template that a generated revision lacks."""
+"""Report how a generated revision differs from the project's templates for its content and its file name."""
 
 from __future__ import annotations
 
@@ -24,10 +24,7 @@ def template_steps(plan: Plan) -> list[str]:
     template = f"{plan.environment.script_folder}/{TEMPLATE}"
     output = _NOT_OUTPUT.sub("", read_file(repository.locate(template)).text or "")
     functions = [name for name in dict.fromkeys(_FUNCTION.findall(output)) if name not in ("upgrade", "downgrade")]
-    immutable = {entry.path for entry in plan.after.entries if entry.kind == FileKind.IMMUTABLE}
-    revisions = [
-        repository.shown(step.path) for step in plan.changes if step.path in immutable and step.path.endswith(".py")
-    ]
+    revisions = _written_revisions(plan)
     if not (functions and revisions):
         return []
     accept = " ".join(f"--accept {quote(path)}" for path in revisions)
@@ -36,3 +33,20 @@ def template_steps(plan: Plan) -> list[str]:
         f"and their imports into {' and '.join(revisions)}\n"
         f"     Then run: inboxgen new {quote(plan.spec)} {accept}"
     ]
+
+
+def file_template_note(plan: Plan) -> str:
+    """Return a note if this run writes revisions whose names ignore the project's `file_template`."""
+    revisions = _written_revisions(plan)
+    if not (revisions and plan.environment and plan.environment.has_custom_file_template):
+        return ""
+    return (
+        f"note: you may rename {' and '.join(revisions)} to match Alembic's `file_template`. "
+        "inboxgen finds a revision by its id\n"
+    )
+
+
+def _written_revisions(plan: Plan) -> list[str]:
+    immutable = {entry.path for entry in plan.after.entries if entry.kind == FileKind.IMMUTABLE}
+    paths = (step.path for step in plan.changes)
+    return [plan.repository.shown(path) for path in paths if path in immutable and path.endswith(".py")]

@@ -48,6 +48,7 @@ def find_environment(
         own_sections=config.own_sections,
         translates_schemas="schema_translate_map" in ast.unparse(script),
         databases=find_databases(root, config, script),
+        has_custom_file_template=config.has_custom_file_template,
     )
 
 

@@ -41,6 +41,7 @@ class AlembicEnvironment:
     databases: Databases | None = None
     command: AlembicCommand = field(default_factory=AlembicCommand)
     spec: str = "SPEC"
+    has_custom_file_template: bool = False
 
     @property
     def heads(self) -> tuple[str, ...]:

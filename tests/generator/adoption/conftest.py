@@ -9,7 +9,9 @@ __all__ = ["call", "inboxgen", "url"]
 
 
 @pytest.fixture
-def adopt(inboxgen, tmp_path):
+def adopt(inboxgen, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)  # `--standalone` inspects the project in the working directory.
+
     def run(script, dialect, *arguments):
         file = tmp_path / "table.sql"
         file.write_bytes(script.encode() if isinstance(script, str) else script)
@@ -19,7 +21,9 @@ def adopt(inboxgen, tmp_path):
 
 
 @pytest.fixture
-def adopt_live(inboxgen):
+def adopt_live(inboxgen, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)  # `--standalone` inspects the project in the working directory.
+
     def run(url, table, *arguments):
         return inboxgen("adopt", "--url", url_text(url), "--table", table, *arguments)
 
