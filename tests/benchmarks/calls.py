@@ -18,8 +18,7 @@ from sqlalchemy import create_engine, event, make_url, text
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.benchmarks import ledger
-from tests.benchmarks.ledger import handle, handle_async
+from tests.benchmarks import ledger, orm_handler
 
 PACKAGE = "orders_inbox"
 SINGLES = 20  # messages in a turn without batches
@@ -39,6 +38,7 @@ class Setup(NamedTuple):
     url: str
     folder: str | None = None  # of the generated package; a baseline has none
     has_typed_parameter: bool = False
+    has_orm_handler: bool = False
     has_listener: bool = False
     has_worker_engine: bool = False
     copy: int = 0  # distinguishes processes that are otherwise equal
@@ -64,11 +64,11 @@ class Paths:
     def plain(self):
         def write(message):
             with self._sessions.begin() as session:
-                handle(session, message)
+                ledger.handle(session, message)
 
         async def write_async(message):
             async with self._sessions.begin() as session:
-                await handle_async(session, message)
+                await ledger.handle_async(session, message)
 
         is_async = isinstance(self._sessions, async_sessionmaker)
         return Turn(write_async if is_async else write, [MESSAGE] * SINGLES, SINGLES, SINGLES)
@@ -77,7 +77,7 @@ class Paths:
         def write(messages):
             with self._sessions.begin() as session:
                 for message in messages:
-                    handle(session, message)
+                    ledger.handle(session, message)
 
         return Turn(write, [[MESSAGE] * BATCH], BATCH, BATCH)
 
@@ -85,7 +85,7 @@ class Paths:
         def write(message_id):
             with self._sessions.begin() as session:
                 if session.execute(CLAIM, {"id": message_id}).rowcount == 1:
-                    handle(session, MESSAGE)
+                    ledger.handle(session, MESSAGE)
 
         return Turn(write, _new_ids(SINGLES), SINGLES, SINGLES)
 
@@ -93,7 +93,7 @@ class Paths:
         def write(message_id):
             with self._sessions.begin() as session:
                 if self._inbox.claim_credit(session, self._inbox.MessageKey(message_id=message_id)):
-                    handle(session, MESSAGE)
+                    ledger.handle(session, MESSAGE)
 
         return Turn(write, _new_ids(SINGLES), SINGLES, SINGLES)
 
@@ -102,7 +102,7 @@ class Paths:
 
     def with_callback(self):
         def handle_and_register(session, message):
-            handle(session, message)
+            ledger.handle(session, message)
             self._inbox.after_commit(session, lambda: None)
 
         import_module(f"{PACKAGE}.handlers.notify").handle = handle_and_register
@@ -177,6 +177,8 @@ class Server:
         self._inbox = None
         if setup.has_typed_parameter:
             ledger.WRITE = ledger.TYPED_WRITE
+        if setup.has_orm_handler:
+            ledger.handle = orm_handler.handle  # before the package's handlers import it
         if setup.folder:
             sys.path.insert(0, setup.folder)
             self._inbox = import_module(PACKAGE)

@@ -1,6 +1,6 @@
 """The throughput on PostgreSQL of what a user chooses between: by hand, standalone, the full runtime, and batches.
 
-Run: python -m tests.benchmarks.choices [--plot docs/throughput.svg]
+Run: python -m tests.benchmarks.choices [--orm | --plot docs/throughput.svg]
 """
 
 from argparse import ArgumentParser
@@ -8,13 +8,13 @@ from pathlib import Path
 from statistics import median
 from tempfile import TemporaryDirectory
 
-from tests.benchmarks import ledger
+from tests.benchmarks import ledger, orm_handler
 from tests.benchmarks.calls import PACKAGE, Setup
 from tests.benchmarks.figures import Ratio, print_header, print_row
 from tests.benchmarks.latency import routes_to
 from tests.benchmarks.library import Database, Variant, add_arguments, generate, generate_from, measure, url_text
 from tests.benchmarks.plot import save_plot
-from tests.support.servers import POSTGRESQL_DRIVER, postgresql_database
+from tests.support.servers import POSTGRESQL_DRIVER, autocommit_engine, postgresql_database
 
 SPEC = "inbox: orders\nmigrations: none\nconsumers: [credit]\nruntime: {}\ntransaction: {}\ndialects: [postgresql]\n"
 
@@ -42,8 +42,9 @@ def generate_choices(root, full_package):
 
 def compare(choices, url, database, options):
     """Return the messages per second without an inbox, and each choice's ratio to that."""
-    baseline = Variant(Setup(url_text(url)), "plain")
-    variants = {title: Variant(Setup(url_text(url), folder), path) for title, (folder, path) in choices.items()}
+    setup = Setup(url_text(url), has_orm_handler=options.orm)
+    baseline = Variant(setup, "plain")
+    variants = {title: Variant(setup._replace(folder=folder), path) for title, (folder, path) in choices.items()}
     costs = measure([baseline, *variants.values()], [database], options)
     ratios = {title: Ratio.of(costs[baseline].seconds, costs[variant].seconds) for title, variant in variants.items()}
     return 1 / median(costs[baseline].seconds), ratios
@@ -52,7 +53,9 @@ def compare(choices, url, database, options):
 def main():
     parser = ArgumentParser(description=__doc__)
     add_arguments(parser, rounds=6, seconds=3)
-    parser.add_argument("--plot", type=Path, metavar="FILE", help="also draw the results as SVG")
+    exclusive = parser.add_mutually_exclusive_group()
+    exclusive.add_argument("--orm", action="store_true", help="use a handler with ten ORM statements, and no batches")
+    exclusive.add_argument("--plot", type=Path, metavar="FILE", help="also draw the results as SVG")
     options = parser.parse_args()
 
     rates = {}
@@ -62,6 +65,9 @@ def main():
         full_package = generate(Path(root, "full"), api="sync", dialects=["postgresql"])
         choices = generate_choices(Path(root), full_package)
         database = Database(url, full_package)
+        if options.orm:
+            orm_handler.Payment.__table__.create(autocommit_engine(url))
+            choices = {title: choice for title, choice in choices.items() if not title.startswith("`batch:")}
         for name, route in routes.items():
             rates[name], ratios[name] = compare(choices, url.set(**route), database, options)
 
