@@ -28,6 +28,9 @@ A *step* is a statement or a commit. A *schedule* delivers a new message with on
 sender would, and compares the effects with those of a clean delivery.
 """
 
+# This file must also run on Python releases without type parameters.
+# ruff: noqa: UP046, UP047, RUF100
+
 from __future__ import annotations
 
 import asyncio
@@ -42,7 +45,14 @@ import sysconfig
 import threading
 import time
 import traceback
-from collections.abc import Awaitable, Callable, Collection, Generator, Iterable, Mapping
+from collections.abc import (
+    Awaitable,
+    Callable,
+    Collection,
+    Generator,
+    Iterable,
+    Mapping,
+)
 from concurrent.futures import Future, wait
 from contextlib import ExitStack, closing, contextmanager, suppress
 from dataclasses import dataclass, field
@@ -53,7 +63,15 @@ from pathlib import Path
 from typing import Any, Generic, TypeVar
 from weakref import WeakKeyDictionary
 
-from sqlalchemy import Connection, Engine, ExceptionContext, SingletonThreadPool, StaticPool, event, exc
+from sqlalchemy import (
+    Connection,
+    Engine,
+    ExceptionContext,
+    SingletonThreadPool,
+    StaticPool,
+    event,
+    exc,
+)
 
 __all__ = ["CannotTest", "assert_applied_once", "assert_applied_once_async"]
 
@@ -96,11 +114,11 @@ _NO_OVERLAP = (
 _RUNNING = threading.Lock()
 
 
-class CannotTest(Exception):
+class CannotTest(Exception):  # noqa: N818, RUF100
     """The test is set up so that passing would mean nothing. The message names the fix."""
 
 
-class InjectedFailure(Exception):
+class InjectedFailure(Exception):  # noqa: N818, RUF100
     """Raised inside the application, in place of a crash or of a failed call to another service."""
 
 
@@ -504,7 +522,7 @@ class _Worker:
         for call, result in iter(self._jobs.get, None):
             try:
                 result.set_result(call())
-            except BaseException as error:
+            except BaseException as error:  # noqa: BLE001, RUF100
                 result.set_exception(error)
 
 
@@ -552,7 +570,7 @@ class _Answer:
 _ACKNOWLEDGED = _Answer(True, "returned True")
 
 
-class _NoAnswer(Exception):
+class _NoAnswer(Exception):  # noqa: N818, RUF100
     """A delivery has not ended within the timeout."""
 
 
@@ -582,7 +600,7 @@ class _Application(Generic[_Message]):
         """Deliver a message in the current thread."""
         try:
             result = self.deliver_function(message)
-        except BaseException as error:
+        except BaseException as error:  # noqa: BLE001, RUF100
             _reject_raising_client(error)
             location = _describe_frames(traceback.extract_tb(error.__traceback__))
             return _Answer(False, f"raised {error!r:.300} at {location}")

@@ -16,6 +16,8 @@ _WRITING_MODULE = re.compile(r"""(?x)
     (?: \._core | ^inboxgen[._]runtime ) \. (?: (?:aio|sync) \. )?
     (?: consume | transactions | caller | callbacks | maintenance | letters
       | features\.external | outbox\.relay ) \b""")
+# Those of a standalone package, apart from its `__init__`.
+_STANDALONE_MODULE = re.compile(r"\._(?:claim|delivery|guard|purge)$")
 
 
 def is_in_called_inbox(watch: object) -> bool:
@@ -25,8 +27,11 @@ def is_in_called_inbox(watch: object) -> bool:
         if _WRITING_MODULE.search(module):
             # The function that has called the handler holds the watch in a variable.
             return not any(value is watch for value in frame.f_locals.values())
-        error_class = frame.f_globals.get("RefusedWithoutMarker")
-        if getattr(error_class, "__module__", None) == module:
+        package = _STANDALONE_MODULE.sub("", module)
+        names = frame.f_globals
+        if package != module and package in sys.modules:
+            names = vars(sys.modules[package])
+        if getattr(names.get("RefusedWithoutMarker"), "__module__", None) == package:
             return True  # a package without a runtime defines its own errors
     return False
 

@@ -1,4 +1,4 @@
-"""The context of `package/standalone/purge.j2`."""
+"""The context of `package/standalone/_purge.py.j2`."""
 
 from __future__ import annotations
 
