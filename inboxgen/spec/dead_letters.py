@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import fields
 from datetime import timedelta
 
-from inboxgen.model import LETTER_TYPES, LetterTable, Naming, Table
+from inboxgen.model import LETTER_TYPES, LetterTable, Naming
 from inboxgen.spec import shape
 from inboxgen.spec.delivery import MAX_RETENTION
 from inboxgen.spec.formats import duration
@@ -14,7 +14,7 @@ from inboxgen.spec.tables import Names
 from inboxgen.spec.transport import DEFAULT_MAX_DELIVERIES
 
 
-def table(spec: shape.Spec, report: Report, inbox: Table) -> LetterTable | None:
+def table(spec: shape.Spec) -> LetterTable | None:
     """Return the dead-letter table, or None if `dead_letters` is disabled.
 
     Its name derives from the inbox name, so renaming the inbox table does not affect it.
@@ -24,14 +24,6 @@ def table(spec: shape.Spec, report: Report, inbox: Table) -> LetterTable | None:
     naming = Naming(spec.naming)
     names = Names({}, naming)
     name = names.column(names.compose(spec.inbox, "dead_letters"))
-    if name.casefold() == inbox.name.casefold():
-        report.value(
-            ("table", "name") if report.has("table", "name") else ("table",),
-            "E307",
-            f"the inbox table and the dead-letter table are both named `{name}`",
-            "`dead_letters` creates a separate table with this name",
-            "set `table` to another name",
-        )
     primary = "PK" if naming is Naming.EF_CORE else "pk"
     unique = "AK" if naming is Naming.EF_CORE else "uq"
     columns = {field.name: names.column(field.name) for field in fields(LetterTable) if field.name in LETTER_TYPES}

@@ -2,19 +2,15 @@
 
 from __future__ import annotations
 
-from inboxgen.model import Dialect, KeyType
+from inboxgen.model import KeyType
 from inboxgen.spec import options, shape
 from inboxgen.spec.keys import parse_type
 from inboxgen.spec.report import Loc, Report
-from inboxgen.spec.reserved import EXTRA_FIELDS
 
 # With the longest key, these keep a row within MySQL's limits: 65,535 bytes in all, and 8,126 in the page.
 # 4,000 is also the length of SQL Server's longest nvarchar(N).
 MAX_COLUMNS = 16
 MAX_CHARACTERS = 4000
-# The INSERT of an external effect's marker has these parameters, which SQLAlchemy would confuse with columns.
-_LEASE_PARAMETERS = ("seconds", "token")
-_SYSTEM_COLUMNS = ("cmax", "cmin", "ctid", "tableoid", "xmax", "xmin")
 
 
 def types(spec: shape.Spec, report: Report, taken: tuple[str, ...]) -> dict[str, KeyType]:
@@ -22,7 +18,6 @@ def types(spec: shape.Spec, report: Report, taken: tuple[str, ...]) -> dict[str,
     valid = {}
     for name, form in sorted(spec.extra_columns.items()):
         if _has_free_name(report, name, taken):
-            _check_database_name(spec, report, name)
             valid[name] = parse_type(form if isinstance(form, str) else form.type)
     _check_size(report, valid)
     return valid
@@ -37,28 +32,9 @@ def _has_free_name(report: Report, name: str, taken: tuple[str, ...]) -> bool:
     elif name in options.COLUMNS:
         why = "consumer options add a column with this name"
         report.key(loc, "E336", f"extra column name `{name}` is reserved", why, keep_name)
-    elif name in EXTRA_FIELDS:
-        why = "the generated `MessageKey` or `Marker` uses this name"
-        report.key(loc, "E336", f"extra column name `{name}` is reserved", why, keep_name)
     else:
         return True
     return False
-
-
-def _check_database_name(spec: shape.Spec, report: Report, name: str) -> None:
-    column = spec.names.get(name, name)
-    loc: Loc = ("names", name) if name in spec.names else ("extra_columns", name)
-    if column in _SYSTEM_COLUMNS and Dialect.POSTGRESQL in spec.dialects:
-        why = "every PostgreSQL table has a system column with this name"
-        report.key(loc, "E336", f"extra column `{column}` clashes with another column", why, "rename it")
-    elif column in _LEASE_PARAMETERS and "state" in options.required_columns(spec):
-        report.key(
-            loc,
-            "E336",
-            f"extra column name `{column}` cannot be combined with `effect: external`",
-            "the claim of an external effect has a parameter with this name",
-            "rename it",
-        )
 
 
 def _check_size(report: Report, columns: dict[str, KeyType]) -> None:

@@ -11,7 +11,7 @@ from inboxgen.spec import shape
 from inboxgen.spec.formats import size
 from inboxgen.spec.messages import check_import_path
 from inboxgen.spec.outbox_routes import routes
-from inboxgen.spec.report import Loc, Report
+from inboxgen.spec.report import Report
 from inboxgen.spec.tables import Names
 
 # PostgreSQL, MySQL and SQLite limit a statement or a row to about twice this size.
@@ -26,7 +26,6 @@ def outbox(spec: shape.Spec, report: Report, markers: Table, messages: Mapping[s
     if settings is None:
         return None
     table = _table(spec)
-    _check_names(report, table, markers)
     _check_layout(report, markers)
     _check_values(report, settings)
     broker = _broker(spec, report, settings)
@@ -45,21 +44,6 @@ def _table(spec: shape.Spec) -> OutboxTable:
     name = names.column(names.compose(spec.inbox, "outbox"))
     primary, index = ("PK", "IX") if names.naming is Naming.EF_CORE else ("pk", "ix")
     return OutboxTable(name, names.compose(primary, name), names.compose(index, name, "failed"))
-
-
-def _check_names(report: Report, table: OutboxTable, markers: Table) -> None:
-    taken = {name.casefold() for name in (table.name, table.primary_key, table.index)}
-    chosen: dict[Loc, str] = {
-        ("table", "name"): markers.name,
-        ("table", "was"): markers.was,
-        ("names", "primary_key"): markers.primary_key,
-        ("names", "dedup_key"): markers.dedup_key,
-    }
-    for loc, name in chosen.items():
-        if name.casefold() in taken:
-            why = f"`outbox` creates the table {table.name}, with {table.primary_key} and {table.index}"
-            report.value(loc, "E307", f"the outbox already uses the name `{name}`", why, "choose another name")
-            return  # The later names can derive from this one.
 
 
 def _check_layout(report: Report, markers: Table) -> None:

@@ -11,6 +11,7 @@ from inboxgen.spec.expansion import check_expansion
 from inboxgen.spec.extra_paths import check_extra_paths, extra_paths
 from inboxgen.spec.limits import limits
 from inboxgen.spec.messages import message_types
+from inboxgen.spec.name_conflicts import check_name_conflicts
 from inboxgen.spec.outbox import outbox
 from inboxgen.spec.own_classes import check_own_classes
 from inboxgen.spec.producer import producer
@@ -59,7 +60,7 @@ def build(spec: Spec, report: Report, file_name: str) -> Inbox:
         fallback=keys.fallback(spec, report, types),
         retention=delivery.retention(spec, report),
         versions=tables.versions(spec),
-        letters=dead_letters.table(spec, report, table),
+        letters=dead_letters.table(spec),
         max_failures=dead_letters.max_failures(spec, report),
         max_retry_age=dead_letters.max_retry_age(spec, report),
         transport=transport.transport(spec, report),
@@ -78,6 +79,7 @@ def build(spec: Spec, report: Report, file_name: str) -> Inbox:
         seed=seed(spec, report, table, key),
         outbox=outbox(spec, report, table, messages),
     )
+    check_name_conflicts(inbox, report)
     check_own_classes(inbox.consumers, report)
     check_broker_names(inbox, report)
     check_tombstones(spec, report, messages, inbox.producer)

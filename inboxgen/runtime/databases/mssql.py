@@ -47,7 +47,9 @@ class SQLServer(Database):
     syntax = _SYNTAX
     clock = "SYSUTCDATETIME()"
     # DATEADD rejects a NULL that has no type.
-    clock_plus_seconds = "DATEADD(second, CAST(:seconds AS int), SYSUTCDATETIME())"
+    clock_plus_seconds = (
+        "DATEADD(second, CAST(:inbox__seconds AS int), SYSUTCDATETIME())"
+    )
     lookup_takes_locks = True
 
     def insert(self, table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:

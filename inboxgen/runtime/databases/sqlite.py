@@ -54,7 +54,7 @@ class SQLite(Database):
     syntax = _SYNTAX
     clock = "strftime('%Y-%m-%d %H:%M:%f000', 'now')"
     clock_plus_seconds = (
-        "strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds')"
+        "strftime('%Y-%m-%d %H:%M:%f000', 'now', :inbox__seconds || ' seconds')"
     )
     has_read_committed = False
 

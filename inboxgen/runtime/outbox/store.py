@@ -120,7 +120,7 @@ class Store:
         self, connection: sa.Connection, retries: bool, active: Mapping[str, object]
     ) -> Sequence[Any]:
         """Propose a row to claim. The batch's query then shows whether it is first."""
-        parameters = {**active, "seconds": self._claim_seconds}
+        parameters = {**active, "inbox__seconds": self._claim_seconds}
         if retries:
             return _read(connection, self.statements.find_retry, parameters)
         # Starting at the previous batch saves a second pass over the held rows.
@@ -144,7 +144,7 @@ class Store:
         claim = self._claim
         if claim is None:
             return
-        duration = {**_listing([claim]), "seconds": self._claim_seconds}
+        duration = {**_listing([claim]), "inbox__seconds": self._claim_seconds}
         if found := _read(connection, self.statements.read_expiry, duration):
             until = found[0].expiry
             renewal = {**claim.parameters(), "until": until}
@@ -216,7 +216,11 @@ class Store:
                 seconds,
                 messages[0].attempts + 1,
             )
-            failure = {**_listing(messages), "reason": reason, "seconds": seconds}
+            failure = {
+                **_listing(messages),
+                "reason": reason,
+                "inbox__seconds": seconds,
+            }
             _write(connection, self.statements.postpone, failure)
 
 

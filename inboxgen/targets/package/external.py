@@ -9,7 +9,6 @@ from typing import NamedTuple
 from inboxgen.model import OnUnknown
 from inboxgen.targets.package.shared import SharedContext
 
-EXPORTS = {"external": ["Claim", "LeaseLost", "NotApplied"]}
 # The marker's state after an attempt with an unknown result.
 _STATE_ON_UNKNOWN = {OnUnknown.RETRY: "in progress", OnUnknown.PARK: "parked", OnUnknown.FAIL: "failed"}
 

@@ -49,7 +49,7 @@ def test_limits_can_be_reached(spec):
         ("metadata: string(5)", PLAIN, "E336", "`MessageKey` or `Marker` uses this name"),
         ("columns: string(5)", PLAIN, "E336", "`MessageKey` or `Marker` uses this name"),
         ("xmin: string(5)", PLAIN, "E336", "has a system column"),
-        ("seconds: string(5)", EXTERNAL, "E336", "has a parameter with this name"),
+        ("inbox__seconds: string(5)", EXTERNAL, "E336", "parameters have this prefix"),
         ("Event_Id: string(5)", PLAIN, "E307", "both use the column name"),
         ("kind: string(5)", PLAIN + "names: {kind: consumer}\n", "E307", "both use the column name"),
         ("in: string(5), in_: string(5)", PLAIN, "E301", "both become `in_`"),

@@ -10,6 +10,7 @@ from tests.support.generated import generated
 NAMES = [
     "new_state",
     "new_token",
+    "seconds",
     "claim_idempotency_key",
     "value0",
     "dict",

@@ -15,6 +15,7 @@ from ...failover import leaving_read_only_server
 from ...faults import Fault
 from ...features.external.policies import Policy, idempotency_key_of, policy_of
 from ...features.external.sweeps import Sweeps
+from ...parameters import own_parameters
 from ..flavor import core_connection
 from ..sessions import Factory, open_session
 
@@ -118,7 +119,7 @@ class Sweeper:
         async with open_session(self.inbox, sessions) as session:
             connection = await session.connection(bind_arguments=dict(self.inbox.bind))
             query = query_for(self.inbox.backend(connection.dialect).database)
-            return list(await connection.execute(query, parameters))
+            return list(await connection.execute(query, own_parameters(**parameters)))
 
     async def _update(
         self,

@@ -84,12 +84,12 @@ class Leases:
 
     def columns(self, database: Database) -> Sequence[sa.ColumnElement[Any]]:
         """Return what a lookup must select. Leases use the database's clock."""
-        return [*self._found_columns, database.now().label("now")]
+        return [*self._found_columns, database.now().label("inbox__now")]
 
     def found(self, marker: sa.RowMapping) -> Found:
         """Return the state of the claim in a marker that a lookup has read."""
         values = [marker[column.name] for column in self._found_columns]
-        return Found._make([*values, marker["now"]])
+        return Found._make([*values, marker["inbox__now"]])
 
     def read(self, marker: sa.RowMapping) -> Report[Never] | None:
         """Report a marker whose effect is not done. Return None for any other."""

@@ -12,7 +12,8 @@ class LeaseStatements:
     """The statements of one inbox. Each dictionary has one for every database.
 
     They take the marker's key and the fencing `token`. A lease lasts for `seconds`. The
-    parameter for the idempotency key has the name of its column.
+    parameter for the idempotency key has the name of its column. Those that are not
+    columns have the prefix of own_parameters().
     """
 
     def __init__(self, inbox: InboxDefinition, leases: Leases) -> None:
@@ -39,14 +40,14 @@ class LeaseStatements:
         idempotency_key: sa.BindParameter[str] = sa.bindparam(
             leases.idempotency_key.name
         )
-        matches_token = leases.token == sa.bindparam("token")
+        matches_token = leases.token == sa.bindparam("inbox__token")
         own_claim = update_marker(inbox).where(matches_token, leases.is_in_progress)
 
         self.claim[database] = inbox.claims[database].values(
             {
                 inbox.processed_at: sa.null(),
                 leases.state.name: literal("in progress"),
-                leases.token.name: sa.bindparam("token"),
+                leases.token.name: sa.bindparam("inbox__token"),
                 leases.leased_until.name: expiry,
                 leases.attempt.name: one,
                 leases.idempotency_key.name: idempotency_key,
@@ -56,12 +57,15 @@ class LeaseStatements:
             {leases.state: literal("done"), inbox.processed_at: database.now()}
         )
         self.change[database] = own_claim.values(
-            {leases.state: sa.bindparam("new_state"), leases.leased_until: expiry}
+            {
+                leases.state: sa.bindparam("inbox__new_state"),
+                leases.leased_until: expiry,
+            }
         )
         change_unleased = self.change[database].where(leases.is_not_leased(database))
         self.take_over[database] = change_unleased.values(
             {
-                leases.token: sa.bindparam("new_token"),
+                leases.token: sa.bindparam("inbox__new_token"),
                 leases.attempt: leases.attempt + one,
                 leases.idempotency_key: idempotency_key,
             }

@@ -6,6 +6,7 @@ import sqlalchemy as sa
 
 from ...databases import Database
 from ...definition import InboxDefinition
+from ...parameters import own_parameters
 from ...queries import skip_uncommitted
 from .leases import Leases, literal
 from .marker_updates import ExplicitUpdate
@@ -17,7 +18,8 @@ class Sweeps:
     """The statements of `sweep`. `shard_column` distributes the table on Citus.
 
     The queries for claims take `consumer` and `limit`, and return marker ids. The
-    updates take such an id as `claim`: execute them with update().
+    updates take such an id as `claim`: execute them with update(). Each of these names
+    has the prefix of own_parameters().
     """
 
     def __init__(
@@ -67,30 +69,33 @@ class Sweeps:
         update = self._update_unlocked(
             leases.is_in_progress, leases.is_not_leased(database)
         )
-        return update.values({leases.state: sa.bindparam("new_state")})
+        return update.values({leases.state: sa.bindparam("inbox__new_state")})
 
     def store_key(self) -> sa.Update:
         """Store a missing idempotency key, which is the parameter `new_key`."""
         column = self._leases.idempotency_key
         update = self._update_unlocked(column.is_(None))
-        return update.values({column: sa.bindparam("new_key")})
+        return update.values({column: sa.bindparam("inbox__new_key")})
 
     def find_shard_value(self) -> sa.Select[Any] | None:
         """Read the distribution column of a claim, if the table has one."""
         if self._shard_column is None:
             return None
-        return sa.select(self._shard_column).where(self._id == sa.bindparam("claim"))
+        return sa.select(self._shard_column).where(
+            self._id == sa.bindparam("inbox__claim")
+        )
 
     def update(
         self, connection: sa.Connection, /, update: sa.Update, claim: int, **values: str
     ) -> bool:
         """Execute close_claim() or store_key(), and return whether the row changed."""
-        parameters: dict[str, object] = {"claim": claim, **values}
+        parameters = own_parameters(claim=claim, **values)
         # Citus locks rows only if a statement is limited to one shard.
         if (query := self.find_shard_value()) is not None:
-            parameters["shard_value"] = connection.scalar(query, {"claim": claim})
-            if parameters["shard_value"] is None:
+            shard_value = connection.scalar(query, own_parameters(claim=claim))
+            if shard_value is None:
                 return False
+            parameters |= own_parameters(shard_value=shard_value)
         return bool(connection.execute(update, parameters).rowcount)
 
     def _select(self, *columns: sa.ColumnElement[Any]) -> sa.Select[Any]:
@@ -100,9 +105,9 @@ class Sweeps:
     def _open_claims(self) -> sa.Select[Any]:
         return (
             self._select(self._id)
-            .where(self._consumer == sa.bindparam("consumer"), self._is_open)
+            .where(self._consumer == sa.bindparam("inbox__consumer"), self._is_open)
             .order_by(self._id)
-            .limit(sa.bindparam("limit", type_=sa.Integer))
+            .limit(sa.bindparam("inbox__limit", type_=sa.Integer))
         )
 
     def _update_unlocked(self, *conditions: sa.ColumnElement[bool]) -> sa.Update:
@@ -110,10 +115,10 @@ class Sweeps:
         table = self._inbox.table
         in_shard: list[sa.ColumnElement[bool]] = []
         if self._shard_column is not None:
-            in_shard.append(self._shard_column == sa.bindparam("shard_value"))
+            in_shard.append(self._shard_column == sa.bindparam("inbox__shard_value"))
         unlocked = (
             sa.select(self._id)
-            .where(self._id == sa.bindparam("claim"), *conditions, *in_shard)
+            .where(self._id == sa.bindparam("inbox__claim"), *conditions, *in_shard)
             .with_for_update(skip_locked=True)
             # Under READ_COMMITTED_SNAPSHOT, READPAST needs READCOMMITTEDLOCK.
             .with_hint(table, "WITH (UPDLOCK, READPAST, READCOMMITTEDLOCK)", "mssql")

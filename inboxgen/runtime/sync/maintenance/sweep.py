@@ -16,6 +16,7 @@ from ...failover import leaving_read_only_server
 from ...faults import Fault
 from ...features.external.policies import Policy, idempotency_key_of, policy_of
 from ...features.external.sweeps import Sweeps
+from ...parameters import own_parameters
 from ..flavor import core_connection
 from ..sessions import Factory, open_session
 
@@ -115,7 +116,7 @@ class Sweeper:
         with open_session(self.inbox, sessions) as session:
             connection = session.connection(bind_arguments=dict(self.inbox.bind))
             query = query_for(self.inbox.backend(connection.dialect).database)
-            return list(connection.execute(query, parameters))
+            return list(connection.execute(query, own_parameters(**parameters)))
 
     def _update(
         self,

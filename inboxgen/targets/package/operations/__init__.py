@@ -19,14 +19,6 @@ if TYPE_CHECKING:
     from _typeshed import DataclassInstance
 
 # The public names of the commands that applications can also call from Python.
-_EXPORTS = {"purge": ["Purged", "purge"], "seed": ["Seeded", "seed"], "sweep": ["Swept", "sweep"]}
-
-
-def exports(inbox: Inbox) -> dict[str, list[str]]:
-    """Return the names that the package exports from its commands, by module."""
-    has_external_effect = any(consumer.is_external for consumer in inbox.consumers)
-    is_enabled = {"purge": inbox.retention, "seed": inbox.seed, "sweep": has_external_effect}
-    return {f"operations.{command}": names for command, names in _EXPORTS.items() if is_enabled[command]}
 
 
 def operation_modules(inbox: Inbox) -> dict[str, DataclassInstance]:

@@ -42,7 +42,7 @@ class Attempt:
                 seconds = None
         change = self._effects.statements.change
         try:
-            self._lease.write(change, seconds, {"new_state": state})
+            self._lease.write(change, seconds, {"inbox__new_state": state})
         except Exception as release_error:
             # The lease expires by itself, and the caller needs the handler's error.
             reason = describe(release_error)
@@ -66,7 +66,11 @@ class Attempt:
                 lease.label,
                 state,
             )
-        values = {"token": found.token, "new_token": lease.token, "new_state": state}
+        values = {
+            "inbox__token": found.token,
+            "inbox__new_token": lease.token,
+            "inbox__new_state": state,
+        }
         report = lease.write(
             self._effects.statements.take_over,
             self._policy.lease if will_retry else 0,

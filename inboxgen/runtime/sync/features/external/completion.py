@@ -36,7 +36,7 @@ def complete(
     if inbox.result and not _can_store(lease, result, codec):
         codec = None
     marking = lease.marking(codec)
-    step = Step(lease.effects.statements.complete, {"token": lease.token})
+    step = Step(lease.effects.statements.complete, {"inbox__token": lease.token})
     last_reason = None
     while True:
         try:

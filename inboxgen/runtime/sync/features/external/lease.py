@@ -81,7 +81,9 @@ class Lease:
         values: Mapping[str, str | None],
     ) -> Report[None]:
         """Execute `statement` in its own transaction. It is "processed" if it wrote."""
-        step = Step(statement, {"token": self.token, "seconds": seconds, **values})
+        step = Step(
+            statement, {"inbox__token": self.token, "inbox__seconds": seconds, **values}
+        )
         is_new_claim = statement is self.effects.statements.claim
         # Read the clock first, so that this deadline is never after the database's.
         started = time.monotonic()
@@ -115,7 +117,7 @@ class BaseClaim:
         lease = self.lease
         change = lease.effects.statements.change
         seconds = lease.policy.lease
-        report = lease.write(change, seconds, {"new_state": "in progress"})
+        report = lease.write(change, seconds, {"inbox__new_state": "in progress"})
         if report.status != "processed":
             raise LeaseLost(
                 f"{lease.label}: the lease of {seconds}s could not be "

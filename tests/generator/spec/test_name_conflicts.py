@@ -1,0 +1,101 @@
+"""A name that is taken is rejected, unless the inbox was already generated with it."""
+
+from dataclasses import replace
+
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.sql import visitors
+
+from inboxgen.diagnostics import SpecError
+from inboxgen.model import Dialect
+from inboxgen.repository.lock import Lock
+from inboxgen.spec import load_tolerating, normal_form
+from inboxgen.spec.name_conflicts import RUNTIME_PREFIX
+from inboxgen.targets.behaviors import tolerated_errors
+from inboxgen.targets.package.exports import ExportsContext
+from inboxgen.targets.sql import statements
+
+PLAIN = "consumers: [credit]\n"
+FEATURES = """\
+broker: {kind: webhook}
+retention: 30d
+consumers:
+  credit: {batch: each}
+  email: {effect: external, lease: 1m}
+"""
+VERSIONS = """\
+messages: {Paid: {account: int, number: int}}
+consumers:
+  credit: {handles: Paid, ignore_older: {entity: account, version: number, carries: state}}
+"""
+
+
+@pytest.fixture
+def load(tmp_path):
+    def loaded(text, recorded=None):
+        path = tmp_path / "orders.yaml"
+        path.write_text(f"inbox: orders\ndialects: [{', '.join(Dialect)}]\n{text}\n")
+        return load_tolerating(path, tolerated_errors(recorded and Lock(normal_form(recorded), "", "", "")))
+
+    return loaded
+
+
+@pytest.mark.parametrize(
+    ("text", "code"),
+    [
+        *((f"{PLAIN}key: {{{name}: uuid}}", "E302") for name in ("columns", "sa", "xmin", "inbox__token")),
+        (PLAIN + "names: {received_at: ctid}", "E302"),
+        (PLAIN + "table: alembic_version", "E307"),
+        (VERSIONS + "names: {dedup_key: pk_orders_versions}", "E307"),
+        (VERSIONS + "table: orders_versions", "E307"),
+    ],
+)
+def test_taken_name_is_rejected_once(load, text, code):
+    with pytest.raises(SpecError) as caught:
+        load(text)
+    assert [diagnostic.code for diagnostic in caught.value.diagnostics] == [code]
+
+
+def test_no_export_is_hidden_silently(load):
+    for name in ExportsContext(load(FEATURES)[0]).public_names:
+        try:
+            _, diagnostics = load(f"{FEATURES}messages: {{{name}: {{}}}}")
+        except SpecError as error:
+            diagnostics = error.diagnostics
+        code = "E301" if name in ("consume_credit", "consume_email") else "E302"
+        assert [diagnostic.code for diagnostic in diagnostics] == [code], name
+
+
+@pytest.mark.parametrize(("name", "module"), [("Failed", "batches"), ("Purged", "messages")])
+def test_existing_inbox_keeps_only_the_conflict_that_it_has(load, name, module):
+    inbox, _ = load(FEATURES + "messages: {Paid: {}}")
+    recorded = replace(inbox, messages=(replace(inbox.messages[0], name=name),))
+    _, (warning,) = load(f"{FEATURES}messages: {{{name}: {{}}}}", recorded)
+    assert f"`from orders_inbox.{module} import {name}`" in warning.fix
+    with pytest.raises(SpecError, match="is also exported"):
+        load(FEATURES + "messages: {Failed: {}, Purged: {}}", recorded)
+
+
+def test_standalone_message_that_hides_a_function_gets_a_warning(load):
+    _, (warning,) = load(PLAIN + "runtime: none\nmessages: {service_session: {}}")
+    assert "`from orders_inbox._services import service_session`" in warning.fix
+
+
+@pytest.mark.parametrize("dialect", Dialect)
+def test_parameters_and_labels_are_columns_or_have_the_prefix(load, dialect, monkeypatch):
+    # The names keep a parameter from matching one of these columns by chance.
+    inbox, _ = load(FEATURES + "names: {id: Id, consumer: Consumer, token: Token}")
+    names = set()
+    readable_sql = statements.readable_sql
+
+    def record_names(statement, *arguments):
+        for element in visitors.iterate(statement):
+            if isinstance(element, sa.Label) or (isinstance(element, sa.BindParameter) and not element.unique):
+                names.add(element.key)
+        return readable_sql(statement, *arguments)
+
+    monkeypatch.setattr(statements, "readable_sql", record_names)
+    statements.runtime_statements(inbox, dialect)
+    own = names - {*inbox.spec_columns, inbox.idempotency_key_column}
+    assert {"inbox__seconds", "inbox__new_token", "inbox__now", "inbox__limit"} <= own
+    assert [name for name in own if not name.startswith(RUNTIME_PREFIX)] == []
