@@ -8,7 +8,7 @@ VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
 ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 
@@ -19,7 +19,7 @@ SAVEPOINT inbox_marker;
 RELEASE SAVEPOINT inbox_marker;
 
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
-SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
 
@@ -27,11 +27,11 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND 
 SELECT pg_logical_emit_message(true, 'inboxgen', '');
 
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") SELECT batch.value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp()
-FROM unnest(CAST(:message_id AS UUID[])) WITH ORDINALITY AS batch(value0, place) ORDER BY batch.place
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") SELECT batch.inbox__value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp()
+FROM unnest(CAST(:message_id AS UUID[])) WITH ORDINALITY AS batch(inbox__value0, place) ORDER BY batch.place
 ON CONFLICT ("message_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Find the messages of a batch that have markers, after that rollback.
-SELECT "inbox"."message_id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."message_id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
 WHERE "inbox"."consumer" = :consumer AND "inbox"."message_id" = ANY (CAST(:message_id AS UUID[]));

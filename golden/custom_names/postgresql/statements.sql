@@ -8,7 +8,7 @@ VALUES (:from_, :event_id, :consumer, statement_timestamp(), statement_timestamp
 ON CONFLICT ("from", "Event ""Id""", "user") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT "group"."order", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "group"."order", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "group"
 WHERE "group"."from" = :from_ AND "group"."Event ""Id""" = :event_id AND "group"."user" = :consumer;
 
@@ -19,7 +19,7 @@ SAVEPOINT inbox_marker;
 RELEASE SAVEPOINT inbox_marker;
 
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
-SELECT "group"."order", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "group"."order", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "group"
 WHERE "group"."from" = :from_ AND "group"."Event ""Id""" = :event_id AND "group"."user" = :consumer AND txid_current_if_assigned() IS NULL;
 

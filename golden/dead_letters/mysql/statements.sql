@@ -6,7 +6,7 @@ INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `f
 VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
 
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT `inbox`.`id`, `inbox`.`fingerprint`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`, `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS now
+SELECT `inbox`.`id`, `inbox`.`fingerprint`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`, `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS inbox__now
 FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 

@@ -7,7 +7,7 @@ VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftim
 ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT "inbox"."id", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", strftime('%Y-%m-%d %H:%M:%f000', 'now') AS now
+SELECT "inbox"."id", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", strftime('%Y-%m-%d %H:%M:%f000', 'now') AS inbox__now
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 

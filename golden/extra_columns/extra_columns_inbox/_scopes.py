@@ -21,7 +21,7 @@ from typing import Any
 from sqlalchemy.orm import Session
 from sqlalchemy.util import ScopedRegistry
 
-from ._errors import AtomicityError
+from ._types import AtomicityError
 
 _AMBIGUOUS = (
     "the scoped session cannot tell which delivery the running thread belongs to, "
@@ -132,7 +132,7 @@ class _Redirection:
                 self.delivery = _delivery_of(other)
 
     @contextmanager
-    def entered(self) -> Generator[None, None]:
+    def entered(self) -> Generator[None]:
         """Redirect the running code, and the tasks that it starts."""
         shared = self._shared
         enclosing = shared.inherited()

@@ -8,7 +8,7 @@ VALUES (:event_id, :consumer, statement_timestamp(), statement_timestamp(), :cur
 ON CONFLICT ("event_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
 WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
 
@@ -19,7 +19,7 @@ SAVEPOINT inbox_marker;
 RELEASE SAVEPOINT inbox_marker;
 
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
-SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
 WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
 
@@ -30,11 +30,11 @@ SELECT pg_logical_emit_message(true, 'inboxgen', '');
 SELECT current_setting('server_encoding') = 'UTF8' AND current_setting('client_encoding') = 'UTF8';
 
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "currency", "event_type") SELECT batch.value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp(), batch.value1, batch.value2
-FROM unnest(CAST(:event_id AS TEXT[]), CAST(:currency AS TEXT[]), CAST(:event_type AS TEXT[])) WITH ORDINALITY AS batch(value0, value1, value2, place) ORDER BY batch.place
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "currency", "event_type") SELECT batch.inbox__value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp(), batch.inbox__value1, batch.inbox__value2
+FROM unnest(CAST(:event_id AS TEXT[]), CAST(:currency AS TEXT[]), CAST(:event_type AS TEXT[])) WITH ORDINALITY AS batch(inbox__value0, inbox__value1, inbox__value2, place) ORDER BY batch.place
 ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Find the messages of a batch that have markers, after that rollback.
-SELECT "inbox"."event_id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."event_id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
 WHERE "inbox"."consumer" = :consumer AND "inbox"."event_id" = ANY (CAST(:event_id AS TEXT[]));

@@ -8,7 +8,7 @@ VALUES (:epoch, :topic, :partition, :offset, :consumer, statement_timestamp(), s
 ON CONFLICT ("epoch", "topic", "partition", "offset", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
 WHERE "inbox"."epoch" = :epoch AND "inbox"."topic" = :topic AND "inbox"."partition" = :partition AND "inbox"."offset" = :offset AND "inbox"."consumer" = :consumer;
 
@@ -19,7 +19,7 @@ SAVEPOINT inbox_marker;
 RELEASE SAVEPOINT inbox_marker;
 
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
-SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
 WHERE "inbox"."epoch" = :epoch AND "inbox"."topic" = :topic AND "inbox"."partition" = :partition AND "inbox"."offset" = :offset AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
 

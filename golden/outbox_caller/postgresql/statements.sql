@@ -7,7 +7,7 @@ VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
 ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.
-SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 

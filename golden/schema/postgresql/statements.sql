@@ -8,7 +8,7 @@ VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
 ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT "messaging"."inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "messaging"."inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "messaging"."inbox"
 WHERE "messaging"."inbox"."message_id" = :message_id AND "messaging"."inbox"."consumer" = :consumer;
 
@@ -19,7 +19,7 @@ SAVEPOINT inbox_marker;
 RELEASE SAVEPOINT inbox_marker;
 
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
-SELECT "messaging"."inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "messaging"."inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "messaging"."inbox"
 WHERE "messaging"."inbox"."message_id" = :message_id AND "messaging"."inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
 

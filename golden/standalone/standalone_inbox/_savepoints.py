@@ -14,7 +14,7 @@ from typing import Any
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session, SessionTransaction
 
-from ._errors import AtomicityError
+from ._types import AtomicityError
 
 LOST_WRITE = (
     "a service's rollback or close() also undid the work of another session, because "

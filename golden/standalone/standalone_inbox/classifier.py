@@ -49,12 +49,22 @@ def _causes(error: Any) -> Iterator[tuple[str, Any]]:
         error = getattr(error, "orig", None) or error.__cause__
 
 
+# Two characters stand for a whole class of codes.
 _POSTGRESQL_TRANSIENT = (
-    # A deadlock, a stale snapshot or a lock timeout.
-    *("40001", "40P01", "55P03"),
-    # An outage or a lack of resources. Two characters stand for a class of codes.
-    *("08", "25006", "25P03", "25P04", "26000", "28", "3D000", "42P05", "53", "57"),
-    "58",
+    "40001",  # serialization_failure
+    "40P01",  # deadlock_detected
+    "55P03",  # lock_not_available
+    "08",  # connection_exception
+    "25006",  # read_only_sql_transaction, as after a failover
+    "25P03",  # idle_in_transaction_session_timeout
+    "25P04",  # transaction_timeout
+    "26000",  # invalid_sql_statement_name, as behind a pooler
+    "28",  # invalid_authorization_specification
+    "3D000",  # invalid_catalog_name
+    "42P05",  # duplicate_prepared_statement, as behind a pooler
+    "53",  # insufficient_resources
+    "57",  # operator_intervention, which includes a statement timeout
+    "58",  # system_error
 )
 
 

@@ -21,7 +21,7 @@ from typing import Any
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 from sqlalchemy.util import ScopedRegistry
 
-from ._errors import AtomicityError
+from ._types import AtomicityError
 
 _AMBIGUOUS = (
     "the scoped session cannot tell which delivery the running thread belongs to, "
@@ -139,7 +139,7 @@ class _Redirection:
                 self.delivery = _delivery_of(other)
 
     @asynccontextmanager
-    async def entered(self) -> AsyncGenerator[None, None]:
+    async def entered(self) -> AsyncGenerator[None]:
         """Redirect the running code, and the tasks that it starts."""
         shared = self._shared
         enclosing = shared.inherited()

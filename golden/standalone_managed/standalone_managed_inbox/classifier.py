@@ -55,7 +55,7 @@ def is_lock_timeout(error: BaseException) -> bool:
             return _postgresql_field(cause, "sqlstate") == "55P03"
         if package == "sqlite3":
             code = getattr(cause, "sqlite_errorcode", 0)
-            return code & 0xFF in (5, 6) and code != 517  # A stale snapshot.
+            return code & 0xFF in (5, 6) and code != 517  # SQLITE_BUSY_SNAPSHOT
     return False
 
 
@@ -81,12 +81,22 @@ def _causes(error: Any) -> Iterator[tuple[str, Any]]:
         error = cause
 
 
+# Two characters stand for a whole class of codes.
 _POSTGRESQL_TRANSIENT = (
-    # A deadlock, a stale snapshot or a lock timeout.
-    *("40001", "40P01", "55P03"),
-    # An outage or a lack of resources. Two characters stand for a class of codes.
-    *("08", "25006", "25P03", "25P04", "26000", "28", "3D000", "42P05", "53", "57"),
-    "58",
+    "40001",  # serialization_failure
+    "40P01",  # deadlock_detected
+    "55P03",  # lock_not_available
+    "08",  # connection_exception
+    "25006",  # read_only_sql_transaction, as after a failover
+    "25P03",  # idle_in_transaction_session_timeout
+    "25P04",  # transaction_timeout
+    "26000",  # invalid_sql_statement_name, as behind a pooler
+    "28",  # invalid_authorization_specification
+    "3D000",  # invalid_catalog_name
+    "42P05",  # duplicate_prepared_statement, as behind a pooler
+    "53",  # insufficient_resources
+    "57",  # operator_intervention, which includes a statement timeout
+    "58",  # system_error
 )
 
 
@@ -110,11 +120,14 @@ def _postgresql_field(error: BaseException, name: str) -> str:
     return getattr(getattr(error, "diag", error), name, None) or ""
 
 
+# Primary result codes, which are the low byte of an extended one.
 _SQLITE_TRANSIENT = (
-    # A deadlock, a stale snapshot or a lock timeout.
-    *(517, 5, 6),
-    # An outage or a lack of resources.
-    *(10, 13, 14, 15),
+    5,  # SQLITE_BUSY
+    6,  # SQLITE_LOCKED
+    10,  # SQLITE_IOERR
+    13,  # SQLITE_FULL
+    14,  # SQLITE_CANTOPEN
+    15,  # SQLITE_PROTOCOL
 )
 
 

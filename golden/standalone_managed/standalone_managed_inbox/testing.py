@@ -11,7 +11,7 @@ from ._services import begin_on_sqlite
 
 
 @asynccontextmanager
-async def simulate_commits(connection: AsyncConnection) -> AsyncGenerator[None, None]:
+async def simulate_commits(connection: AsyncConnection) -> AsyncGenerator[None]:
     """Run each delivery in a savepoint, if its sessions are bound to `connection`."""
     if not isinstance(cast(object, connection), AsyncConnection):
         got = type(connection).__name__

@@ -48,10 +48,10 @@ def test_reformatted_package_is_up_to_date(tree, mode, command):
     generated = tree.files()
     subprocess.run([sys.executable, "-m", *command, "."], cwd=tree.root, capture_output=True, check=True)
     formatted = tree.files()
-    assert formatted["orders_inbox/_claim.py"] != generated["orders_inbox/_claim.py"]
+    assert formatted["orders_inbox/_guard.py"] != generated["orders_inbox/_guard.py"]
     assert tree.inboxgen("check").code == 0
 
     # Editing the spec forces a full comparison.
     tree.generate(spec=f"{spec}# reviewed\n")
-    assert tree.files()["orders_inbox/_claim.py"] == formatted["orders_inbox/_claim.py"]
+    assert tree.files()["orders_inbox/_guard.py"] == formatted["orders_inbox/_guard.py"]
     tree.generate(spec=f"{spec}retention: 30d\n")

@@ -799,7 +799,7 @@ def require_own_transaction() -> None:
 
 
 @contextmanager
-def reason_last() -> Generator[None, None, None]:
+def reason_last() -> Generator[None]:
     """SQLAlchemy prints the SQL after an error, so repeat the reason below it."""
     try:
         yield
@@ -822,7 +822,7 @@ def whole_text(expression: str) -> str:
 
 
 @contextmanager
-def short_lock_timeout() -> Generator[None, None, None]:
+def short_lock_timeout() -> Generator[None]:
     """Writers queue behind a statement that waits for a lock, so limit the wait."""
     op.execute("SELECT set_config('inbox.old', current_setting('lock_timeout'), false)")
     op.execute("SET LOCAL lock_timeout = '2s'")
@@ -831,7 +831,7 @@ def short_lock_timeout() -> Generator[None, None, None]:
 
 
 @contextmanager
-def sqlite_transaction() -> Generator[None, None, None]:
+def sqlite_transaction() -> Generator[None]:
     """Neither Alembic nor the driver begins a transaction for DDL."""
     context = op.get_context()
     if context.as_sql:
@@ -871,7 +871,7 @@ def dialect_name() -> str:
 
 
 @contextmanager
-def short_lock_wait_timeout() -> Generator[None, None, None]:
+def short_lock_wait_timeout() -> Generator[None]:
     """Writers queue behind a statement that waits for a lock, so limit the wait."""
     op.execute("SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5")
     try:

@@ -139,7 +139,7 @@ def require_untranslated_schema(current_schema: str) -> None:
 
 
 @contextmanager
-def reason_last() -> Generator[None, None, None]:
+def reason_last() -> Generator[None]:
     """SQLAlchemy prints the SQL after an error, so repeat the reason below it."""
     try:
         yield
@@ -150,7 +150,7 @@ def reason_last() -> Generator[None, None, None]:
 
 
 @contextmanager
-def short_lock_timeout() -> Generator[None, None, None]:
+def short_lock_timeout() -> Generator[None]:
     """Writers queue behind a statement that waits for a lock, so limit the wait."""
     op.execute("SELECT set_config('inbox.old', current_setting('lock_timeout'), false)")
     op.execute("SET LOCAL lock_timeout = '2s'")

@@ -179,7 +179,7 @@ def has_x_argument(argument: str) -> bool:
 
 
 @contextmanager
-def reason_last() -> Generator[None, None, None]:
+def reason_last() -> Generator[None]:
     """SQLAlchemy prints the SQL after an error, so repeat the reason below it."""
     try:
         yield
@@ -191,7 +191,7 @@ def reason_last() -> Generator[None, None, None]:
 
 
 @contextmanager
-def short_lock_timeout() -> Generator[None, None, None]:
+def short_lock_timeout() -> Generator[None]:
     """Writers queue behind a statement that waits for a lock, so limit the wait."""
     op.execute("SELECT set_config('inbox.old', current_setting('lock_timeout'), false)")
     op.execute("SET LOCAL lock_timeout = '2s'")
@@ -200,7 +200,7 @@ def short_lock_timeout() -> Generator[None, None, None]:
 
 
 @contextmanager
-def sqlite_transaction() -> Generator[None, None, None]:
+def sqlite_transaction() -> Generator[None]:
     """Neither Alembic nor the driver begins a transaction for DDL."""
     context = op.get_context()
     if context.as_sql:

@@ -8,7 +8,7 @@ VALUES (:message_id, :source, :consumer, statement_timestamp(), statement_timest
 ON CONFLICT ("message_id", "source", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."source" = :source AND "inbox"."consumer" = :consumer;
 
@@ -19,7 +19,7 @@ SAVEPOINT inbox_marker;
 RELEASE SAVEPOINT inbox_marker;
 
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
-SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox_has_standby
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."source" = :source AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
 

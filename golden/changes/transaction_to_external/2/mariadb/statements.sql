@@ -9,7 +9,7 @@ SAVEPOINT inbox_marker;
 END;
 
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT `inbox`.`id`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`, `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS now
+SELECT `inbox`.`id`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`, `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS inbox__now
 FROM `inbox`
 WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 

@@ -10,7 +10,7 @@ SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT [inbox].[id], [inbox].[received_at], [inbox].[state], [inbox].[token], [inbox].[leased_until], [inbox].[attempt], [inbox].[claim_idempotency_key], SYSUTCDATETIME() AS now
+SELECT [inbox].[id], [inbox].[received_at], [inbox].[state], [inbox].[token], [inbox].[leased_until], [inbox].[attempt], [inbox].[claim_idempotency_key], SYSUTCDATETIME() AS inbox__now
 FROM [inbox] WITH (READCOMMITTEDLOCK)
 WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
 

@@ -129,7 +129,7 @@ def has_x_argument(argument: str) -> bool:
 
 
 @contextmanager
-def reason_last() -> Generator[None, None, None]:
+def reason_last() -> Generator[None]:
     """SQLAlchemy prints the SQL after an error, so repeat the reason below it."""
     try:
         yield
@@ -169,7 +169,7 @@ def dialect_name() -> str:
 
 
 @contextmanager
-def short_lock_wait_timeout() -> Generator[None, None, None]:
+def short_lock_wait_timeout() -> Generator[None]:
     """Writers queue behind a statement that waits for a lock, so limit the wait."""
     op.execute("SET @wait = @@lock_wait_timeout, lock_wait_timeout = 5")
     try:

@@ -89,7 +89,7 @@ def downgrade() -> None:
 
 
 @contextmanager
-def short_lock_timeout() -> Generator[None, None, None]:
+def short_lock_timeout() -> Generator[None]:
     """Writers queue behind a statement that waits for a lock, so limit the wait."""
     op.execute("SELECT set_config('inbox.old', current_setting('lock_timeout'), false)")
     op.execute("SET LOCAL lock_timeout = '2s'")

@@ -217,7 +217,7 @@ KEEP_IN_CITUS = """
 
 
 @contextmanager
-def reason_last() -> Generator[None, None, None]:
+def reason_last() -> Generator[None]:
     """SQLAlchemy prints the SQL after an error, so repeat the reason below it."""
     try:
         yield
@@ -228,7 +228,7 @@ def reason_last() -> Generator[None, None, None]:
 
 
 @contextmanager
-def short_lock_timeout() -> Generator[None, None, None]:
+def short_lock_timeout() -> Generator[None]:
     """Writers queue behind a statement that waits for a lock, so limit the wait."""
     op.execute("SELECT set_config('inbox.old', current_setting('lock_timeout'), false)")
     op.execute("SET LOCAL lock_timeout = '2s'")
