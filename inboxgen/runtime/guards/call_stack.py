@@ -29,8 +29,8 @@ def is_in_called_inbox(watch: object) -> bool:
             return not any(value is watch for value in frame.f_locals.values())
         package = _STANDALONE_MODULE.sub("", module)
         names = frame.f_globals
-        if package != module and package in sys.modules:
-            names = vars(sys.modules[package])
+        if package != module and (imported := sys.modules.get(package)):
+            names = vars(imported)
         if getattr(names.get("RefusedWithoutMarker"), "__module__", None) == package:
             return True  # a package without a runtime defines its own errors
     return False
