@@ -91,7 +91,7 @@ def test_the_guides_tests_pass_and_fail_without_the_claim(terminal, postgresql_u
 
 @pytest.mark.slow
 def test_the_copied_module_works_without_inboxgen(terminal):
-    (command,) = snippets("route-test.md", "sh")
+    (command,) = (text for text in snippets("route-test.md", "sh") if text.startswith("cp "))
     terminal.run(command)
     (terminal.directory / "tests/__init__.py").touch()  # Otherwise this repository's tests have that name.
     test = terminal.directory / "tests/routes/test_flask.py"
