@@ -1,44 +1,17 @@
 """An inboxgen that is installed as an isolated tool prints commands that give a project its runtime."""
 
-import os
 import re
-import sys
 import threading
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 
 import pytest
 
 from inboxgen.runtime.version import exact_version
 from tests.product.docs.pages import ROOT, snippets
-from tests.product.packaging.tools import contents, run
+from tests.product.packaging.tools import COMMIT, PYPROJECT, contents
 
 (SPEC,) = snippets("library.md", "yaml")
-PYPROJECT = '[project]\nname = "shop"\nversion = "1"\nrequires-python = ">=3.11"\n'
-COMMIT = "git add . && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm Test"
-UV_VARIABLES_BY_PIP_SETTING = {"index-url": "UV_DEFAULT_INDEX", "cert": "SSL_CERT_FILE"}
-
-
-@pytest.fixture(scope="module")
-def shell():
-    """Return a function that runs a command line in a folder. pip and uv install into that folder's `.venv`."""
-    pytest.importorskip("uv")
-    variables = {
-        "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
-        "PIP_COMPILE": "0",
-        "UV_HTTP_TIMEOUT": "300",
-        "UV_PYTHON": sys.executable,
-    }
-    # uv does not read pip's configuration. Environment variables, listed as ":env:", must be applied last.
-    settings = run([sys.executable, "-m", "pip", "config", "list"], ROOT)
-    for _, name, value in sorted(re.findall(r"(?m)^(.+)\.(index-url|cert)='(.*)'$", settings), reverse=True):
-        variables[UV_VARIABLES_BY_PIP_SETTING[name]] = value
-
-    def run_line(line, folder):
-        return run(["sh", "-ec", line], folder, PIP_PYTHON=str(folder / ".venv"), **variables)
-
-    return run_line
 
 
 @pytest.fixture

@@ -5,6 +5,9 @@ import subprocess
 import zipfile
 from pathlib import Path
 
+PYPROJECT = '[project]\nname = "shop"\nversion = "1"\nrequires-python = ">=3.11"\n'
+COMMIT = "git add . && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm Test"
+
 
 def run(command: list[str | Path], cwd: Path, **variables: str) -> str:
     unset = ("PYTHONPATH", "PYTHONHOME", "PYTHONDONTWRITEBYTECODE")
