@@ -26,6 +26,9 @@ docs/route-test.md in inboxgen's repository.
 
 A *step* is a statement or a commit. A *schedule* delivers a new message with one fault at one step, redelivers it as a
 sender would, and compares the effects with those of a clean delivery.
+
+After the two public functions come the faults, the listeners that inject them, the threads that call the application,
+the checks and the report.
 """
 
 # This file must also run on Python releases without type parameters.
@@ -41,10 +44,10 @@ import linecache
 import math
 import queue
 import re
-import sysconfig
 import threading
 import time
 import traceback
+import warnings
 from collections.abc import (
     Awaitable,
     Callable,
@@ -63,15 +66,8 @@ from pathlib import Path
 from typing import Any, Generic, TypeVar
 from weakref import WeakKeyDictionary
 
-from sqlalchemy import (
-    Connection,
-    Engine,
-    ExceptionContext,
-    SingletonThreadPool,
-    StaticPool,
-    event,
-    exc,
-)
+from sqlalchemy import Connection, Engine, ExceptionContext, event, exc
+from sqlalchemy.pool import SingletonThreadPool, StaticPool
 
 __all__ = ["CannotTest", "assert_applied_once", "assert_applied_once_async"]
 
@@ -105,11 +101,14 @@ _READ = re.compile(r"(?i)(SELECT|SHOW|PRAGMA)\b")
 # For the module of a test client, the option that stops it from raising the server's exceptions.
 _RAISING_CLIENTS = {r"starlette\.testclient": "raise_server_exceptions", r"httpx\w*\..*asgi": "raise_app_exceptions"}
 # A report names no line in these. `_core` is the runtime of a generated package.
-_LIBRARY_FOLDERS = {"site-packages", "dist-packages", "sqlalchemy", "_core", "inboxgen_runtime"}
+_LIBRARY_FOLDERS = {"site-packages", "dist-packages", "pytest.exe", "sqlalchemy", "_core", "inboxgen_runtime"}
+_STANDARD_LIBRARY = Path(threading.__file__).parent
 _NO_OVERLAP = (
     "No second copy reached the database while the first was paused. If an `async def` route has a sync session, use "
     "TestClient(app) without `with`, so that each request has its own event loop. Otherwise, disable the lock or "
-    "enlarge the pool that keeps the copies apart. Pass skip=['race'] only if that also works across processes."
+    "enlarge the pool that keeps the copies apart. Pass skip=['race'] only if that also works across processes. "
+    "That skips 'kill' too, so check one thing yourself: a copy that meets a key in Redis must not be acknowledged "
+    "while the first is unfinished, because the message is lost if the first is then killed."
 )
 _RUNNING = threading.Lock()
 
@@ -127,18 +126,22 @@ def assert_applied_once(
     new_message: Callable[[], _Message],
     deliver: Callable[[_Message], bool],
     effects: Callable[[_Message], object],
+    related: Callable[[_Message], _Message] | None = None,
     skip: Collection[str] = (),
     timeout: float = 20,
 ) -> int:
     """Fail unless every fault leaves the same effects as a clean delivery. Return the number of schedules.
 
-    The three functions run in other threads, and the deliveries really commit. Use a test database.
+    The functions run in other threads, and the deliveries really commit. Use a test database. If the test passes but
+    has seen something that it cannot judge, it shows a warning.
 
     Args:
         new_message: Commits any rows that a message needs, and returns a message with a new id.
         deliver: Calls the application, and returns True if it acknowledged the message. An exception counts as False.
         effects: Reads what that message has changed, as plain values without ids or times.
-        skip: The faults to leave out: "twice", "race", "error", "exception", "crash" or "late crash".
+        related: Returns a different message for the same rows, such as a second payment to the same account. The
+            application must apply or reject it, and a race of the two must give the result of one order or the other.
+        skip: The faults to leave out: "twice", "race", "error", "exception", "crash", "late crash" or "kill".
         timeout: The limit for each call of those functions, in seconds.
 
     Raises:
@@ -146,21 +149,7 @@ def assert_applied_once(
         CannotTest: Passing would mean nothing, as under a fixture that rolls back.
     """
     __tracebackhide__ = True
-    faults = _select_faults(skip)
-    if not 0 < timeout < math.inf:
-        raise ValueError(f"timeout must be a positive number of seconds, got {timeout!r}")
-    with _intercepting() as listeners, closing(_Worker()) as helper:
-        application = _Application(new_message, deliver, effects, timeout, listeners, helper)
-        baseline = _measure_baseline(application)
-        targets = [_Target(fault, index) for fault in faults for index in fault.indexes(baseline.steps)]
-        if not targets:
-            raise CannotTest("None of the remaining faults applies to this delivery. Skip fewer faults.")
-        results = _run_schedules(application, baseline, targets)
-    if results.failures:
-        raise AssertionError(_report(results, len(targets), baseline))
-    if not results.can_race:
-        raise CannotTest(_NO_OVERLAP)
-    return len(targets)
+    return _conclude(_run_test(_Functions(new_message, deliver, effects, related), skip, timeout))
 
 
 async def assert_applied_once_async(
@@ -168,28 +157,57 @@ async def assert_applied_once_async(
     new_message: Callable[[], Awaitable[_Message]] | Callable[[], _Message],
     deliver: Callable[[_Message], Awaitable[bool]],
     effects: Callable[[_Message], object],
+    related: Callable[[_Message], Awaitable[_Message]] | Callable[[_Message], _Message] | None = None,
     skip: Collection[str] = (),
     timeout: float = 20,
 ) -> int:
     """Do the same as `assert_applied_once`, and await the functions' results on the caller's event loop."""
     __tracebackhide__ = True
     bridge = _LoopBridge(asyncio.get_running_loop())
-    test = asyncio.create_task(
-        asyncio.to_thread(
-            assert_applied_once,
-            new_message=partial(bridge.call, new_message),
-            deliver=partial(bridge.call, deliver),
-            effects=partial(bridge.call, effects),
-            skip=skip,
-            timeout=timeout,
-        )
+    functions = _Functions[Any](
+        new_message=partial(bridge.call, new_message),
+        deliver=partial(bridge.call, deliver),
+        effects=partial(bridge.call, effects),
+        related=None if related is None else partial(bridge.call, related),
     )
+    test = asyncio.create_task(asyncio.to_thread(_run_test, functions, skip, timeout))
     try:
-        return await asyncio.shield(test)
+        results = await asyncio.shield(test)
+    except CannotTest as refusal:
+        raise refusal.with_traceback(None) from None  # The frames of the thread pool would only distract.
     finally:
         # If this task was canceled, the thread must still end and remove its listeners.
         bridge.close()
         await asyncio.gather(test, return_exceptions=True)
+    return _conclude(results)
+
+
+def _run_test(functions: _Functions[_Message], skip: Collection[str], timeout: float) -> _Results:
+    """Run the schedules that can fail the test. If they all pass, run the checks that can only warn."""
+    __tracebackhide__ = True
+    faults = _select_faults(skip, has_related=functions.related is not None)
+    if not 0 < timeout < math.inf:
+        raise ValueError(f"timeout must be a positive number of seconds, got {timeout!r}")
+    with _intercepting() as listeners, closing(_Worker()) as helper:
+        application = _Application(functions, timeout, listeners, helper)
+        results = _Results(_measure_baseline(application))
+        _run_schedules(application, [fault for fault in faults if fault is not _KILL], results)
+        if results.can_race and not results.failures:
+            _look_for_doubts(application, faults, results)
+    return results
+
+
+def _conclude(results: _Results) -> int:
+    """Raise the report, or else show any warnings and return the number of schedules."""
+    __tracebackhide__ = True
+    if results.failures:
+        raise AssertionError(_report(results))
+    if not results.can_race:
+        raise CannotTest(_NO_OVERLAP)
+    for doubt in dict.fromkeys(results.doubts):
+        # The code may be correct. Unlike warnings.warn, this does not fail it under `-W error`.
+        warnings.showwarning(UserWarning(doubt), UserWarning, __file__, 0)
+    return results.schedules
 
 
 # The faults. Each function delivers the schedule's message, and returns the last answer that a sender would get.
@@ -202,21 +220,22 @@ def _lose_acknowledgment(schedule: _Schedule) -> _Answer:
 
 
 def _race_second_copy(schedule: _Schedule) -> _Answer:
-    watch, worker = schedule.watch, schedule.new_worker()
-    watch.strike_with(_State.PAUSED)
-    first = schedule.start(worker)
-    schedule.wait_until(first, lambda: watch.state is _State.PAUSED)
-    watch.last_activity = time.monotonic()
-    second = schedule.start(schedule.new_worker())
-    schedule.wait_until(second, watch.is_second_copy_waiting)
-    watch.state = _State.PASSING
-    answers = [schedule.answer_of(first), schedule.answer_of(second)]
+    worker = schedule.new_worker()
+    answers = schedule.race(worker, schedule.message)
     return _ACKNOWLEDGED if all(answer.is_acknowledged for answer in answers) else schedule.redeliver(worker)
 
 
 def _fail_step(schedule: _Schedule) -> _Answer:
+    return _fail_once(schedule, _State.FAILING)
+
+
+def _lose_commit_reply(schedule: _Schedule) -> _Answer:
+    return _fail_once(schedule, _State.FAILING_AFTER_COMMIT)
+
+
+def _fail_once(schedule: _Schedule, state: _State) -> _Answer:
     worker = schedule.new_worker()
-    schedule.watch.strike_with(_State.FAILING)
+    schedule.watch.strike_with(state)
     answer = schedule.deliver(worker)
     return answer if answer.is_acknowledged else schedule.redeliver(worker)
 
@@ -247,11 +266,14 @@ def _crash(schedule: _Schedule, state: _State) -> _Answer:
 
 @dataclass(frozen=True)
 class _Fault:
-    """A way in which a delivery goes wrong. It is tried at each step whose SQL `applies_to` accepts."""
+    """A way in which a delivery goes wrong. It is tried at each step whose SQL `applies_to` accepts.
+
+    `play` is None for the faults that are not judged against one clean delivery. Each has its own section below.
+    """
 
     name: str
     description: str
-    play: Callable[[_Schedule], _Answer]
+    play: Callable[[_Schedule], _Answer] | None
     applies_to: Callable[[str], bool] | None
 
     def indexes(self, steps: Iterable[str]) -> range:
@@ -271,21 +293,38 @@ def _is_write(sql: str) -> bool:
     return not (_is_commit(sql) or _READ.match(sql))
 
 
+_RACE = _Fault("race", "a second copy arrives before", _race_second_copy, _is_any_step)
+_LATE_CRASH = _Fault("late crash", "the process dies just after", _crash_after_commit, _is_commit)
+# It shares that name so that one `skip` covers both: each loses mail that is sent after the commit.
+_LOST_REPLY = _Fault("late crash", "the database's reply is lost after", _lose_commit_reply, _is_commit)
+_KILL = _Fault("kill", "the process is killed before", None, _is_any_step)
 _FAULTS = (
     _Fault("twice", "the acknowledgment is lost", _lose_acknowledgment, None),
-    _Fault("race", "a second copy arrives before", _race_second_copy, _is_any_step),
+    _RACE,
     _Fault("error", "the database fails", _fail_step, _is_any_step),
     _Fault("exception", "the application raises after", _raise_after_write, _is_write),
     _Fault("crash", "the process dies before", _crash_before_step, _is_any_step),
-    _Fault("late crash", "the process dies just after", _crash_after_commit, _is_commit),
+    _LATE_CRASH,
+    _LOST_REPLY,
+    _KILL,
 )
+_RELATED_LATER = _Fault("related", "a related message arrives afterwards", None, None)
+_RELATED_RACE = _Fault("related", "a related message arrives before", None, _is_any_step)
 
 
-def _select_faults(skip: Collection[str]) -> list[_Fault]:
-    names = [fault.name for fault in _FAULTS]
-    if not set(skip) < set(names):
+def _select_faults(skip: Collection[str], *, has_related: bool) -> list[_Fault]:
+    names = list(dict.fromkeys(fault.name for fault in _FAULTS))
+    skipped = set(skip)
+    faults = [fault for fault in _FAULTS if fault.name not in skipped]
+    if skipped & {"race", "crash"}:  # A kill is a crash with an overlapping delivery.
+        faults = [fault for fault in faults if fault is not _KILL]
+    if "error" in skipped:  # To the application, a lost reply is an error.
+        faults = [fault for fault in faults if fault is not _LOST_REPLY]
+    if not faults or not skipped <= set(names):
         raise ValueError(f"skip must be a list of some, but not all, of {names}, got {skip!r}")
-    return [fault for fault in _FAULTS if fault.name not in skip]
+    if has_related:
+        faults += [_RELATED_LATER] if "race" in skipped else [_RELATED_LATER, _RELATED_RACE]
+    return faults
 
 
 @dataclass(frozen=True)
@@ -304,10 +343,13 @@ class _State(Enum):
 
     COUNTING = auto()  # It is recorded, and the fault strikes if it is the target.
     PAUSED = auto()  # The first copy waits at the target, and the steps of the second pass.
+    KILLED = auto()  # Its transaction is rolled back. The state is then PAUSED, and after that DEAD.
     FAILING = auto()  # It fails on the server.
+    FAILING_AFTER_COMMIT = auto()  # It commits, but raises as if it had failed.
     RAISING = auto()  # It succeeds, and then an exception is raised.
     DYING_AFTER_COMMIT = auto()  # It commits, and then the state is DEAD.
     DEAD = auto()  # It fails and its connection is closed, and so do all later ones.
+    DISCARDING = auto()  # A commit seems to succeed, but rolls back, and so do all later ones.
     PASSING = auto()  # The fault is over.
 
 
@@ -323,16 +365,19 @@ class _Step:
 class _Watch:
     """Follows the steps of one schedule, and injects its fault."""
 
-    def __init__(self, target: _Target | None) -> None:
+    def __init__(self, target: _Target | None, timeout: float) -> None:
         self.state = _State.COUNTING
         self.steps: list[str] = []
         self.struck: _Step | None = None
         self.earlier_commit: _Step | None = None  # The last one before `struck`.
         self.has_overlapped = False
+        self.has_waited_outside_database = False
         self.last_activity = 0.0
         # Whether each connection is in a statement. A strong reference would keep an abandoned transaction open.
         self.is_executing: WeakKeyDictionary[Connection, bool] = WeakKeyDictionary()
+        self._second_copy_sql: WeakKeyDictionary[Connection, str] = WeakKeyDictionary()  # The latest of each.
         self._target = target
+        self._timeout = timeout
         self._state_at_target: _State | None = None
         self._paused_driver: object = None
 
@@ -345,9 +390,14 @@ class _Watch:
         self.last_activity = time.monotonic()
         self.is_executing[connection] = False
         if self.state is _State.PAUSED:
-            self._note_second_copy(connection)
+            self._note_second_copy(connection, sql)
         elif self.state is _State.COUNTING and not _TRANSACTION_CONTROL.match(sql):
             self._count(connection, sql)
+        if self.state is _State.DISCARDING and _is_commit(sql):
+            _roll_back(connection)
+        if self.state is _State.FAILING_AFTER_COMMIT:
+            self.state = _State.FAILING
+            connection.connection.commit()
         if self.state is _State.FAILING:
             self.state = _State.PASSING
             return True
@@ -361,6 +411,21 @@ class _Watch:
         limit = _BLOCKED_SECONDS if any(self.is_executing.copy().values()) else _SILENT_SECONDS
         return time.monotonic() - self.last_activity > (limit if self.has_overlapped else _ARRIVAL_SECONDS)
 
+    def is_second_copy_in_database(self) -> bool:
+        """Return whether the second copy of a race is in a statement or a commit."""
+        # No event marks the end of a commit, but the connection is in its transaction until then.
+        latest = self._second_copy_sql.copy().items()
+        is_committing = any(_is_commit(sql) and connection.in_transaction() for connection, sql in latest)
+        return is_committing or any(self.is_executing.copy().values())
+
+    def cancel_statements(self) -> None:
+        """Cancel the running sync statements. One may block the event loop that the holder of its lock needs."""
+        for connection, is_executing in self.is_executing.copy().items():
+            if is_executing and not connection.dialect.is_async:
+                # Not every driver has this method. On MySQL and SQLite, the wait for a lock times out by default.
+                with suppress(Exception):
+                    connection.connection.cancel()
+
     def drop_open_transactions(self) -> None:
         """Close the connections that deliveries have left in a transaction, as the end of a process would."""
         for connection, is_executing in self.is_executing.copy().items():
@@ -373,19 +438,36 @@ class _Watch:
         self.steps.append(sql)
         if self._state_at_target and self._has_reached_target():
             self.struck = _Step(len(self.steps), sql, _locate(connection))
-            self._paused_driver = connection.connection.dbapi_connection
-            self.state = self._state_at_target
-            while self.state is _State.PAUSED:
-                _sleep(connection)
+            self._strike(connection, self._state_at_target)
         elif _is_commit(sql):
             self.earlier_commit = _Step(len(self.steps), sql, _locate(connection))
+
+    def _strike(self, connection: Connection, state: _State) -> None:
+        if state is _State.PAUSED:
+            self._pause(connection, then=_State.PASSING)
+        elif state is _State.KILLED:
+            _roll_back(connection)
+            # However the pause ends, the rest of a transaction that was rolled back must not commit.
+            self._pause(connection, then=_State.DEAD)
+        else:
+            self.state = state
+
+    def _pause(self, connection: Connection, then: _State) -> None:
+        """Hold this delivery until the schedule changes the state, or the timeout has passed."""
+        deadline = time.monotonic() + self._timeout
+        self._paused_driver = connection.connection.dbapi_connection
+        self.state = _State.PAUSED
+        while self.state is _State.PAUSED and time.monotonic() < deadline:
+            _sleep(connection)
+        self.state = then
 
     def _has_reached_target(self) -> bool:
         # Only steps of the fault's own kind count, because a new connection can add statements to a delivery.
         return self._target is not None and self._target.index in self._target.fault.indexes(self.steps)
 
-    def _note_second_copy(self, connection: Connection) -> None:
+    def _note_second_copy(self, connection: Connection, sql: str) -> None:
         self.has_overlapped = True
+        self._second_copy_sql[connection] = sql
         if connection.connection.dbapi_connection is self._paused_driver:
             raise CannotTest("Two deliveries shared one connection. Give each delivery its own session.")
 
@@ -573,33 +655,57 @@ _ACKNOWLEDGED = _Answer(True, "returned True")
 class _NoAnswer(Exception):  # noqa: N818, RUF100
     """A delivery has not ended within the timeout."""
 
+    def __init__(self, schedule: _Schedule) -> None:
+        super().__init__(f"a delivery did not return within {schedule.application.timeout} s")
+        self.schedule = schedule
+
+
+@dataclass(frozen=True)
+class _Functions(Generic[_Message]):
+    """The functions that the test was given."""
+
+    new_message: Callable[[], _Message]
+    deliver: Callable[[_Message], object]
+    effects: Callable[[_Message], object]
+    related: Callable[[_Message], _Message] | None
+
 
 @dataclass
 class _Application(Generic[_Message]):
-    """The test's three functions, with their timeout and their checks."""
+    """Calls the test's functions, with their timeout and their checks."""
 
-    message_function: Callable[[], _Message]
-    deliver_function: Callable[[_Message], object]
-    effects_function: Callable[[_Message], object]
+    functions: _Functions[_Message]
     timeout: float
     listeners: _Listeners
     helper: _Worker
-    # Only `new_message` and `effects` get it. With Flask's application context, deliveries would share a session.
+    # `deliver` does not get it. With Flask's application context, deliveries would share a session.
     context: contextvars.Context = field(default_factory=contextvars.copy_context)
 
     def new_message(self) -> _Message:
         """Return a message with a new id."""
-        message: _Message = self._call("new_message", self.message_function)
+        message: _Message = self._call("new_message", self.functions.new_message)
         return message
+
+    def new_pair(self) -> list[_Message]:
+        """Return a new message, and a different one for the same rows."""
+        assert self.functions.related is not None
+        message = self.new_message()
+        related = self._call("related", self.functions.related, message)
+        if related is None or related == message:
+            raise CannotTest(
+                f"related() returned {'None' if related is None else 'the same message'}. "
+                "Return a copy that has a new id, and leave the argument unchanged."
+            )
+        return [message, related]
 
     def effects(self, message: _Message) -> object:
         """Return a copy of the message's effects, which later deliveries cannot change."""
-        return copy.deepcopy(self._call("effects", self.effects_function, message))
+        return copy.deepcopy(self._call("effects", self.functions.effects, message))
 
     def deliver(self, message: _Message) -> _Answer:
         """Deliver a message in the current thread."""
         try:
-            result = self.deliver_function(message)
+            result = self.functions.deliver(message)
         except BaseException as error:  # noqa: BLE001, RUF100
             _reject_raising_client(error)
             location = _describe_frames(traceback.extract_tb(error.__traceback__))
@@ -656,7 +762,7 @@ class _Schedule:
         self.application = application
         self.message = message
         self.next_message = next_message
-        self.watch = application.listeners.watch = _Watch(target)
+        self.watch = application.listeners.watch = _Watch(target, application.timeout)
         self._workers: list[_Worker] = []
 
     def close(self) -> None:
@@ -688,7 +794,8 @@ class _Schedule:
         self.watch.state = _State.PASSING
         self.application.raise_any_refusal()
         if not has_answered:
-            raise _NoAnswer
+            self.watch.cancel_statements()
+            raise _NoAnswer(self)
         return delivery.result()
 
     def deliver(self, worker: _Worker) -> _Answer:
@@ -702,15 +809,36 @@ class _Schedule:
                 return _ACKNOWLEDGED
         return self.deliver(worker)
 
+    def overlap(self, worker: _Worker, second_message: object, state: _State) -> list[Future[_Answer]]:
+        """Pause a delivery at the target, and run a second delivery until that one ends or waits."""
+        watch = self.watch
+        watch.strike_with(state)
+        first = self.start(worker)
+        self.wait_until(first, lambda: watch.state is _State.PAUSED)
+        watch.last_activity = time.monotonic()
+        second = self.new_worker().start(self.application.deliver, second_message)
+        self.wait_until(second, watch.is_second_copy_waiting)
+        return [first, second]
+
+    def race(self, worker: _Worker, second_message: object) -> list[_Answer]:
+        """Overlap two deliveries, and let both finish."""
+        watch = self.watch
+        first, second = self.overlap(worker, second_message, _State.PAUSED)
+        is_outside_database = not (second.done() or watch.is_second_copy_in_database())
+        watch.has_waited_outside_database = is_outside_database and watch.is_second_copy_waiting()
+        watch.state = _State.PASSING
+        return [self.answer_of(first), self.answer_of(second)]
+
 
 # Running the schedules
 
 
 @dataclass(frozen=True)
 class _Baseline:
-    """The steps of a clean delivery, and the effects before and after it."""
+    """The steps of a clean delivery, its duration, and the effects before and after it."""
 
     steps: list[str]
+    seconds: float
     before: object
     expected: object
 
@@ -725,7 +853,9 @@ def _measure_baseline(application: _Application[_Message]) -> _Baseline:
     expected = application.effects(first)
     if application.effects(second) != before:
         raise CannotTest("One message changed the effects() of another. Give each its own id and its own rows.")
+    start = time.monotonic()
     steps = _deliver_cleanly(application, second)
+    seconds = time.monotonic() - start
     if expected == before:
         raise CannotTest(
             f"effects() stayed {before!r} after a delivery. Read the rows that it writes, in a new session. Check "
@@ -733,7 +863,7 @@ def _measure_baseline(application: _Application[_Message]) -> _Baseline:
         )
     if (repeated := application.effects(second)) != expected:
         raise CannotTest(f"Two clean deliveries gave {expected!r} and {repeated!r}. Leave out ids and times.")
-    return _Baseline(steps, before, expected)
+    return _Baseline(steps, seconds, before, expected)
 
 
 def _deliver_cleanly(application: _Application[_Message], message: _Message) -> list[str]:
@@ -749,10 +879,15 @@ def _deliver_cleanly(application: _Application[_Message], message: _Message) -> 
             "If the route failed, let your test client raise the server's exception once, to see why."
         )
     steps = schedule.watch.steps
+    if not steps:
+        raise CannotTest(
+            "The delivery ran 0 statements and no COMMIT. Only SQLAlchemy is supported: the test cannot see a raw "
+            "driver, Django or another process. Otherwise, remove a mock, or make deliver() wait for all of the work."
+        )
     if _COMMIT not in steps:
         raise CannotTest(
             f"The delivery ran {len(steps)} statements and no COMMIT. Replace a rollback fixture or a mock with "
-            "sessions that really commit, and make deliver() wait for all of the work."
+            "sessions that really commit through SQLAlchemy, and make deliver() wait for all of the work."
         )
     return steps
 
@@ -769,72 +904,104 @@ class _Failure:
 
 @dataclass
 class _Results:
-    """What the schedules have shown. `interruption` is the reason why the later ones were not tried."""
+    """What the schedules have shown."""
 
+    baseline: _Baseline
+    schedules: int = 0
     failures: list[_Failure] = field(default_factory=list[_Failure])
+    # The warnings for a test that passes.
+    doubts: list[str] = field(default_factory=list[str])
     can_race: bool = True
+    # Why the later schedules were not tried.
     interruption: str = ""
+    # The outcome of a message and its related message without a race, in each order.
+    serial_outcomes: list[list[object]] = field(default_factory=list[list[object]])
 
 
-def _run_schedules(application: _Application[_Message], baseline: _Baseline, targets: Iterable[_Target]) -> _Results:
-    results = _Results()
+def _run_schedules(application: _Application[_Message], faults: Iterable[_Fault], results: _Results) -> None:
+    """Try each fault at each step, and add what they show to `results`."""
+    targets = [_Target(fault, index) for fault in faults for index in fault.indexes(results.baseline.steps)]
+    if not targets:
+        raise CannotTest("None of the remaining faults applies to this delivery. Skip fewer faults.")
+    results.schedules = len(targets)
     for target in targets:
-        if target.fault.play is _race_second_copy and not results.can_race:
+        if target.fault in (_RACE, _RELATED_RACE) and not results.can_race:
             continue
         try:
-            _run_schedule(application, baseline, target, results)
+            if target.fault is _RELATED_LATER:
+                _run_related_in_turn(application, results)
+            elif target.fault is _RELATED_RACE:
+                _run_related_race(application, target, results)
+            else:
+                _run_schedule(application, target, results)
+        except _NoAnswer as hang:
+            results.failures.append(_stuck(hang.schedule, target.fault, str(hang)))
+            results.interruption = "A delivery is still running."
+            return
         except CannotTest as refusal:
             # A failed schedule can leave locks or rows that spoil later ones, so its report comes first.
             if not results.failures:
                 raise
             results.interruption = str(refusal)
-        if results.interruption:
-            break
-    return results
+            return
 
 
-def _run_schedule(application: _Application[_Message], baseline: _Baseline, target: _Target, results: _Results) -> None:
-    """Try one fault at one step, and add what it shows to `results`."""
+def _run_schedule(application: _Application[_Message], target: _Target, results: _Results) -> None:
     fault = target.fault
+    assert fault.play is not None
     message = application.new_message()
     next_message = application.new_message() if fault.play is _raise_after_write else None
     with closing(_Schedule(application, message, target, next_message)) as schedule:
-        watch = schedule.watch
-        try:
-            answer = fault.play(schedule)
-        except _NoAnswer:
-            detail = f"a delivery did not return within {application.timeout} s"
-            results.failures.append(_Failure("STUCK", fault, watch.struck, [detail]))
-            results.interruption = "A delivery is still running."
-            return
-    if fault.applies_to and not watch.struck:
-        raise CannotTest(
-            f"A delivery ended after {len(watch.steps)} steps, but the clean one had {len(baseline.steps)}. "
-            "Make new_message() return messages that all take the same path, and turn off any rate limit."
-        )
-    if fault.play is _race_second_copy and not watch.has_overlapped:
-        results.can_race = False
-    if failure := _judge(application, baseline, schedule, fault, answer):
+        answer = fault.play(schedule)
+    _check_injection(schedule.watch, fault, results)
+    if not answer.is_acknowledged:
+        reason = f"none of {_REDELIVERIES} redeliveries was acknowledged. The last {answer.description}"
+        results.failures.append(_stuck(schedule, fault, reason))
+    elif failure := _compare_effects(schedule, fault, results.baseline):
         results.failures.append(failure)
 
 
-def _judge(
-    application: _Application[Any], baseline: _Baseline, schedule: _Schedule, fault: _Fault, answer: _Answer
-) -> _Failure | None:
-    """Return the failure of a finished schedule, if it has one."""
+def _check_injection(watch: _Watch, fault: _Fault, results: _Results) -> None:
+    """Check that the fault happened, and that the deliveries of a race met in the database."""
+    if fault.applies_to and not watch.struck:
+        raise CannotTest(
+            f"A delivery ended after {len(watch.steps)} steps, but the clean one had {len(results.baseline.steps)}. "
+            "Make new_message() return messages that all take the same path, and turn off any rate limit."
+        )
+    if fault is _RACE and not watch.has_overlapped:
+        results.can_race = False
+    if watch.has_waited_outside_database:
+        results.doubts.append(
+            "The second delivery of a race waited outside any statement, probably for a lock. A lock in memory, such "
+            "as a threading.Lock, does not protect two processes. Disable it in this test, to see whether the "
+            "database alone keeps the deliveries apart. For a lock that all processes share, this is expected."
+        )
+
+
+def _stuck(schedule: _Schedule, fault: _Fault, reason: str) -> _Failure:
+    try:
+        effects = repr(schedule.application.effects(schedule.message))
+    except Exception as error:  # noqa: BLE001, RUF100
+        effects = f"unknown, because of {error!r:.300}"  # The stuck delivery may hold a lock that the read needs.
+    return _Failure("STUCK", fault, schedule.watch.struck, [f"effects: {effects}", reason])
+
+
+def _compare_effects(schedule: _Schedule, fault: _Fault, baseline: _Baseline) -> _Failure | None:
+    """Return a failure unless the schedule's message has the effects of a clean delivery."""
     watch = schedule.watch
-    if not answer.is_acknowledged:
-        detail = f"none of {_REDELIVERIES} redeliveries was acknowledged. The last {answer.description}"
-        return _Failure("STUCK", fault, watch.struck, [detail])
-    seen = application.effects(schedule.message)
+    seen = schedule.application.effects(schedule.message)
     if seen == baseline.expected:
         return None
-    verdict = " AND ".join(sorted(_name_differences(baseline.before, baseline.expected, seen))) or "LOST OR REPEATED"
+    verdict = _verdict(baseline.before, baseline.expected, seen)
     details = [f"effects: {seen!r}"]
     # After a late crash, the step itself is the commit that came too early.
-    if "LOST" in verdict and watch.earlier_commit and fault.play is not _crash_after_commit:
+    if "LOST" in verdict and watch.earlier_commit and fault.name != _LATE_CRASH.name:
         details.append(f"after the COMMIT of step {watch.earlier_commit.number} at {watch.earlier_commit.location}")
     return _Failure(verdict, fault, watch.struck, details)
+
+
+def _verdict(before: object, expected: object, seen: object) -> str:
+    return " AND ".join(sorted(_name_differences(before, expected, seen))) or "LOST OR REPEATED"
 
 
 def _name_differences(before: Any, expected: Any, seen: Any) -> set[str]:
@@ -845,7 +1012,9 @@ def _name_differences(before: Any, expected: Any, seen: Any) -> set[str]:
     if seen == before:
         return {"LOST"}
     if all(isinstance(value, Number) for value in values):
-        return {"REPEATED" if abs(seen - before) > abs(expected - before) else "LOST"}
+        if before == expected:  # A row is replaced, so one too many can be a lost DELETE or a repeated INSERT.
+            return {"LOST"} if seen < expected else set()
+        return {"REPEATED" if before < expected < seen or seen < expected < before else "LOST"}
     if all(isinstance(value, Mapping) for value in values):
         return {word for key in expected for word in _name_differences(*(value.get(key, 0) for value in values))}
     if all(isinstance(value, Collection) and not isinstance(value, str | bytes) for value in values):
@@ -855,15 +1024,167 @@ def _name_differences(before: Any, expected: Any, seen: Any) -> set[str]:
     return set()
 
 
+# Related messages. The *outcome* of a pair has the effects of each message, or this for one that is never acknowledged.
+
+_REJECTED = "rejected"
+
+
+def _run_related_in_turn(application: _Application[_Message], results: _Results) -> None:
+    """Record the outcome of both orders, and check that a related message is not taken for a duplicate."""
+    pair = application.new_pair()
+    _deliver_cleanly(application, pair[0])
+    after_first = [application.effects(message) for message in pair]
+    forward = _finish_pair(application, pair, [True, False])
+    if forward == after_first:
+        details = [
+            f"effects of both: {forward!r}",
+            "The related message was acknowledged, but changed no effects. It was probably taken for a duplicate.",
+            "Check that the key tells the two apart, and catch an IntegrityError only from the marker's own INSERT.",
+        ]
+        results.failures.append(_Failure("LOST", _RELATED_LATER, None, details))
+
+    # In this order the application may rightly ignore the second message, which can be an older version.
+    pair = application.new_pair()
+    is_related_acknowledged = _try_to_deliver(application, pair[1])
+    backward = _finish_pair(application, pair, [False, is_related_acknowledged])
+    results.serial_outcomes = [forward, backward]
+    if forward[1] is _REJECTED and backward[1] is _REJECTED:
+        results.doubts.append(
+            "The related message was rejected even when it came first, so it could not show a lost update. "
+            "If it should be accepted, check that related() returns a valid message, with a new signature if needed."
+        )
+
+
+def _run_related_race(application: _Application[_Message], target: _Target, results: _Results) -> None:
+    """Check that a race of two related messages has the outcome of one order or the other."""
+    pair = application.new_pair()
+    before = [application.effects(message) for message in pair]
+    with closing(_Schedule(application, pair[0], target)) as schedule:
+        answers = schedule.race(schedule.new_worker(), pair[1])
+    _check_injection(schedule.watch, target.fault, results)
+    seen = _finish_pair(application, pair, [answer.is_acknowledged for answer in answers])
+    if seen in results.serial_outcomes:
+        return
+    details = [
+        f"effects of both: {seen!r}",
+        f"without a race: {' or '.join(dict.fromkeys(map(repr, results.serial_outcomes)))}",
+        "The usual cause is a lost update: both deliveries read a row before either has changed it.",
+        "Read it with with_for_update(), or compute the value in the UPDATE, as in SET total = total + 1.",
+        "If both inserted the same row, add a unique key. After a deadlock, retry the whole transaction.",
+    ]
+    verdict = _verdict(before, results.serial_outcomes[0], seen)
+    results.failures.append(_Failure(verdict, target.fault, schedule.watch.struck, details))
+
+
+def _finish_pair(application: _Application[_Message], pair: list[_Message], acknowledged: list[bool]) -> list[object]:
+    """Deliver each message that is not acknowledged yet, and return the pair's outcome."""
+    accepted = [acknowledged[index] or _try_to_deliver(application, pair[index]) for index in (0, 1)]
+    return [application.effects(pair[index]) if accepted[index] else _REJECTED for index in (0, 1)]
+
+
+def _try_to_deliver(application: _Application[_Message], message: _Message) -> bool:
+    """Deliver a message with retries and without a fault. Return whether it was acknowledged."""
+    with closing(_Schedule(application, message, None)) as schedule:
+        return schedule.redeliver(schedule.new_worker()).is_acknowledged
+
+
+# Checks that only warn, because correct code can behave in the same way
+
+
+def _look_for_doubts(application: _Application[_Message], faults: list[_Fault], results: _Results) -> None:
+    try:
+        if _KILL in faults:
+            _run_kills(application, results)
+        _look_for_outside_effects(application, results, expects_some=_LATE_CRASH not in faults)
+    except (_NoAnswer, CannotTest) as error:
+        results.doubts.append(f"The checks for a kill and for effects outside SQLAlchemy did not finish: {error}")
+
+
+def _run_kills(application: _Application[_Message], results: _Results) -> None:
+    losses: list[_Failure] = []
+    for index in _KILL.indexes(results.baseline.steps):
+        with closing(_Schedule(application, application.new_message(), _Target(_KILL, index))) as schedule:
+            is_acknowledged = _kill_before_step(schedule)
+        results.schedules += 1
+        failure = _compare_effects(schedule, _KILL, results.baseline) if is_acknowledged else None
+        if failure and "LOST" in failure.verdict:
+            losses.append(failure)
+    if losses:
+        explanation = (
+            "A killed process may lose a message: the redelivery was acknowledged without its effects, because the "
+            "dying copy's `except` and `finally` had not run. The test cannot tell a Redis key, which survives a "
+            "real kill, from a set of ids in memory or a connection's advisory lock, which do not. If yours survives, "
+            "do not acknowledge a message that is only in progress. If it does not, pass skip=['kill']."
+        )
+        results.doubts.append("\n".join([explanation, *_describe_failures(losses)]))
+
+
+def _kill_before_step(schedule: _Schedule) -> bool:
+    """Redeliver before the dying copy's `except` and `finally` run. Return whether that was acknowledged."""
+    watch = schedule.watch
+    dying, redelivery = schedule.overlap(schedule.new_worker(), schedule.message, _State.KILLED)
+    has_answered_early = redelivery.done() and watch.state is _State.PAUSED
+    # A thread cannot be killed, so it now ends as in a crash. So does a redelivery that is still waiting for it.
+    watch.state = _State.DEAD
+    if wait([dying], schedule.application.timeout).done:
+        wait([redelivery], _SILENT_SECONDS)
+        watch.drop_open_transactions()  # The redelivery may need their locks.
+        wait([redelivery], schedule.application.timeout)
+    schedule.answer_of(dying)
+    if schedule.answer_of(redelivery).is_acknowledged and has_answered_early:
+        return True
+    schedule.redeliver(schedule.new_worker())
+    return False
+
+
+def _look_for_outside_effects(application: _Application[_Message], results: _Results, *, expects_some: bool) -> None:
+    """Roll back every commit of one delivery, and see whether it still has effects.
+
+    A test that skips "late crash" expects some, such as mail. It is warned only if all of its effects appear.
+    """
+    message = application.new_message()
+    with closing(_Schedule(application, message, None)) as schedule:
+        schedule.watch.state = _State.DISCARDING
+        delivery = schedule.start(schedule.new_worker())
+        wait([delivery], _SILENT_SECONDS + 2 * results.baseline.seconds)
+        # A delivery that is still running probably polls for its own commit. An error usually ends that.
+        schedule.watch.state = _State.DEAD
+        if not wait([delivery], _SILENT_SECONDS).done:
+            schedule.watch.state = _State.PASSING
+            schedule.redeliver(schedule.new_worker())  # It ignores errors, so give it a commit to find.
+            schedule.answer_of(delivery)
+            return
+    seen = application.effects(message)
+    if seen == results.baseline.expected or (seen != results.baseline.before and not expects_some):
+        results.doubts.append(
+            f"effects() became {seen!r} although every transaction of SQLAlchemy was rolled back. The test injects "
+            "no faults into a raw driver or another service, so this pass says little about those effects. If they "
+            "are in the database, write them through the marker's session, without autocommit. For mail or a call to "
+            "another service, this is expected."
+        )
+    if seen != results.baseline.expected:
+        _try_to_deliver(application, message)  # Like every other schedule, leave no message unfinished.
+
+
 # Reporting
 
 
-def _report(results: _Results, schedules: int, baseline: _Baseline) -> str:
+def _report(results: _Results) -> str:
+    summary = f"{len(results.failures)} of {results.schedules} schedules failed."
+    lines = [f"{summary} Expected effects: {results.baseline.expected!r}", *_describe_failures(results.failures)]
+    if not results.can_race:
+        lines.append(f"The races were not tested. {_NO_OVERLAP}")
+    if results.interruption:
+        lines.append(f"The later schedules were not tried. {results.interruption}")
+    return "\n".join(lines)
+
+
+def _describe_failures(failures: Iterable[_Failure]) -> list[str]:
     """Describe the first failure of each verdict and fault, and list the steps of the others."""
-    groups: dict[tuple[str, str], list[_Failure]] = {}
-    for failure in results.failures:
-        groups.setdefault((failure.verdict, failure.fault.name), []).append(failure)
-    lines = [f"{len(results.failures)} of {schedules} schedules failed. Expected effects: {baseline.expected!r}"]
+    groups: dict[tuple[str, _Fault], list[_Failure]] = {}
+    for failure in failures:
+        groups.setdefault((failure.verdict, failure.fault), []).append(failure)
+    lines: list[str] = []
     for first, *others in groups.values():
         title = f"{first.verdict} [{first.fault.name}] when {first.fault.description}"
         if first.step:
@@ -873,11 +1194,7 @@ def _report(results: _Results, schedules: int, baseline: _Baseline) -> str:
         lines += [f"    {detail}" for detail in first.details]
         if numbers := [str(other.step.number) for other in others if other.step]:
             lines.append(f"    also at step{'s' if numbers[1:] else ''} {', '.join(numbers)}")
-    if not results.can_race:
-        lines.append(f"The races were not tested. {_NO_OVERLAP}")
-    if results.interruption:
-        lines.append(f"The later schedules were not tried. {results.interruption}")
-    return "\n".join(lines)
+    return lines
 
 
 def _shorten(sql: str) -> str:
@@ -910,7 +1227,8 @@ def _describe_frames(frames: Iterable[traceback.FrameSummary]) -> str:
 
 def _is_application_file(filename: str) -> bool:
     path = Path(filename)
-    is_library = path.is_relative_to(sysconfig.get_path("stdlib")) or not _LIBRARY_FOLDERS.isdisjoint(path.parts)
-    if is_library or filename.startswith(("<", __file__)):
+    is_library = path.is_relative_to(_STANDARD_LIBRARY) or not _LIBRARY_FOLDERS.isdisjoint(path.parts)
+    # A file without the suffix is compiled text, or a launcher such as bin/pytest.
+    if is_library or path.suffix != ".py" or filename == __file__:
         return False
     return not linecache.getline(filename, 1).startswith("# Generated by inboxgen")

@@ -57,9 +57,10 @@ def terminal(quickstart, tmp_path):
     return terminal
 
 
-def test_the_quickstart_credits_each_account_once_without_the_runtime(terminal):
-    assert query(terminal, "SELECT DISTINCT balance FROM account") == [(10,)]
-    assert query(terminal, "SELECT COUNT(*) FROM inbox") == query(terminal, "SELECT COUNT(*) FROM account")
+def test_the_quickstart_applies_each_credit_once_without_the_runtime(terminal):
+    # The route test sends a related message to five accounts: in both orders, and in a race at each of three steps.
+    assert query(terminal, "SELECT balance FROM account WHERE balance != 10") == [(20,)] * 5
+    assert query(terminal, "SELECT 10 * COUNT(*) FROM inbox") == query(terminal, "SELECT SUM(balance) FROM account")
     assert query(terminal, "SELECT DISTINCT consumer, event_type FROM inbox") == [("credit", None)]
     assert not (terminal.directory / "orders_inbox/_core").exists()
 

@@ -107,7 +107,7 @@ def test_the_pages_show_the_examples_real_failure():
     for page in ("route-test.md", "../README.md"):
         (failure,) = snippets(page, "text")
         assert f"by hand:\n{failure}" in output
-    assert output.endswith("with the inbox:\nall 13 schedules passed\n")
+    assert output.endswith("with the inbox:\nall 17 schedules passed\n")
 
 
 def test_the_module_loads_nothing_of_the_generator():
@@ -120,7 +120,7 @@ def test_the_module_can_be_copied():
     nodes = list(ast.walk(ast.parse(source)))
     modules = {alias.name for node in nodes if isinstance(node, ast.Import) for alias in node.names}
     modules |= {node.module for node in nodes if isinstance(node, ast.ImportFrom)}
-    assert {name for name in modules if name.partition(".")[0] not in sys.stdlib_module_names} == {"sqlalchemy"}
+    assert {name.partition(".")[0] for name in modules} - sys.stdlib_module_names == {"sqlalchemy"}
     attributes = [node for node in nodes if isinstance(node, ast.Attribute) and ast.unparse(node.value) != "self"]
     assert [node.attr for node in attributes if node.attr.startswith("_") and not node.attr.endswith("__")] == []
     notice = "".join(f"# {line}".rstrip() + "\n" for line in (ROOT / "LICENSE").read_text().splitlines())

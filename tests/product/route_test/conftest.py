@@ -1,5 +1,7 @@
 """A shop for each driver. No test may leave a listener behind."""
 
+from types import SimpleNamespace
+
 import pytest
 
 from tests.product.route_test.harness import Shop, registered_listeners
@@ -22,3 +24,12 @@ def shop(request, observers, monkeypatch):
 def listeners_are_removed():
     yield
     assert registered_listeners() == []
+
+
+@pytest.fixture
+def doubts(monkeypatch):
+    """Collect the text of the route test's warnings, which no warning filter sees."""
+    shown = []
+    show = SimpleNamespace(showwarning=lambda warning, *_: shown.append(str(warning)))
+    monkeypatch.setattr("inboxgen.testing.warnings", show)
+    return shown

@@ -1,15 +1,17 @@
 """Each kind of fault is found, and the report leads to its cause."""
 
+import asyncio
 import inspect
 import re
 import threading
 from decimal import Decimal
+from traceback import FrameSummary
 
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.orm import scoped_session
 
-from inboxgen.testing import _name_differences
+from inboxgen.testing import CannotTest, _describe_frames, _name_differences
 from tests.product.route_test import handlers
 from tests.product.route_test.conftest import on, on_every_driver
 from tests.product.route_test.reports import findings, report_of
@@ -24,7 +26,7 @@ def line_of(function, text):
 FINDINGS = {
     handlers.no_marker: {("REPEATED", "twice"), ("REPEATED", "race"), ("REPEATED", "late crash")},
     handlers.marker_committed_first: {("LOST", name) for name in ("error", "exception", "crash", "late crash")},
-    handlers.marker_deleted_after_failure: {("LOST", "crash"), ("LOST", "late crash")},
+    handlers.marker_deleted_after_failure: {("LOST", "crash"), ("LOST", "late crash"), ("REPEATED", "late crash")},
     handlers.check_then_act: {("REPEATED", "race")},
     handlers.swallows_errors: {("LOST", "error")},
     handlers.rejects_duplicates: {("STUCK", "twice"), ("STUCK", "race"), ("STUCK", "late crash")},
@@ -50,7 +52,7 @@ def test_a_loss_names_the_statement_its_line_and_the_earlier_commit(shop):
             rf"    after the COMMIT of step 2 at .*route_test/handlers.py:{commit}\n",
             report,
         ), report
-    assert report.startswith("6 of 13 schedules failed. Expected effects: 1\n")
+    assert report.startswith("7 of 15 schedules failed. Expected effects: 1\n")
     assert report.count("also at step 4\n") == 2
 
 
@@ -99,6 +101,7 @@ def test_a_thread_that_keeps_its_session_commits_the_marker_of_a_failed_message(
 
 
 @on("sqlite3")
+@pytest.mark.usefixtures("doubts")
 def test_mail_is_repeated_before_the_commit_and_lost_after_it(shop):
     mails = []
 
@@ -115,7 +118,7 @@ def test_mail_is_repeated_before_the_commit_and_lost_after_it(shop):
     repeated = {("REPEATED", "error"), ("REPEATED", "crash")}
     assert findings(report_of(shop.check, send_before, effects=mails.count)) == repeated
     assert findings(report_of(shop.check, send_after, effects=mails.count)) == {("LOST", "late crash")}
-    assert shop.check(send_after, effects=mails.count, skip=["late crash"]) == 8
+    assert shop.check(send_after, effects=mails.count, skip=["late crash"]) == 10
 
 
 @on("sqlite3")
@@ -145,7 +148,66 @@ def test_a_delivery_that_hangs_is_stuck_and_ends_the_test(shop):
     finally:
         release.set()
     assert findings(report) == {("STUCK", "error")}
+    assert "    effects: 0\n" in report
     assert report.endswith("within 3 s\nThe later schedules were not tried. A delivery is still running.")
+
+
+@on("sqlite3")
+def test_a_stuck_message_shows_whether_it_was_applied(shop):
+    report = report_of(shop.check, handlers.rejects_duplicates, skip=["race"])
+    assert "STUCK [twice] when the acknowledgment is lost\n    effects: 1\n" in report
+
+
+@on("sqlite3", "asyncpg", "pymysql")
+def test_a_retry_without_the_check_repeats_a_commit_whose_reply_is_lost(shop):
+    def apply(session, message):
+        if not handlers.is_marked(session, message):
+            handlers.mark(session, message)
+        handlers.no_marker(session, message)
+
+    def handle(session, message):
+        if not handlers.is_marked(session, message):
+            try:
+                apply(session, message)
+            except sa.exc.OperationalError:
+                session.rollback()
+                apply(session, message)
+
+    report = report_of(shop.check, handle, skip=["race"])
+    assert re.match(r"1 of .*\nREPEATED \[late crash\] when the database's reply is lost after step 5: COMMIT", report)
+    assert shop.check(handle, skip=["race", "late crash"]) == 13
+    assert shop.check(handle, skip=["race", "error"]) == 9
+
+
+@on("asyncpg")
+def test_a_sync_statement_that_blocks_the_event_loop_cannot_hang_the_test(shop):
+    """The second copy blocks the loop on a lock, and the paused copy needs that loop to release it."""
+    seen = set()
+
+    async def route(sessions, message):
+        if message in seen:
+            with shop.observer.connect() as connection:
+                handlers.claim(connection, message)
+        seen.add(message)
+        async with sessions() as session:
+            await session.run_sync(handlers.claim_first, message)
+        return True
+
+    assert findings(report_of(shop.check_route, route, timeout=3)) == {("STUCK", "race")}
+
+
+@on("aiosqlite")
+@pytest.mark.parametrize("options", [{}, {"effects": len}], ids=["failure", "refusal"])
+def test_an_async_test_raises_without_the_frames_of_its_thread(shop, options):
+    with pytest.raises((AssertionError, CannotTest)) as raised:
+        shop.check(handlers.no_marker, skip=["race"], **options)
+    files = [entry.path.name for entry in raised.traceback]
+    assert set(files[files.index("testing.py") :]) == {"testing.py"}
+
+
+def test_a_location_omits_launchers_and_the_standard_library():
+    files = ["/env/bin/pytest", "/env/Scripts/pytest.exe/__main__.py", asyncio.__file__, "/shop/route.py", "<string>"]
+    assert _describe_frames(FrameSummary(file, 7, "") for file in files) == "shop/route.py:7"
 
 
 @on("sqlite3")
@@ -183,6 +245,9 @@ def test_an_unclear_difference_still_fails(shop):
         ((0, "free"), (1, "pro"), (2, "free"), {"LOST", "REPEATED"}),
         ({}, {"mails": 1}, {"mails": 2}, {"REPEATED"}),
         ({"rows": []}, {"rows": [1]}, {"rows": [2]}, set()),
+        ((1, "old"), (1, "new"), (0, "old"), {"LOST"}),
+        (1, 1, 2, set()),
+        (5, 6, 0, {"LOST"}),
         (None, "paid", "refunded", set()),
     ],
 )

@@ -87,7 +87,7 @@ def test_an_async_route_passes_behind_httpx_unless_the_client_raises(shop):
 
         return route
 
-    assert shop.check_route(route_with(raise_app_exceptions=False)) == 13
+    assert shop.check_route(route_with(raise_app_exceptions=False)) == 17
     with pytest.raises(CannotTest, match="raise_app_exceptions=False"):
         shop.check_route(route_with())
 
@@ -106,5 +106,5 @@ def test_only_the_tests_own_functions_get_flasks_application_context(shop):
     def deliver(message):
         return app.test_client().post(f"/{message}").status_code == 200
 
-    with app.app_context(), pytest.raises(AssertionError, match=r"^[12] of 12 .*\nREPEATED \[race\]"):
+    with app.app_context(), pytest.raises(AssertionError, match=r"^[12] of 13 .*\nREPEATED \[race\]"):
         assert_applied_once(new_message=new_id, deliver=deliver, effects=effects)

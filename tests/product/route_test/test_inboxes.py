@@ -68,15 +68,16 @@ def claim(package, session, message):
 @pytest.mark.reduced_matrix("*copy-psycopg*", "*copy-asyncpg*", "*copy-pymysql")
 @on_every_driver
 @pytest.mark.parametrize("runtime", ["none", "copy", "library"])
-def test_a_managed_consumer_passes(shop, runtime, caplog):
+def test_a_managed_consumer_passes(shop, runtime, caplog, doubts):
     assert check_consumer(shop, package_for(shop, f"runtime: {runtime}\n")) >= 13
     assert caplog.text == ""
+    assert doubts == []
 
 
 @pytest.mark.reduced_matrix
 @on_every_driver
 @pytest.mark.parametrize("runtime", ["none", "copy", "library"])
-def test_a_claim_passes(shop, runtime, caplog):
+def test_a_claim_passes(shop, runtime, caplog, doubts):
     package = package_for(shop, f"runtime: {runtime}\ntransaction: caller\n")
 
     def handle(session, message):
@@ -86,6 +87,7 @@ def test_a_claim_passes(shop, runtime, caplog):
 
     assert shop.check(handle) >= 13
     assert caplog.text == ""
+    assert doubts == []
 
 
 @pytest.mark.reduced_matrix
@@ -202,11 +204,12 @@ def external_route(package, charge, waits):
     return route
 
 
-def test_an_external_consumer_is_stuck_while_its_claim_is_open(shop_of):
+def test_an_external_consumer_is_stuck_while_its_claim_is_open(shop_of, doubts):
     package, charges = generated(EXTERNAL.format(options="lease: 10m")), []
     shop = shop_of(package)
     route = external_route(package, lambda message, _: charges.append(message), waits=False)
     assert shop.check_route(route, effects=charges.count, skip=["exception", "crash", "late crash"]) >= 9
+    assert ["another service" in doubt for doubt in doubts] == [True]
     found = findings(report_of(shop.check_route, route, effects=charges.count, skip=["race", "crash", "late crash"]))
     assert found == {("STUCK", "exception")}
 
@@ -221,7 +224,8 @@ def test_an_external_consumer_parks_a_message_after_a_crash(shop_of):
 
 
 @pytest.mark.parametrize("shop_of", ["postgresql"], indirect=True)
-def test_an_external_consumer_that_retries_passes_if_the_sender_waits_for_the_lease(shop_of):
+def test_an_external_consumer_that_retries_passes_if_the_sender_waits_for_the_lease(shop_of, doubts):
     package, keys = generated(EXTERNAL.format(options="lease: 1s, on_unknown: retry")), defaultdict(set)
     route = external_route(package, lambda message, claim: keys[message].add(claim.idempotency_key), waits=True)
     assert shop_of(package).check_route(route, effects=lambda message: len(keys[message])) >= 17
+    assert "another service" in doubts[-1]

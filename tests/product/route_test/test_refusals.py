@@ -51,7 +51,7 @@ def test_effects_that_show_nothing(shop):
 
 def test_a_delivery_that_does_nothing_or_fails(shop):
     for route, fix in [
-        (lambda *_: True, "0 statements and no COMMIT. .* a mock"),
+        (lambda *_: True, "0 statements and no COMMIT. Only SQLAlchemy is supported.* a mock"),
         (lambda *_: 200, "returned 200. Make it return True"),
         (lambda *_: 1 / 0, r"raised ZeroDivisionError.* at .*test_refusals.py:\d+\. Make it"),
     ]:
@@ -128,7 +128,7 @@ def test_copies_that_cannot_overlap(shop, monkeypatch):
 
     with pytest.raises(CannotTest, match=r"No second copy .* skip=\['race'\]"):
         shop.check(handle)
-    assert shop.check(handle, skip=["race"]) == 9
+    assert shop.check(handle, skip=["race"]) == 10
 
 
 def test_copies_that_overlap_only_after_the_check(shop, monkeypatch):
@@ -210,3 +210,12 @@ def test_a_canceled_async_test_removes_its_listeners(shop):
         assert registered_listeners() == []
 
     asyncio.run(main())
+
+
+def test_an_async_route_with_a_sync_session_ends_its_pause(shop):
+    async def deliver(message):
+        return in_session(shop.observer)(None, message)
+
+    test = assert_applied_once_async(new_message=new_id, deliver=deliver, effects=shop.count_credits, timeout=2)
+    with pytest.raises(CannotTest, match=r"No second copy .* has a sync session"):
+        asyncio.run(test)

@@ -1,0 +1,152 @@
+"""Faults that only a second, different message shows. Each handler passes once it is fixed."""
+
+from contextlib import suppress
+from functools import partial
+from typing import NamedTuple
+
+import pytest
+import sqlalchemy as sa
+
+from inboxgen.testing import CannotTest
+from tests.product.route_test.conftest import on
+from tests.product.route_test.handlers import claim, mark
+from tests.product.route_test.harness import new_id
+from tests.product.route_test.reports import findings, report_of
+
+accounts = sa.Table(
+    "related_accounts",
+    sa.MetaData(),
+    sa.Column("name", sa.String(32), primary_key=True),
+    sa.Column("balance", sa.Integer),
+)
+
+
+class Payment(NamedTuple):
+    id: str
+    payee: str
+    payer: str
+    amount: int
+
+
+def second_payment(payment):
+    return payment._replace(id=new_id(), amount=7)
+
+
+def balance_of(name):
+    return sa.select(accounts.c.balance).filter_by(name=name)
+
+
+def set_balance(name, balance):
+    return sa.update(accounts).filter_by(name=name).values(balance=balance)
+
+
+def add_to(name, amount):
+    return set_balance(name, accounts.c.balance + amount)
+
+
+def pay(session, payment, key="id"):
+    if claim(session, getattr(payment, key)):
+        session.execute(add_to(payment.payee, payment.amount))
+    session.commit()
+
+
+@pytest.fixture
+def check(shop):
+    def new_payment():
+        payment = Payment(new_id(), new_id(), new_id(), 10)
+        with shop.observer.begin() as connection:
+            connection.execute(sa.insert(accounts).values([(payment.payee, 0), (payment.payer, 0)]))
+        return payment
+
+    def balance(payment):
+        with shop.observer.connect() as connection:
+            return connection.scalar(balance_of(payment.payee))
+
+    accounts.create(shop.observer, checkfirst=True)
+    return partial(shop.check, new_message=new_payment, effects=balance, related=second_payment)
+
+
+@on("sqlite3", "asyncpg", "pymysql-on-mysql")
+def test_any_integrity_error_is_taken_for_a_duplicate(check, doubts):
+    def rejects_a_conflict(session, payment):
+        if claim(session, payment.id):
+            mark(session, f"invoice of {payment.payee}")
+            session.execute(add_to(payment.payee, payment.amount))
+        session.commit()
+
+    def acknowledges_a_conflict(session, payment):
+        with suppress(sa.exc.IntegrityError):
+            rejects_a_conflict(session, payment)
+
+    report = report_of(check, acknowledges_a_conflict, skip=["race"])
+    assert findings(report) == {("LOST", "related")}
+    assert "taken for a duplicate" in report
+    assert check(acknowledges_a_conflict, related=None, skip=["race"]) == 14
+    assert check(rejects_a_conflict) == 27
+    assert doubts == []
+
+
+@on("sqlite3")
+def test_a_key_is_too_wide(check):
+    assert findings(report_of(check, partial(pay, key="payee"), skip=["race"])) == {("LOST", "related")}
+    assert check(pay, skip=["race"]) == 12
+
+
+@on("asyncpg", "pymysql-on-mysql")
+def test_a_lost_update_is_named_with_its_fix(check):
+    def handle(session, payment, locks=False):
+        if claim(session, payment.id):
+            query = balance_of(payment.payee)
+            balance = session.scalar(query.with_for_update() if locks else query)
+            session.execute(set_balance(payment.payee, balance + payment.amount))
+        session.commit()
+
+    report = report_of(check, handle)
+    assert findings(report) == {("LOST", "related")}
+    for text in ("step 3: UPDATE", "both: [10, 10]", "without a race: [17, 17]\n", "lost update", "with_for_update()"):
+        assert text in report
+    assert check(partial(handle, locks=True)) == 26
+
+
+@on("pymysql")
+def test_only_the_last_statement_is_retried_after_a_deadlock(check):
+    def transfer(session, payment, retries=True):
+        if claim(session, payment.id):
+            for statement in (add_to(payment.payee, payment.amount), add_to(payment.payer, -payment.amount)):
+                try:
+                    session.execute(statement)
+                except sa.exc.OperationalError as error:
+                    if not (retries and "Deadlock" in str(error)):
+                        raise
+                    session.execute(statement)
+        session.commit()
+
+    def opposite(payment):
+        return Payment(new_id(), payment.payer, payment.payee, 7)
+
+    assert {fault for _, fault in findings(report_of(check, transfer, related=opposite))} == {"related"}
+    assert check(partial(transfer, retries=False), related=opposite) == 27
+
+
+@on("psycopg")
+def test_either_order_is_right_if_they_differ(check):
+    def overwrite(session, payment):
+        if claim(session, payment.id):
+            session.execute(set_balance(payment.payee, payment.amount))
+        session.commit()
+
+    assert check(overwrite) == 21
+
+
+@on("sqlite3")
+def test_a_related_message_that_is_never_accepted_gets_a_warning(check, doubts):
+    check(lambda session, payment: payment.amount == 10 and pay(session, payment), skip=["race"])
+    (doubt,) = doubts
+    assert "rejected even when it came first" in doubt
+
+
+@on("sqlite3")
+@pytest.mark.parametrize("related", [lambda payment: payment._replace(), lambda _: None])
+def test_the_related_message_must_be_a_different_one(check, related):
+    with pytest.raises(CannotTest, match="Return a copy that has a new id"):
+        check(pay, related=related, skip=["race"])
