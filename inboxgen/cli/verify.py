@@ -39,7 +39,7 @@ def verify(spec: str, url: str, schema: str | None, output_format: str) -> Exit:
     Exits with 0 if it finds no problem, 1 if it finds one, and 2 if the database cannot be opened or read.
     """
     from inboxgen.cli.database import with_connection
-    from inboxgen.pipeline.planning import load_deployed
+    from inboxgen.pipeline.loading import load_deployed
     from inboxgen.pipeline.workspace import open_workspace
 
     try:

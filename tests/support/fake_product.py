@@ -30,7 +30,7 @@ from inboxgen.model import (
     Table,
     Uniqueness,
 )
-from inboxgen.pipeline import planning
+from inboxgen.pipeline import loading, planning
 from inboxgen.repository import conflicts, moves, placement
 from inboxgen.repository.lock import NO_FEATURES, NOTHING_EARLIER, Earlier, Features, Lock, PendingRevision
 from inboxgen.repository.revisions import AlembicEnvironment, new_environment
@@ -60,9 +60,10 @@ real_load = spec.load_tolerating
 
 def use(monkeypatch: pytest.MonkeyPatch) -> None:
     """Replace the spec loader and the renderer with the fakes."""
-    monkeypatch.setattr(planning, "load_tolerating", lambda path, codes: (load(path), []))
+    monkeypatch.setattr(loading, "load_tolerating", lambda path, codes: (load(path), []))
     monkeypatch.setattr(spec, "normal_form", normal_form)
     monkeypatch.setattr(spec, "from_normal_form", from_normal_form)
+    monkeypatch.setattr(loading, "from_normal_form", from_normal_form)
     monkeypatch.setattr(planning, "from_normal_form", from_normal_form)
     monkeypatch.setattr(conflicts, "normal_form", normal_form)
     monkeypatch.setattr(conflicts, "from_normal_form", from_normal_form)

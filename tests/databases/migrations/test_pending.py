@@ -18,7 +18,7 @@ from sqlalchemy import NullPool, create_engine
 from sqlalchemy.exc import DBAPIError
 
 from inboxgen.model import Retention
-from inboxgen.pipeline.planning import load_deployed
+from inboxgen.pipeline.loading import load_deployed
 from inboxgen.pipeline.workspace import open_workspace
 from inboxgen.runtime.commands.probe.startup import STEPS, run_step
 from inboxgen.targets.package import package_files

@@ -68,7 +68,7 @@ def test_an_internal_error_exits_70_and_saves_the_traceback(
     project: Path, inboxgen: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(project))
-    monkeypatch.setattr("inboxgen.pipeline.planning.load_tolerating", lambda path, codes: 1 / 0)
+    monkeypatch.setattr("inboxgen.pipeline.loading.load_tolerating", lambda path, codes: 1 / 0)
     answer = inboxgen("new", "orders.yaml")
     assert answer.code == 70
     assert "internal error" in answer.err
@@ -82,7 +82,7 @@ def test_interrupt_exits_with_130(project: Path, inboxgen: Run, monkeypatch: pyt
     def interrupt(path: Path, codes: object) -> None:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr("inboxgen.pipeline.planning.load_tolerating", interrupt)
+    monkeypatch.setattr("inboxgen.pipeline.loading.load_tolerating", interrupt)
     answer = inboxgen("new", "orders.yaml")
     assert (answer.code, answer.out) == (130, "")
     assert "Traceback" not in answer.err
@@ -101,7 +101,7 @@ def test_a_windows_error_is_not_taken_for_a_broken_pipe(project, inboxgen, monke
     def fail(path, codes):
         raise OSError(errno.EINVAL, "This program is blocked by group policy", None, 1260)
 
-    monkeypatch.setattr("inboxgen.pipeline.planning.load_tolerating", fail)
+    monkeypatch.setattr("inboxgen.pipeline.loading.load_tolerating", fail)
     answer = inboxgen("new", "orders.yaml")
     assert (answer.code, answer.err) == (Exit.REJECTED, "inboxgen: This program is blocked by group policy\n")
 

@@ -7,7 +7,7 @@ from contextlib import closing
 
 import pytest
 
-from inboxgen.pipeline.planning import load_deployed
+from inboxgen.pipeline.loading import load_deployed
 from inboxgen.pipeline.workspace import open_workspace
 from tests.generator.changes.repositories import execute
 from tests.product.upgrades.trees import Tree

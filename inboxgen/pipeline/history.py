@@ -1,0 +1,168 @@
+"""Find the existing revisions, and decide which of them this run builds on."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from inboxgen.diagnostics import RepositoryError
+from inboxgen.model import Inbox
+from inboxgen.pipeline.loading import LoadedSpec
+from inboxgen.pipeline.workspace import Workspace
+from inboxgen.repository.conflicts import environment_conflicts
+from inboxgen.repository.diagnostics import rejection
+from inboxgen.repository.last_revision import amended
+from inboxgen.repository.lock import Lock
+from inboxgen.repository.placement import (
+    check_database,
+    check_history,
+    reject_script_as_parent,
+)
+from inboxgen.repository.renames import renamed_revisions, with_paths
+from inboxgen.repository.revisions import AlembicEnvironment, find_environment
+from inboxgen.repository.revisions.discovery import reject_unlisted_revisions
+from inboxgen.repository.squashed import after_squash, reject_missing_imports
+from inboxgen.targets.alembic import SCRIPT_FOLDER, TEMPLATES
+from inboxgen.targets.revision.recorded import unsettled_change
+
+
+@dataclass(frozen=True)
+class History:
+    """The revisions as they are in the repository.
+
+    Attributes:
+        environment: None if the spec does not use Alembic, or if this run creates the environment.
+        init_alembic: Whether this run, or an interrupted one, was asked to create an environment.
+        renamed: The current path for the recorded path of each revision that the user has renamed.
+        lock: The lock file, with those current paths.
+    """
+
+    environment: AlembicEnvironment | None
+    init_alembic: bool
+    renamed: dict[str, str]
+    lock: Lock | None
+
+
+@dataclass(frozen=True)
+class StartingPoint:
+    """The part of the history that this run builds on.
+
+    Attributes:
+        lock: With `--amend`, it lacks the last revision. With `--squashed`, it lacks the squashed ones.
+        environment: It lacks the revisions that this run writes again, after an interruption or for `--amend`.
+        after: The chosen parent of a new revision, or an empty string.
+    """
+
+    lock: Lock | None
+    environment: AlembicEnvironment | None
+    after: str
+
+
+def read_history(loaded: LoadedSpec, *, init_alembic: bool, squashed: bool) -> History:
+    """Find the Alembic environment. Raises RepositoryError if it does not agree with the spec or the lock file."""
+    inbox, workspace = loaded.inbox, loaded.workspace
+    repository = workspace.repository
+    init_alembic |= _init_was_interrupted(workspace.lock)
+    environment = _environment(workspace, inbox, init_alembic) if inbox.migrations.enabled else None
+    renamed: dict[str, str] = {}
+    if workspace.lock and environment:
+        renamed = renamed_revisions(workspace.lock, environment, repository)
+        if not squashed:  # A squash deletes the recorded revisions on purpose.
+            check_history(inbox, workspace.lock, environment, repository)
+    lock = workspace.lock and with_paths(workspace.lock, renamed)
+    if environment and (problems := environment_conflicts(inbox, lock, environment, repository, workspace.spec)):
+        raise RepositoryError(problems)
+    return History(environment, init_alembic, renamed, lock)
+
+
+def choose_starting_point(
+    loaded: LoadedSpec, history: History, *, after: str, amend: bool, squashed: bool
+) -> StartingPoint:
+    """Set aside the revisions that this run replaces. Raises RepositoryError if it cannot build on the rest."""
+    kept = _before_last_revision(loaded, history) if amend else history.lock
+    resumed = _resume(kept, history.environment, after)
+    start = replace(resumed, lock=_after_squash(loaded, resumed)) if squashed else resumed
+    if start.lock:
+        reject_script_as_parent(loaded.inbox, start.lock, start.environment, loaded.workspace.spec)
+    databases = start.environment.databases if start.environment else None
+    check_database(loaded.inbox, databases, has_revisions=bool(start.lock and start.lock.head))
+    return start
+
+
+def _before_last_revision(loaded: LoadedSpec, history: History) -> Lock:
+    """Return the lock file for `--amend`."""
+    return amended(
+        history.lock,
+        history.environment,
+        spec_path=loaded.inbox.spec_path,
+        lock_path=loaded.workspace.lock_path,
+        spec=loaded.workspace.spec,
+    )
+
+
+def _resume(lock: Lock | None, environment: AlembicEnvironment | None, after: str) -> StartingPoint:
+    """Start where the run that left any pending revisions started, so that they get the same parent again."""
+    if not (lock and environment):
+        return StartingPoint(lock, environment, after)
+    remaining = _without_pending_revisions(environment, lock)
+    return StartingPoint(lock, remaining, after or _pending_parent(remaining, lock))
+
+
+def _after_squash(loaded: LoadedSpec, start: StartingPoint) -> Lock:
+    """Return the lock file for `--squashed`. Raises RepositoryError without a valid squash, or before `--settled`."""
+    inbox, workspace, environment = loaded.inbox, loaded.workspace, start.environment
+    squashed = after_squash(
+        start.lock,
+        environment,
+        workspace.repository,
+        after=start.after,
+        branch=inbox.migrations.branch,
+        spec_path=inbox.spec_path,
+        spec=workspace.spec,
+    )
+    change = unsettled_change(squashed)
+    if change and change.contract:
+        raise RepositoryError([rejection("R423", inbox.spec_path, workspace.spec)])
+    if environment:
+        reject_missing_imports(environment, workspace.repository, workspace.spec)
+    return squashed
+
+
+def _environment(workspace: Workspace, inbox: Inbox, init_alembic: bool) -> AlembicEnvironment | None:
+    """Return the Alembic environment, or None if one will be created. Raises RepositoryError if it is unusable."""
+    if _init_was_interrupted(workspace.lock):
+        return None
+    root = workspace.repository.root
+    lock = workspace.lock
+    recorded = [entry.path for entry in (*lock.entries, *lock.pending)] if lock else []
+    # With --init-alembic, an environment in a sibling directory is assumed to belong to another service.
+    environment = find_environment(root, inbox.migrations, search_project=not init_alembic, recorded=recorded)
+    if environment is None:
+        if not init_alembic:
+            raise RepositoryError([rejection("R412", inbox.spec_path, workspace.spec)])
+        reject_unlisted_revisions(root, SCRIPT_FOLDER)
+        return None
+    return replace(environment, spec=workspace.spec)
+
+
+def _init_was_interrupted(lock: Lock | None) -> bool:
+    """Return whether `--init-alembic` was interrupted. Its partial output is not a usable environment."""
+    return lock is not None and any(entry.path in TEMPLATES for entry in lock.pending)
+
+
+def _without_pending_revisions(environment: AlembicEnvironment, lock: Lock) -> AlembicEnvironment:
+    """Hide an interrupted run's revisions and their descendants, so that rendering gives the same revisions again."""
+    remaining = dict(environment.revisions)
+    hidden = {pending.revision for pending in lock.pending_revisions}
+    while hidden:
+        for revision_id in hidden:
+            remaining.pop(revision_id, None)
+        hidden = {revision.id for revision in remaining.values() if hidden.intersection(revision.parents)}
+    return replace(environment, revisions=remaining)
+
+
+def _pending_parent(environment: AlembicEnvironment, lock: Lock) -> str:
+    """Return the parent that an interrupted run chose among several heads, or an empty string."""
+    heads = environment.heads
+    return next(
+        (revision.parent for revision in lock.pending_revisions if len(heads) > 1 and revision.parent in heads), ""
+    )

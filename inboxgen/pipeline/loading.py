@@ -1,0 +1,139 @@
+"""Load a spec, and check that its lock file belongs to it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, replace
+from pathlib import Path
+
+from inboxgen.changes.rejections import with_spec
+from inboxgen.changes.whole_body import reject_whole_body
+from inboxgen.diagnostics import Diagnostic, DiagnosticError, RepositoryError, SpecError
+from inboxgen.model import Inbox
+from inboxgen.model.deployed import Deployed
+from inboxgen.model.upgrades import BEHAVIOR_CHANGES, BEHAVIOR_ERRORS, SCHEMA_UPGRADES
+from inboxgen.pipeline.workspace import Workspace
+from inboxgen.repository.conflicts import orphaned_lock_file
+from inboxgen.repository.diagnostics import rejection
+from inboxgen.repository.lock import Lock, from_newer_version, invalid_spec
+from inboxgen.repository.moves import follow_move
+from inboxgen.repository.orphans import lock_left_behind
+from inboxgen.repository.renames import with_paths
+from inboxgen.spec import from_normal_form, load_tolerating
+from inboxgen.spec.normal import parse_history
+from inboxgen.spec.paths import relative
+from inboxgen.targets import deployed_inbox
+from inboxgen.targets.behaviors import tolerated_errors
+
+
+@dataclass(frozen=True)
+class LoadedSpec:
+    """A valid spec, with its lock file.
+
+    Attributes:
+        workspace: Its lock file is the one on disk, with the paths corrected if the spec has moved.
+        moved: The current path for each recorded path that such a move has changed.
+        notes: The spec's warnings.
+    """
+
+    inbox: Inbox
+    workspace: Workspace
+    moved: Mapping[str, str]
+    notes: tuple[str, ...]
+
+
+def load_spec(workspace: Workspace) -> LoadedSpec:
+    """Load the spec. Raises SpecError if it is invalid, and RepositoryError if its lock file cannot be used."""
+    inbox, tolerated = _load(workspace)
+    moved = _locate_recorded_files(workspace, inbox)
+    if workspace.lock and moved:
+        # Without the spec's hash, the lock file is rewritten even if nothing else changes.
+        workspace = replace(workspace, lock=replace(with_paths(workspace.lock, moved), source=""))
+    notes = tuple(f"{diagnostic.what}: {diagnostic.fix}" for diagnostic in tolerated)
+    return LoadedSpec(inbox, workspace, moved, notes)
+
+
+def load_deployed(workspace: Workspace) -> Deployed:
+    """Load the inbox that a fully migrated database has. Only the spec and its lock file, if any, are read."""
+    lock = workspace.lock
+    inbox, _ = load_tolerating(Path(workspace.spec), tolerated_errors(lock))
+    if lock:
+        _validate_lock(lock, workspace.repository.shown(workspace.lock_path))
+    with display_paths(workspace):
+        return deployed_inbox(inbox, lock)
+
+
+def _load(workspace: Workspace) -> tuple[Inbox, list[Diagnostic]]:
+    """Load the spec and its warnings. If a move has made it invalid, report the move instead."""
+    lock = workspace.lock
+    try:
+        # This run records a version, so it is the last that can tell. An interrupted first run has recorded no spec.
+        if lock and lock.spec and not lock.version:
+            _reject_changed_meaning(workspace)
+        return load_tolerating(Path(workspace.spec), tolerated_errors(lock))
+    except SpecError as error:
+        # Paths may now leave the repository (E324), and a lock file that tolerated errors may have stayed behind.
+        excusable = {"E324", *BEHAVIOR_ERRORS.values(), *tolerated_errors(lock)}
+        if all(diagnostic.code in excusable for diagnostic in error.diagnostics):
+            inbox, _ = load_tolerating(Path(workspace.spec), excusable)
+            _locate_recorded_files(workspace, inbox)
+        raise
+
+
+def _locate_recorded_files(workspace: Workspace, inbox: Inbox) -> dict[str, str]:
+    """Map the recorded paths that a move has changed to the current ones.
+
+    Raises RepositoryError if the lock file is invalid, or if renaming or moving the spec needs further steps.
+    """
+    repository = workspace.repository
+    if workspace.lock:
+        lock_file, lock = repository.locate(workspace.lock_path), workspace.lock
+    elif orphan := orphaned_lock_file(inbox, repository):
+        new = repository.shown(workspace.lock_path)
+        raise RepositoryError([rejection("R424", new, workspace.spec, repository.shown(orphan))])
+    elif left_behind := lock_left_behind(inbox, repository.root):
+        lock_file, lock = left_behind
+    else:
+        return {}
+    _validate_lock(lock, repository.shown(relative(repository.root, lock_file)))
+    return follow_move(inbox, lock, lock_file, repository, workspace.spec)
+
+
+def _reject_changed_meaning(workspace: Workspace) -> None:
+    """Raise RepositoryError if a spec from before release 0.4 would now be read differently."""
+    # E373 would judge a `whole_body` path by its new meaning.
+    inbox, _ = load_tolerating(Path(workspace.spec), {*tolerated_errors(workspace.lock), "E373"})
+    with display_paths(workspace):
+        reject_whole_body(inbox)
+
+
+def _validate_lock(lock: Lock, shown: str) -> None:
+    """Raise RepositoryError if the lock file has an invalid spec or was written by a newer version."""
+    unknown = set(lock.features.upgraded) - SCHEMA_UPGRADES.keys()
+    unknown |= {*lock.features.current, *lock.features.legacy} - BEHAVIOR_CHANGES.keys()
+    if unknown:
+        raise RepositoryError([from_newer_version(shown, unknown)])
+    try:
+        for lines in filter(None, (lock.spec, lock.unsettled, lock.earlier.spec, lock.earlier.unsettled)):
+            from_normal_form(lines)
+        if lock.history:
+            parse_history(lock.history)
+    except (ValueError, TypeError, LookupError, AttributeError) as error:
+        raise RepositoryError([invalid_spec(shown, str(error).split("\n")[0])]) from error
+
+
+@contextmanager
+def display_paths(workspace: Workspace) -> Iterator[None]:
+    """Convert the paths in raised diagnostics from the spec's directory to the working directory."""
+    try:
+        yield
+    except DiagnosticError as error:
+        raise type(error)(
+            replace(
+                diagnostic,
+                location=replace(diagnostic.location, path=workspace.repository.shown(diagnostic.location.path)),
+                fix=with_spec(diagnostic.fix, workspace.spec),
+            )
+            for diagnostic in error.diagnostics
+        ) from error
