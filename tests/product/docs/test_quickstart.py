@@ -171,6 +171,13 @@ def test_typed_messages_page(tmp_path):
     assert terminal.output == "crediting 10.00\n"
 
 
+def test_the_classifier_example_shows_each_verdict_and_commits_its_retry(terminal):
+    follow(terminal, read_page("guarantees.md"))
+    assert re.findall(r"Verdict\.(\w+)", terminal.output) == ["DUPLICATE", "CONFLICT", "TRANSIENT"]
+    # The quickstart credited 10. The other writer and the retry each add 1.
+    assert query(terminal, "SELECT balance FROM account WHERE id = 7") == [(12,)]
+
+
 def test_the_database_guide_grants_what_the_schema_lists(terminal):
     schema = (terminal.directory / "golden/orders/postgresql/schema.sql").read_text()
     assert re.findall("GRANT .*;", read_page("databases.md")) == re.findall("GRANT .*;", schema) != []
