@@ -154,6 +154,16 @@ def test_each_redelivery_advances_however_short_the_time(create_handler, applied
     assert returned(handler, redelivered("abc", receives=3), context=NO_TIME) == []
 
 
+def test_stops_at_a_finished_redelivery_that_follows_a_new_message(create_handler, applied):
+    handler = create_handler("single", reserve_seconds=5)
+    assert returned(handler, [message("finished")]) == []
+    remaining = iter([8000])  # There is time after the first message only.
+    context = SimpleNamespace(get_remaining_time_in_millis=lambda: next(remaining, 0))
+    messages = [message("new"), message("finished", receives=2), message("last")]
+    assert "1 of 3 messages unfinished: out of time" in raised(handler, messages, context=context)
+    assert applied() == {"finished", "new"}
+
+
 def test_natural_consumer_returns_the_rest_when_out_of_time(create_handler):
     assert returned(create_handler("upsert"), map(message, "abc"), context=NO_TIME) == ["b", "c"]
 

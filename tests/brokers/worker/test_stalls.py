@@ -78,6 +78,15 @@ def test_a_long_lease_is_named(record, caplog):
     assert "lease has 3301 s left, which is no fault if its handler is still running" in warning
 
 
+def test_a_lease_does_not_hide_a_lock_of_the_same_consumer(record, caplog):
+    for seconds in (0, 120):
+        record(seconds, "leased", lease=3600 - seconds)
+        record(seconds, "locked")
+    about_lease, about_lock = warnings(caplog)
+    assert "lease has 3480 s left" in about_lease
+    assert "Another transaction holds its lock" in about_lock
+
+
 def test_another_ending_restarts_the_wait(record, caplog):
     record(0)
     record(60, outcome="parked")

@@ -85,6 +85,12 @@ def test_legacy_behavior_survives_a_standalone_period(tmp_path):
         assert RELEASE_LINE not in feature_lines(tree)
 
 
+def test_legacy_line_from_a_merge_overrides_the_release_line(tree):
+    replace_release_line(tree, [RELEASE_LINE, "legacy other_sessions"])
+    tree.generate(spec=SPEC)
+    assert tree.lock.features.legacy == ("other_sessions",)
+
+
 def test_name_of_an_unknown_release_asks_for_an_upgrade(tree):
     replace_release_line(tree, ["current release_99.0"])
     answer = tree.new(SPEC + NONE)
