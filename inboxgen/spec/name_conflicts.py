@@ -11,11 +11,9 @@ from typing import NamedTuple
 from inboxgen.model import Dialect, Inbox
 from inboxgen.model.exports import exported_names, replaceable_names
 from inboxgen.model.partitions import partition_names
+from inboxgen.runtime.parameters import OWN_PREFIX
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.reserved import EXTRA_FIELDS, KEY_FIELDS
-
-RUNTIME_PREFIX = "inbox__"
-"""The prefix of the runtime's own parameters and labels. A test compares it with the statements."""
 
 _SYSTEM_COLUMNS = ("cmax", "cmin", "ctid", "tableoid", "xmax", "xmin")
 
@@ -77,9 +75,9 @@ def _check_column(inbox: Inbox, section: str, field: str, column: str, reserved:
     if column in _SYSTEM_COLUMNS and Dialect.POSTGRESQL in inbox.dialects:
         why = "every PostgreSQL table has a system column with this name"
         yield Conflict(loc, code, f"{role} `{column}` clashes with another column", why, fix)
-    elif column.startswith(RUNTIME_PREFIX) and not inbox.standalone:
+    elif column.startswith(OWN_PREFIX) and not inbox.standalone:
         why = "the runtime's own SQL parameters have this prefix"
-        yield Conflict(loc, code, f"{role} `{column}` starts with `{RUNTIME_PREFIX}`", why, fix)
+        yield Conflict(loc, code, f"{role} `{column}` starts with `{OWN_PREFIX}`", why, fix)
 
 
 def _message_conflicts(inbox: Inbox) -> Iterator[Conflict]:

@@ -9,8 +9,8 @@ from sqlalchemy.sql import visitors
 from inboxgen.diagnostics import SpecError
 from inboxgen.model import Dialect
 from inboxgen.repository.lock import Lock
+from inboxgen.runtime.parameters import OWN_PREFIX
 from inboxgen.spec import load_tolerating, normal_form
-from inboxgen.spec.name_conflicts import RUNTIME_PREFIX
 from inboxgen.targets.behaviors import tolerated_errors
 from inboxgen.targets.package.exports import ExportsContext
 from inboxgen.targets.sql import statements
@@ -98,4 +98,4 @@ def test_parameters_and_labels_are_columns_or_have_the_prefix(load, dialect, mon
     statements.runtime_statements(inbox, dialect)
     own = names - {*inbox.spec_columns, inbox.idempotency_key_column}
     assert {"inbox__seconds", "inbox__new_token", "inbox__now", "inbox__limit"} <= own
-    assert [name for name in own if not name.startswith(RUNTIME_PREFIX)] == []
+    assert [name for name in own if not name.startswith(OWN_PREFIX)] == []
