@@ -5,14 +5,12 @@ from __future__ import annotations
 import hashlib
 from uuid import UUID
 
-from inboxgen.model import KeyType, Kind
-
-_EMPTY = {Kind.UUID: "0" * 32, Kind.BIGINT: "0"}
+from inboxgen.model import KEY_KINDS, KeyType, Kind
 
 
 def empty(key: KeyType) -> str:
     """Return a placeholder value for a key column. The runtime rejects empty strings and the nil UUID in messages."""
-    return _EMPTY.get(key.kind, "")
+    return KEY_KINDS[key.kind].placeholder
 
 
 def stored(key: KeyType, value: str) -> int | UUID | bytes | str:

@@ -7,6 +7,7 @@ from inboxgen.model.choices import MYSQL_DIALECTS, Api, Batch, Dialect, Effect, 
 from inboxgen.model.consumer import Consumer, IgnoreOlder, Route
 from inboxgen.model.field_types import ENTITY_FIELDS, FIELD_TYPES, VERSION_FIELDS
 from inboxgen.model.inbox import Fallback, FileKind, Inbox, Migrations, RenderedFile, Retention, Transport
+from inboxgen.model.key_kinds import KEY_KINDS
 from inboxgen.model.message import Message, MessageField
 from inboxgen.model.outbox import OutboxBroker, OutboxRoute, OutboxSettings
 from inboxgen.model.producer import Producer
@@ -35,6 +36,7 @@ __all__ = [
     "ENTITY_FIELDS",
     "ENTITY_TYPE",
     "FIELD_TYPES",
+    "KEY_KINDS",
     "LETTER_TYPES",
     "MYSQL_DIALECTS",
     "OPTIONAL_IN_LETTERS",

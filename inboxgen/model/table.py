@@ -10,7 +10,7 @@ from inboxgen.model.choices import Uniqueness
 
 
 class Kind(StrEnum):
-    """A column's type. `WORD` and the types after it are for internal columns and cannot be used in a key."""
+    """A column's type. A key can use those in `KEY_KINDS`, and the others are for internal columns."""
 
     UUID = "uuid"
     STRING = "string"

@@ -8,7 +8,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from datetime import timedelta
 
-from inboxgen.model import FIELD_TYPES
+from inboxgen.model import FIELD_TYPES, KEY_KINDS
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,6 +21,19 @@ class Format:
     fix: str
     words: tuple[str, ...] = ()
     why: str = ""
+
+
+def _key_type_format() -> Format:
+    plain = "|".join(name for name, kind in KEY_KINDS.items() if not kind.has_length)
+    with_length = "|".join(name for name, kind in KEY_KINDS.items() if kind.has_length)
+    *spellings, last = (f"{name}(N)" if kind.has_length else name for name, kind in KEY_KINDS.items())
+    return Format(
+        rf"^({plain}|({with_length})\([1-9][0-9]{{0,4}}\))$",
+        "E206",
+        "a valid key column type",
+        f"use {', '.join(spellings)} or {last}; N is the maximum length, as in string(200)",
+        tuple(map(str, KEY_KINDS)),
+    )
 
 
 def _field_type_format() -> Format:
@@ -60,13 +73,7 @@ NAME = Format(
     "a valid identifier",
     "start with a letter and use only letters, digits and `_`",
 )
-KEY_TYPE = Format(
-    r"^(uuid|bigint|digest|(string|ascii|bytes)\([1-9][0-9]{0,4}\))$",
-    "E206",
-    "a valid key column type",
-    "use uuid, string(N), ascii(N), bytes(N), bigint or digest; N is the maximum length, as in string(200)",
-    ("uuid", "string", "ascii", "bytes", "bigint", "digest"),
-)
+KEY_TYPE = _key_type_format()
 EXTRA_TYPE = Format(
     r"^string\([1-9][0-9]{0,4}\)$",
     "E336",

@@ -5,14 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from inboxgen.model import Kind
+from inboxgen.model import KEY_KINDS, Kind
 from inboxgen.targets.package.deliveries import DispatchContext
 from inboxgen.targets.package.key import KeyContext
 from inboxgen.targets.rendering.render import python_literal
-
-# The conversions for the key types that JSON lacks.
-_TO_JSON = {Kind.UUID: "str({})", Kind.BYTES: "{}.hex()"}
-_FROM_JSON = {Kind.UUID: "UUID({})", Kind.BYTES: "bytes.fromhex({})"}
 
 
 class KeyPart(NamedTuple):
@@ -32,8 +28,9 @@ class DeadLettersContext(DispatchContext):
         """The fields that a dead letter stores in `message_key`."""
         parts = []
         for column in self.inbox.key:
-            to_json = _TO_JSON.get(column.type.kind, "{}").format(f"key.{column.field}")
-            from_json = _FROM_JSON.get(column.type.kind, "{}").format(f'parts["{column.field}"]')
+            kind = KEY_KINDS[column.type.kind]
+            to_json = kind.to_json.format(f"key.{column.field}")
+            from_json = kind.from_json.format(f'parts["{column.field}"]')
             parts.append(KeyPart(column.field, to_json, from_json))
         if self.inbox.fallback:
             parts.append(KeyPart("coordinates", "asdict(key.coordinates)", 'KafkaCoordinates(**parts["coordinates"])'))

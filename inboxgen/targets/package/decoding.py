@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from functools import cached_property
 
-from inboxgen.model import FIELD_TYPES, Consumer, Inbox, Kind, Message, MessageField, Producer
+from inboxgen.model import FIELD_TYPES, KEY_KINDS, Consumer, Inbox, Kind, Message, MessageField, Producer
 from inboxgen.model.message import with_nested
 from inboxgen.model.presets import PRODUCER_PRESETS
 from inboxgen.model.producer import PROPERTIES, leave_each, split_path
@@ -15,8 +15,6 @@ from inboxgen.targets.package.readers import MessageReader, field_value, path_va
 from inboxgen.targets.rendering.render import python_literal
 
 _BODY_ROOTS = ("body", "whole_body")
-# Key types that are not listed are strings.
-_KEY_CONVERTERS = {Kind.UUID: "key_uuid", Kind.BIGINT: "key_integer", Kind.BYTES: "key_bytes"}
 # Patterns for the header prefix of each CloudEvents protocol binding, where it is not HTTP's "ce-".
 _ATTRIBUTE_PREFIXES = {"kafka": "ce_", "rabbitmq": "cloudevents[:_]", "azure-service-bus": "cloudevents[:_]"}
 
@@ -118,7 +116,7 @@ class DecodingContext:
     def _key_converter(self, kind: Kind) -> str:
         if kind is Kind.BYTES and self.inbox.producer:
             return "key_bytes_or_text"
-        return _KEY_CONVERTERS.get(kind, "key_string")
+        return KEY_KINDS[kind].decoder
 
     @cached_property
     def key_arguments(self) -> dict[str, str]:

@@ -1,21 +1,12 @@
-"""The context of `package/key.py.j2` and `package/standalone/key.j2`."""
+"""The context of `package/key.py.j2` and `package/standalone/_types.py.j2`."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
 from inboxgen.dialects import databases_of
-from inboxgen.model import Dialect, Inbox, KeyColumn, Kind
+from inboxgen.model import KEY_KINDS, Dialect, Inbox, KeyColumn, Kind
 from inboxgen.targets.rendering.render import python_literal
-
-_ANNOTATIONS = {
-    Kind.UUID: "UUID",
-    Kind.STRING: "str",
-    Kind.ASCII: "str",
-    Kind.BYTES: "bytes",
-    Kind.BIGINT: "int",
-    Kind.DIGEST: "str",
-}
 
 
 @dataclass(frozen=True)
@@ -64,9 +55,7 @@ class KeyContext:
         """Return the method of `KeyChecks` that validates `column`."""
         if self.is_kafka_position and column.field in ("partition", "offset") and column.type.kind is Kind.BIGINT:
             return "position"
-        if column.type.kind is Kind.BYTES:
-            return "fixed_bytes" if column.fixed_length else "varying_bytes"
-        return str(column.type.kind)
+        return "fixed_bytes" if column.fixed_length else KEY_KINDS[column.type.kind].check
 
     def builtin(self, name: str) -> str:
         """Return the name of a built-in type, qualified if a key field shadows it."""
@@ -75,4 +64,4 @@ class KeyContext:
 
     def annotation(self, column: KeyColumn) -> str:
         """Return the Python type of the column's field."""
-        return _ANNOTATIONS[column.type.kind]
+        return KEY_KINDS[column.type.kind].class_name

@@ -2,17 +2,8 @@
 
 from __future__ import annotations
 
-from inboxgen.model import Inbox, KeyColumn, Kind
+from inboxgen.model import KEY_KINDS, Inbox, KeyColumn
 
-# An expression for each key type, derived from a random UUID in the variable `message`.
-_EXPRESSIONS = {
-    Kind.UUID: "message",
-    Kind.STRING: "message.hex",
-    Kind.ASCII: "message.hex",
-    Kind.BYTES: "message.hex.encode()",
-    Kind.BIGINT: "message.int >> 65",
-    Kind.DIGEST: "message.hex",
-}
 _UUID_HEX_LENGTH = 32
 
 
@@ -25,7 +16,7 @@ def samples(inbox: Inbox) -> list[str]:
 
 
 def _expression(column: KeyColumn) -> str:
-    expression = _EXPRESSIONS[column.type.kind]
+    expression = KEY_KINDS[column.type.kind].sample
     if 0 < column.type.length < _UUID_HEX_LENGTH:
         # Keep the last digits, because a version 7 UUID starts with a timestamp.
         return f"{expression}[-{column.type.length}:]"

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from inboxgen.dialects.adopted import may_be_adopted
 from inboxgen.dialects.purge import own_consumers
-from inboxgen.model import Inbox, KeyType, Kind
+from inboxgen.model import KEY_KINDS, Inbox, KeyType
 
 # Rows deleted per transaction. At 4,000, the slowest concurrent writers on MariaDB waited nearly twice as long as
 # without a purge; at 1,000 they were barely affected. SQL Server escalates to a table lock at 5,000.
@@ -15,7 +15,6 @@ BATCH = 1000
 _ROW_OVERHEAD_BYTES = 130
 # The typical length of a text id, regardless of the column's maximum.
 _TYPICAL_ID_BYTES = 36
-_FIXED_WIDTHS = {Kind.UUID: 16, Kind.BIGINT: 8, Kind.DIGEST: 32}
 
 
 @dataclass(frozen=True)
@@ -42,4 +41,4 @@ class PurgeContext:
 
 
 def _typical_width(key: KeyType) -> int:
-    return _FIXED_WIDTHS.get(key.kind) or min(key.length, _TYPICAL_ID_BYTES)
+    return KEY_KINDS[key.kind].width or min(key.length, _TYPICAL_ID_BYTES)

@@ -6,10 +6,8 @@ from dataclasses import dataclass
 
 from inboxgen.dialects import databases_of
 from inboxgen.dialects.seed import seed_queries
-from inboxgen.model import Inbox, Kind
+from inboxgen.model import KEY_KINDS, Inbox
 from inboxgen.model.seed import Seed
-
-_CONVERTERS = {Kind.UUID: "to_uuid", Kind.BIGINT: "to_int", Kind.BYTES: "to_bytes"}
 
 
 @dataclass(frozen=True)
@@ -32,7 +30,7 @@ class SeedContext:
     def converters(self) -> dict[str, str]:
         """The function that converts a database value, for each key field that has an expression."""
         kinds = {column.field: column.type.kind for column in self.inbox.key}
-        return {field: _CONVERTERS.get(kinds[field], "to_string") for field, _ in self.seed.key}
+        return {field: KEY_KINDS[kinds[field]].seed_converter for field, _ in self.seed.key}
 
 
 def _escape_colons(sql: str) -> str:
