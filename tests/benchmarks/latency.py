@@ -1,4 +1,4 @@
-"""A proxy that makes each round trip to PostgreSQL take 1 ms, as over a network.
+"""A proxy that makes each round trip to a server take 1 ms, as over a network.
 
 It runs in its own process and sleeps while it waits, so it takes little CPU time from the processes that are measured.
 """
@@ -18,9 +18,22 @@ LOOPBACK = "Loopback"
 DELAYED = "1 ms"
 
 
+def _time_postgresql(url):
+    durations = []
+    with psycopg.connect(url.render_as_string(hide_password=False)) as connection:
+        for _ in range(300):
+            started = perf_counter()
+            connection.pgconn.exec_(b"")  # an empty query, sent by libpq itself
+            durations.append(perf_counter() - started)
+    return median(durations)
+
+
 @contextmanager
-def routes_to(server):
-    """Yield the host and port of each route to the PostgreSQL server at this URL, and print their round trips."""
+def routes_to(server, time_round_trip=_time_postgresql):
+    """Yield the host and port of each route to the server at this URL, and print their round trips.
+
+    For a server other than PostgreSQL, pass a function that returns the seconds of a round trip to a URL.
+    """
     context = multiprocessing.get_context("spawn")
     delay = context.RawValue("d", ROUND_TRIP_SECONDS)
     address = server.host, server.port or 5432
@@ -31,24 +44,14 @@ def routes_to(server):
     routes = {name: {"host": host, "port": port} for name, (host, port) in addresses.items()}
     try:
         # The server, the proxy and waking up take time too, so the delay is only the rest.
-        overhead = _round_trip_seconds(server.set(**routes[DELAYED])) - delay.value
+        overhead = time_round_trip(server.set(**routes[DELAYED])) - delay.value
         delay.value = max(0, ROUND_TRIP_SECONDS - overhead)
-        direct, delayed = (1000 * _round_trip_seconds(server.set(**route)) for route in routes.values())
+        direct, delayed = (1000 * time_round_trip(server.set(**route)) for route in routes.values())
         print(f"A round trip takes {direct:.2f} ms on loopback, and {delayed:.2f} ms through the proxy.", flush=True)
         yield routes
     finally:
         proxy.kill()
         proxy.join()
-
-
-def _round_trip_seconds(url):
-    durations = []
-    with psycopg.connect(url.render_as_string(hide_password=False)) as connection:
-        for _ in range(300):
-            started = perf_counter()
-            connection.pgconn.exec_(b"")  # an empty query, sent by libpq itself
-            durations.append(perf_counter() - started)
-    return median(durations)
 
 
 def _forward(listener, server_address, delay):

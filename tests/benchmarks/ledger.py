@@ -20,7 +20,7 @@ def handle_batch(session, messages):
 
 
 def install_handler(package_folder, consumer, function):
-    """Make one of the functions above the handler of a generated consumer."""
+    """Make a function, such as one of those above, the handler of a generated consumer."""
     name = "handle_batch" if function is handle_batch else "handle"
-    source = f"from {__name__} import {function.__name__} as {name}\n"
+    source = f"from {function.__module__} import {function.__name__} as {name}\n"
     (package_folder / "handlers" / f"{consumer}.py").write_text(source)

@@ -95,7 +95,7 @@ class Database:
 
 
 class Caller:
-    """A process that runs calls.py."""
+    """A process that runs calls.py, or another module that takes turns in the same way."""
 
     def __init__(self, process):
         self._process = process
@@ -131,7 +131,7 @@ def _started(setup):
             process.kill()
 
 
-def measure(variants, databases, options, *, on_one_core=False):
+def measure(variants, databases, options, *, on_one_core=False, start=_started):
     """Return the Costs of each variant. Raise an error if the databases do not get the expected number of effects."""
     random = Random(options.seed)
     costs = {variant: Costs([], []) for variant in variants}
@@ -139,7 +139,7 @@ def measure(variants, databases, options, *, on_one_core=False):
         before = sum(database.count_effects() for database in databases)
         with ExitStack() as stack:
             setups = dict.fromkeys(variant.setup for variant in costs)
-            callers = {setup: stack.enter_context(_started(setup)) for setup in setups}
+            callers = {setup: stack.enter_context(start(setup)) for setup in setups}
             _warm_up(costs, callers)
             if on_one_core:
                 for caller in callers.values():

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from threading import Thread
+from threading import Event, Thread
 from typing import NamedTuple
 from uuid import uuid4
 
@@ -49,7 +49,6 @@ class Proxy:
         self._socket = socket.create_server(("127.0.0.1", 0))
         self.url = url.set(host="127.0.0.1", port=self._socket.getsockname()[1])
         self.trips = 0
-        self._answered = True
 
     def close(self) -> None:
         """Stop accepting connections."""
@@ -63,16 +62,20 @@ class Proxy:
             while True:
                 driver = self._socket.accept()[0]
                 server = socket.create_connection(self._server)
+                awaits_reply = Event()  # one for each connection, because a client can use several at once
                 for ways in ((driver, server, False), (server, driver, True)):
                     for end in ways[:2]:
                         end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                    Thread(target=self._pass, args=ways, daemon=True).start()
+                    Thread(target=self._pass, args=(*ways, awaits_reply), daemon=True).start()
 
-    def _pass(self, source: socket.socket, target: socket.socket, answers: bool) -> None:
+    def _pass(self, source: socket.socket, target: socket.socket, answers: bool, awaits_reply: Event) -> None:
         with suppress(OSError):
             while data := source.recv(1 << 16):
-                self.trips += self._answered and not answers
-                self._answered = answers
+                if answers:
+                    awaits_reply.clear()
+                elif not awaits_reply.is_set():
+                    awaits_reply.set()
+                    self.trips += 1
                 target.sendall(data)
         with suppress(OSError):
             target.shutdown(socket.SHUT_RDWR)
