@@ -1,6 +1,8 @@
 """Check the manual's links, example specs and SQL, and keep its generated pages current."""
 
 import re
+import runpy
+from types import SimpleNamespace
 
 import pytest
 
@@ -50,6 +52,18 @@ def test_readme_states_the_true_size(tmp_path):
     modules = list((tmp_path / "orders_inbox").rglob("*.py"))
     lines = sum(module.read_bytes().count(b"\n") for module in modules)
     assert f"about {round(lines / 50) * 50} lines in {len(modules)} files" in read_page(README)
+
+
+@pytest.mark.parametrize(("platform", "folder"), [("linux", ".venv/bin/"), ("win32", ".venv\\Scripts\\")])
+@pytest.mark.parametrize(("name", "program"), [("main job", "python examples"), ("tests", "pytest")])
+def test_ci_finds_the_documented_commands_of_each_system(monkeypatch, platform, folder, name, program):
+    commands = []
+    main = runpy.run_path(str(ROOT / ".ci/readme.py"))["main"]
+    monkeypatch.setitem(main.__globals__, "sys", SimpleNamespace(platform=platform))
+    monkeypatch.setattr("sys.argv", ["readme.py", name])
+    monkeypatch.setattr("subprocess.call", lambda command, **_: commands.append(command))
+    assert main() == 0
+    assert folder + program in commands[-1]
 
 
 def test_the_contents_link_to_every_page():
