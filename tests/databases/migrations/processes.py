@@ -128,7 +128,7 @@ def command_lines(folder: str, environment: Mapping[str, str], commands: Sequenc
 
     Call this only in a dedicated process.
     """
-    from alembic.config import main
+    from alembic.config import CommandLine
 
     os.chdir(folder)
     sys.path[:0] = [folder, str(Path(folder, "src"))]
@@ -140,8 +140,9 @@ def command_lines(folder: str, environment: Mapping[str, str], commands: Sequenc
         os.dup2(errors.fileno(), 2)
         status = 0
         try:
+            command_line = CommandLine()
             for command in commands:
-                main(shlex.split(command))
+                command_line.main(shlex.split(command))
         except SystemExit as end:
             status = end.code % 256 if isinstance(end.code, int) else 1
         except Exception:
