@@ -31,7 +31,7 @@ from inboxgen.targets.package.standalone import standalone_modules
 from inboxgen.targets.package.transport import transport_modules
 from inboxgen.targets.package.versions import VersionsContext
 from inboxgen.targets.package.webhook import VerifyContext, has_verify_module
-from inboxgen.targets.rendering.render import render, template_variables
+from inboxgen.targets.rendering.render import fill_template, format_sources, render, template_variables
 
 if TYPE_CHECKING:
     from _typeshed import DataclassInstance
@@ -48,9 +48,11 @@ def package_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
     }
     if inbox.outbox and inbox.outbox.broker is OutboxBroker.OWN:
         modules_by_kind[FileKind.USER_OWNED]["sender"] = SharedContext(inbox)
+    contexts = modules_by_kind[FileKind.GENERATED] | modules_by_kind[FileKind.USER_OWNED]
+    sources = {module: _fill_module(module, shared, context) for module, context in contexts.items()}
+    formatted = format_sources(sources, inbox)
     texts_by_kind = {
-        kind: {f"{module}.py": _render_module(module, shared, context) for module, context in modules.items()}
-        for kind, modules in modules_by_kind.items()
+        kind: {f"{module}.py": formatted[module] for module in modules} for kind, modules in modules_by_kind.items()
     }
     texts_by_kind[FileKind.GENERATED] |= _runtime_files(inbox, texts_by_kind[FileKind.GENERATED])
     return tuple(
@@ -140,7 +142,7 @@ def shared_context(inbox: Inbox) -> dict[str, Any]:
     return template_variables(SharedContext(inbox))
 
 
-def _render_module(module: str, shared: dict[str, Any], context: Context) -> str:
-    """Render a module from the template of the same name, or from the one that the context's `source` names."""
+def _fill_module(module: str, shared: dict[str, Any], context: Context) -> str:
+    """Fill in the template that has the module's name, or the one that the context's `source` names."""
     variables = shared | template_variables(context)
-    return render(f"package/{variables.get('source', module)}.py.j2", **variables)
+    return fill_template(f"package/{variables.get('source', module)}.py.j2", variables, variables["inbox"])

@@ -36,17 +36,31 @@ def cache_folder() -> Path | None:
 
 def cached(folder: Path | None, key: str, compute: Callable[[], str]) -> str:
     """Return the text stored for `key`, or compute and store it. The key must cover every input of `compute`."""
-    if folder is None:
-        return compute()
-    digest = hashlib.sha256(key.encode()).digest()
-    path = folder / f"{digest[0] % SHARDS:02x}" / digest.hex()
-    text = _read(path)
+    text = look_up(folder, key)
     if text is None:
         text = compute()
-        with suppress(OSError):
-            _write(path, text)
-            _evict(path.parent)
+        store(folder, key, text)
     return text
+
+
+def look_up(folder: Path | None, key: str) -> str | None:
+    """Return the text stored for `key`, or None if there is no intact entry."""
+    return None if folder is None else _read(_entry_path(folder, key))
+
+
+def store(folder: Path | None, key: str, text: str) -> None:
+    """Store `text` for `key`, if the cache is writable."""
+    if folder is None:
+        return
+    path = _entry_path(folder, key)
+    with suppress(OSError):
+        _write(path, text)
+        _evict(path.parent)
+
+
+def _entry_path(folder: Path, key: str) -> Path:
+    digest = hashlib.sha256(key.encode()).digest()
+    return folder / f"{digest[0] % SHARDS:02x}" / digest.hex()
 
 
 def _checksum(path: Path, content: bytes) -> bytes:

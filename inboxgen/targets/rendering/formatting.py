@@ -10,11 +10,14 @@ import json
 import os
 import re
 import subprocess
-from functools import cache, lru_cache, partial
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import cache, partial
 from importlib.metadata import version
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
-from inboxgen.targets.rendering.cache import cache_folder, cached
+from inboxgen.targets.rendering.cache import cache_folder, cached, look_up, store
 
 LINE_LENGTH = 88
 
@@ -32,15 +35,25 @@ def format_python(text: str, python: tuple[int, int], *packages: str) -> str:
 
     Imports of `packages` are sorted as first-party. Raises black.InvalidInput if `text` is not valid Python.
     """
+    return format_modules([text], python, *packages)[0]
+
+
+def format_modules(texts: Sequence[str], python: tuple[int, int], *packages: str) -> list[str]:
+    """Format each text like `format_python`, with one run of ruff for all that are not cached."""
+    folder = cache_folder()
+    keys = {text: _module_key(text, python, packages) for text in texts}
+    formatted = {text: found for text, key in keys.items() if (found := look_up(folder, key)) is not None}
+    missing = [text for text in keys if text not in formatted]
+    for text, pruned in zip(missing, run_ruff(missing, python, packages), strict=True):
+        formatted[text] = format_definitions(pruned, python)
+        store(folder, keys[text], formatted[text])
+    return [formatted[text] for text in texts]
+
+
+def _module_key(text: str, python: tuple[int, int], packages: tuple[str, ...]) -> str:
     # Most modules never import the package by name, so all inboxes can share their cache entries.
     imported = tuple(package for package in packages if f"import {package}" in text or f"from {package}" in text)
-    return _format_module(text, python, imported)
-
-
-@lru_cache(maxsize=2048)
-def _format_module(text: str, python: tuple[int, int], first_party: tuple[str, ...]) -> str:
-    key = f"module {_toolchain()} {python} {first_party}\n{text}"
-    return cached(cache_folder(), key, lambda: format_definitions(run_ruff(text, python, first_party), python))
+    return f"module {_toolchain()} {python} {imported}\n{text}"
 
 
 def format_definitions(text: str, python: tuple[int, int]) -> str:
@@ -70,16 +83,34 @@ def run_black(text: str, python: tuple[int, int]) -> str:
     return black.format_str(text, mode=black.Mode(target_versions={target}, line_length=LINE_LENGTH))
 
 
-def run_ruff(text: str, python: tuple[int, int], first_party: tuple[str, ...]) -> str:
+def run_ruff(texts: Sequence[str], python: tuple[int, int], first_party: tuple[str, ...]) -> list[str]:
     """Remove unused imports and sort the rest. For Python 3.12 and later, also introduce type parameters."""
+    options = _ruff_options(python, first_party)
+    if len(texts) > 1:
+        # Starting ruff costs more than fixing a module. One run for all needs a disk, which may be full or read-only.
+        with suppress(OSError):
+            return _fix_as_files(texts, options)
+    return [_ruff_check([*options, "--quiet", "-"], stdin=text).stdout.decode() for text in texts]
+
+
+def _fix_as_files(texts: Sequence[str], options: list[str]) -> list[str]:
+    """Fix all texts in one run of ruff. Raises OSError if the temporary files cannot be written."""
+    with TemporaryDirectory(prefix="inboxgen-") as folder:
+        files = {Path(folder, f"module_{number}.py"): text for number, text in enumerate(texts)}
+        for path, text in files.items():
+            path.write_bytes(text.encode())
+        # If ruff cannot read or rewrite a file, it only warns, and still exits with code 0.
+        if warnings := _ruff_check([*options, *map(str, files)]).stderr:
+            raise OSError(warnings.decode(errors="replace"))
+        return [path.read_bytes().decode() for path in files]
+
+
+def _ruff_options(python: tuple[int, int], first_party: tuple[str, ...]) -> list[str]:
     has_type_parameters = python >= (3, 12)
     rules = _IMPORT_RULES + _TYPE_PARAMETER_RULES if has_type_parameters else _IMPORT_RULES
-    command = [
-        ruff_executable(),
-        "check",
+    return [
         "--isolated",
         "--no-cache",
-        "--quiet",
         "--fix-only",
         "--unsafe-fixes",
         f"--select={','.join(rules)}",
@@ -89,13 +120,16 @@ def run_ruff(text: str, python: tuple[int, int], first_party: tuple[str, ...]) -
         "--config=src=[]",
         f"--config=lint.isort.known-first-party={json.dumps(first_party, ensure_ascii=False)}",
         "--config=lint.isort.split-on-trailing-comma=false",
-        "-",
     ]
+
+
+def _ruff_check(arguments: list[str], stdin: str = "") -> subprocess.CompletedProcess[bytes]:
+    command = [ruff_executable(), "check", *arguments]
     environment = {name: value for name, value in os.environ.items() if not name.startswith("RUFF_")}
-    result = subprocess.run(command, input=text.encode(), env=environment, capture_output=True, check=False)
+    result = subprocess.run(command, input=stdin.encode(), env=environment, capture_output=True, check=False)
     if result.returncode != 0:
         raise RuntimeError(f"ruff exited with code {result.returncode}: {result.stderr.decode(errors='replace')}")
-    return result.stdout.decode()
+    return result
 
 
 @cache

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -12,7 +13,7 @@ from jinja2 import BaseLoader, Environment, FileSystemLoader, PackageLoader, Str
 from inboxgen.model import Api, Inbox
 from inboxgen.names import CORE_FOLDER, RUNTIME_PACKAGE
 from inboxgen.targets.rendering.compiled import compiled_templates
-from inboxgen.targets.rendering.formatting import format_python
+from inboxgen.targets.rendering.formatting import format_modules
 from inboxgen.targets.rendering.sync_variant import AsyncVariant, SyncVariant
 
 if TYPE_CHECKING:
@@ -27,12 +28,21 @@ def render(template: str, context: DataclassInstance | None = None, /, *, inbox:
     """
     if context is not None:
         variables |= template_variables(context)
-    text = _environment(inbox.api).get_template(template).render(variables, inbox=inbox)
-    if template.endswith(".py.j2"):
-        if inbox.installed_runtime:
-            text = _with_library_imports(text, inbox.module)
-        return format_python(text, inbox.python, *_first_party(inbox))
-    return text
+    text = fill_template(template, variables, inbox)
+    return format_sources({template: text}, inbox)[template] if template.endswith(".py.j2") else text
+
+
+def fill_template(template: str, variables: Mapping[str, object], inbox: Inbox) -> str:
+    """Render `template` without formatting it. Python output must then pass through `format_sources`."""
+    return _environment(inbox.api).get_template(template).render(variables, inbox=inbox)
+
+
+def format_sources(sources: Mapping[str, str], inbox: Inbox) -> dict[str, str]:
+    """Finish the imports and the layout of filled Python templates, by name. One call for many is faster."""
+    texts = list(sources.values())
+    if inbox.installed_runtime:
+        texts = [_with_library_imports(text, inbox.module) for text in texts]
+    return dict(zip(sources, format_modules(texts, inbox.python, *_first_party(inbox)), strict=True))
 
 
 def _first_party(inbox: Inbox) -> tuple[str, ...]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import subprocess
 from functools import lru_cache
 from itertools import product
 from pathlib import Path
@@ -18,8 +19,10 @@ from hypothesis import strategies as st
 from inboxgen.model import Dialect, Inbox
 from inboxgen.spec import SpecError, load
 from inboxgen.targets import render_tree
+from inboxgen.targets.package import package_files
 from inboxgen.targets.rendering import formatting
-from inboxgen.targets.rendering.formatting import format_definitions, format_python, run_black
+from inboxgen.targets.rendering.formatting import format_definitions, format_modules, format_python, run_black, run_ruff
+from tests.support import trees
 from tests.support.matrix import FULL_MATRIX
 
 # Names of varying length that are valid in both Python and SQL.
@@ -60,10 +63,10 @@ SPECS = st.fixed_dictionaries(
 
 def rendered(inbox: Inbox) -> list[tuple[str, tuple[int, int]]]:
     """Return the unformatted text and the Python version of each rendered module."""
-    texts: list[tuple[str, tuple[int, int]]] = []
-    with patch("inboxgen.targets.rendering.render.format_python", lambda *given: texts.append(given[:2]) or given[0]):
+    modules: list[str] = []
+    with patch("inboxgen.targets.rendering.render.format_modules", lambda texts, *_: modules.extend(texts) or texts):
         render_tree(inbox, None, None, init_alembic=True)
-    return texts
+    return [(text, inbox.python) for text in modules]
 
 
 by_black = lru_cache(maxsize=None)(run_black)
@@ -141,3 +144,32 @@ def test_type_variables_become_type_parameters_from_python_3_12():
     text = 'from typing import TypeVar\n\n_T = TypeVar("_T")\n\n\ndef same(x: _T) -> _T:\n    return x\n'
     assert format_python(text, (3, 11), "shop") == text
     assert format_python(text, (3, 12), "shop") == "def same[T](x: T) -> T:\n    return x\n"
+
+
+def test_ruff_starts_once_for_a_package_and_not_for_a_cached_one(tmp_path, monkeypatch):
+    monkeypatch.setenv("INBOXGEN_CACHE_DIR", str(tmp_path))
+    inbox = trees.inbox("standalone")
+    with patch.object(subprocess, "run", wraps=subprocess.run) as spy:
+        assert package_files(inbox) == package_files(inbox)
+    assert spy.call_count == 1
+
+
+def test_cached_repeated_and_empty_modules_keep_their_order(tmp_path, monkeypatch):
+    monkeypatch.setenv("INBOXGEN_CACHE_DIR", str(tmp_path))
+    format_python("b=2", (3, 11))
+    assert format_modules(["é=1", "b=2", "import os", "é=1"], (3, 11)) == ["é = 1\n", "b = 2\n", "", "é = 1\n"]
+
+
+@pytest.mark.parametrize("name", ["missing", ".venv", "with [brackets]"])
+def test_imports_are_pruned_with_any_temporary_directory(name, tmp_path, monkeypatch):
+    if name != "missing":
+        (tmp_path / name).mkdir()
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / name))
+    assert run_ruff(["import os\na\n", "import re\nb\n"], (3, 11), ()) == ["a\n", "b\n"]
+    assert not list(tmp_path.glob("*/*"))
+
+
+def test_imports_are_pruned_if_ruff_only_warns_about_a_damaged_file(monkeypatch):
+    write_bytes = Path.write_bytes
+    monkeypatch.setattr(Path, "write_bytes", lambda path, content: write_bytes(path, content + b"\xff"))
+    assert run_ruff(["import os\na\n", "import re\nb\n"], (3, 11), ()) == ["a\n", "b\n"]

@@ -10,7 +10,7 @@ import pytest
 
 from inboxgen.spec import load
 from inboxgen.targets.package import package_files
-from inboxgen.targets.rendering import formatting
+from inboxgen.targets.rendering import formatting, render
 from tests.support.generated import ROOT, environment
 from tests.support.other_versions import installed
 
@@ -30,11 +30,14 @@ def test_its_program_is_found(oldest_ruff):
 
 @pytest.mark.parametrize(("example", "python"), [("each", (3, 12)), ("result", (3, 12)), ("caller", (3, 11))])
 def test_its_output_is_the_same(oldest_ruff, example, python, monkeypatch):
+    inbox = replace(load(ROOT / "examples" / f"{example}.yaml"), python=python)
     modules = []
     with monkeypatch.context() as patch:
-        patch.setattr(formatting, "_format_module", lambda *arguments: modules.append(arguments) or "")
-        list(package_files(replace(load(ROOT / "examples" / f"{example}.yaml"), python=python)))
+        patch.setattr(render, "format_modules", lambda texts, *_: modules.extend(texts) or [""] * len(texts))
+        package_files(inbox)
     assert modules
-    expected = [formatting.run_ruff(*arguments) for arguments in modules]
+    expected = formatting.run_ruff(modules, python, (inbox.module,))
     monkeypatch.setattr(formatting, "ruff_executable", lambda: str(oldest_ruff / "bin" / "ruff"))
-    assert [formatting.run_ruff(*arguments) for arguments in modules] == expected
+    assert formatting.run_ruff(modules, python, (inbox.module,)) == expected
+    # A single module is passed on standard input instead of in a file.
+    assert [formatting.run_ruff([text], python, (inbox.module,))[0] for text in modules] == expected
