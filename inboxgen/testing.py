@@ -432,7 +432,8 @@ class _Watch:
             # Only its event loop can close an async connection.
             if connection.in_transaction() and not (is_executing or connection.dialect.is_async):
                 _roll_back(connection)
-                connection.invalidate()
+                with suppress(exc.ResourceClosedError):  # A delivery that is still running may just have closed it.
+                    connection.invalidate()
 
     def _count(self, connection: Connection, sql: str) -> None:
         self.steps.append(sql)
@@ -795,6 +796,8 @@ class _Schedule:
         self.application.raise_any_refusal()
         if not has_answered:
             self.watch.cancel_statements()
+            # If that has freed the delivery, let it end before this thread closes its connections.
+            wait([delivery], _SILENT_SECONDS)
             raise _NoAnswer(self)
         return delivery.result()
 
