@@ -27,39 +27,51 @@ from tests.product.upgrades.trees import (
     ALL_TABLES_0_5,
     ALL_TABLES_0_6,
     ALL_TABLES_0_7,
+    ALL_TABLES_0_8,
     CALLER,
     CALLER_0_4,
     CALLER_0_5,
     CALLER_0_6,
     CALLER_0_7,
+    CALLER_0_8,
     COLUMN_RENAME,
     EXTRA_COLUMN_ADDED_0_7,
+    EXTRA_COLUMN_ADDED_0_8,
     KEY_CHANGE,
     KEY_CHANGE_0_3,
     KEY_CHANGE_0_4,
     KEY_CHANGE_0_5,
     KEY_CHANGE_0_6,
     KEY_CHANGE_0_7,
+    KEY_CHANGE_0_8,
     LIBRARY_0_5,
     LIBRARY_0_6,
     LIBRARY_0_7,
+    LIBRARY_0_8,
     OUTBOX_0_5,
     OUTBOX_0_6,
     OUTBOX_0_7,
+    OUTBOX_0_8,
     OUTBOX_TRACED_0_6,
     RUNTIME_0_5,
     RUNTIME_0_6,
     RUNTIME_0_7,
+    RUNTIME_0_8,
     STANDALONE_EXTRA_COLUMN_0_7,
+    STANDALONE_EXTRA_COLUMN_0_8,
     STANDALONE_EXTRA_COLUMN_ADDED_0_7,
+    STANDALONE_EXTRA_COLUMN_ADDED_0_8,
+    STANDALONE_EXTRA_COLUMN_REMOVED_0_8,
     STANDALONE_KEY_CHANGE_0_6,
     STANDALONE_KEY_CHANGE_0_7,
+    STANDALONE_KEY_CHANGE_0_8,
     TABLE_RENAME,
     WEBHOOK_EACH,
     WEBHOOK_EACH_0_4,
     WEBHOOK_EACH_0_5,
     WEBHOOK_EACH_0_6,
     WEBHOOK_EACH_0_7,
+    WEBHOOK_EACH_0_8,
     WEBHOOK_OWN_DECODER,
     WEBHOOK_OWN_DECODER_0_4,
     WEBHOOK_OWN_DECODER_0_5,
@@ -105,10 +117,12 @@ def upgrade(tree, url):
         (KEY_CHANGE_0_5, ["settle_tenant"], "postgresql"),
         (KEY_CHANGE_0_6, ["settle_tenant"], "postgresql"),
         (KEY_CHANGE_0_7, ["settle_tenant"], "postgresql"),
+        (KEY_CHANGE_0_8, ["settle_tenant"], "postgresql"),
         (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "postgresql"),
         (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "mysql"),
         (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "sqlite"),
         (STANDALONE_KEY_CHANGE_0_7, ["settle_tenant"], "postgresql"),
+        (STANDALONE_KEY_CHANGE_0_8, ["settle_tenant"], "postgresql"),
         (TABLE_RENAME, ["drop_old_name"], "mariadb"),
     ],
     indirect=["url"],
@@ -136,6 +150,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
         (ALL_TABLES_0_5, True),
         (ALL_TABLES_0_6, True),
         (ALL_TABLES_0_7, True),
+        (ALL_TABLES_0_8, True),
     ],
 )
 @pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
@@ -150,7 +165,7 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
     run(use_rows, released_tree(released), url, "after", idempotency_key, shares_count)
 
 
-@pytest.mark.parametrize("released", [CALLER, CALLER_0_4, CALLER_0_5, CALLER_0_6, CALLER_0_7])
+@pytest.mark.parametrize("released", [CALLER, CALLER_0_4, CALLER_0_5, CALLER_0_6, CALLER_0_7, CALLER_0_8])
 @pytest.mark.reduced_matrix("sqlite-*")
 def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -163,7 +178,15 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
 
 @pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
 @pytest.mark.parametrize(
-    "released", [EXTRA_COLUMN_ADDED_0_7, STANDALONE_EXTRA_COLUMN_0_7, STANDALONE_EXTRA_COLUMN_ADDED_0_7]
+    "released",
+    [
+        EXTRA_COLUMN_ADDED_0_7,
+        STANDALONE_EXTRA_COLUMN_0_7,
+        STANDALONE_EXTRA_COLUMN_ADDED_0_7,
+        EXTRA_COLUMN_ADDED_0_8,
+        STANDALONE_EXTRA_COLUMN_0_8,
+        STANDALONE_EXTRA_COLUMN_ADDED_0_8,
+    ],
 )
 @pytest.mark.reduced_matrix("*_added-*")
 def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_path):
@@ -183,6 +206,28 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
     assert run(stored_event_types, tree.root, url) == {"a": "created", "b": "paid", "c": long_type, "d": "refunded"}
 
 
+def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(url, tmp_path):
+    def has_region():
+        columns = sa.inspect(sa.create_engine(url, poolclass=sa.NullPool)).get_columns("inbox")
+        return "region" in {column["name"] for column in columns}
+
+    # The release widened `event_type`, and then removed `region` from the spec.
+    tree = Tree.copy_of(STANDALONE_EXTRA_COLUMN_REMOVED_0_8, tmp_path)
+    old = released_tree(STANDALONE_EXTRA_COLUMN_REMOVED_0_8)
+    tree.migrate(url, "upgrade head")
+    long_type = "x" * 100
+    assert run(deliver_with_event_type, old, url, long_type, "a") == ["a"]
+    upgrade(tree, url)
+    assert has_region()
+
+    tree.generate("--settled")
+    tree.migrate(url)
+    assert not has_region()
+    assert run(deliver_with_event_type, tree.root, url, "paid", "a", "b") == ["b"]
+    assert run(deliver_with_event_type, old, url, "refunded", "a", "b", "c") == ["c"]
+    assert run(stored_event_types, tree.root, url) == {"a": long_type, "b": "paid", "c": "refunded"}
+
+
 @pytest.mark.parametrize(
     ("released", "url"),
     [
@@ -196,6 +241,7 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
         (WEBHOOK_EACH_0_5, "sqlite"),
         (WEBHOOK_EACH_0_6, "sqlite"),
         (WEBHOOK_EACH_0_7, "sqlite"),
+        (WEBHOOK_EACH_0_8, "sqlite"),
     ],
     indirect=["url"],
 )
@@ -251,7 +297,7 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
     assert run(stored_letters, tree.root, url) == []
 
 
-@pytest.mark.parametrize("released", [OUTBOX_0_5, OUTBOX_0_6, OUTBOX_0_7])
+@pytest.mark.parametrize("released", [OUTBOX_0_5, OUTBOX_0_6, OUTBOX_0_7, OUTBOX_0_8])
 @pytest.mark.reduced_matrix(f"*-{OUTBOX_0_5}")
 def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -280,8 +326,13 @@ def test_stored_trace_headers_are_sent_by_either_release(sqlite_url, tmp_path):
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 @pytest.mark.parametrize(
     ("released", "runtime", "version"),
-    [(LIBRARY_0_5, RUNTIME_0_5, "0.5.0"), (LIBRARY_0_6, RUNTIME_0_6, "0.6.0"), (LIBRARY_0_7, RUNTIME_0_7, "0.7.0")],
-    ids=["0.5", "0.6", "0.7"],
+    [
+        (LIBRARY_0_5, RUNTIME_0_5, "0.5.0"),
+        (LIBRARY_0_6, RUNTIME_0_6, "0.6.0"),
+        (LIBRARY_0_7, RUNTIME_0_7, "0.7.0"),
+        (LIBRARY_0_8, RUNTIME_0_8, "0.8.0"),
+    ],
+    ids=["0.5", "0.6", "0.7", "0.8"],
 )
 def test_a_library_tree_is_upgraded_with_its_runtime(released, runtime, version, url, tmp_path):
     old = Tree.copy_of(released, tmp_path / "old")

@@ -1,0 +1,7 @@
+inbox: orders
+dialects: [postgresql, sqlite, mysql, mariadb]
+key: {message_id: string(100)}
+consumers: [credit]
+retention: 30d
+runtime: none
+extra_columns: {event_type: string(100), region: string(20)}
