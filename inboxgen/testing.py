@@ -1072,7 +1072,8 @@ def _run_related_race(application: _Application[_Message], target: _Target, resu
         f"effects of both: {seen!r}",
         f"without a race: {' or '.join(dict.fromkeys(map(repr, results.serial_outcomes)))}",
         "The usual cause is a lost update: both deliveries read a row before either has changed it.",
-        "Read it with with_for_update(), or compute the value in the UPDATE, as in SET total = total + 1.",
+        "Compute the value in the UPDATE, as in SET total = total + 1. Or call session.flush(), and then",
+        "lock and reload the row with session.get(..., with_for_update=True, populate_existing=True).",
         "If both inserted the same row, add a unique key. After a deadlock, retry the whole transaction.",
     ]
     verdict = _verdict(before, results.serial_outcomes[0], seen)

@@ -103,8 +103,10 @@ def test_a_lost_update_is_named_with_its_fix(check):
 
     report = report_of(check, handle)
     assert findings(report) == {("LOST", "related")}
-    for text in ("step 3: UPDATE", "both: [10, 10]", "without a race: [17, 17]\n", "lost update", "with_for_update()"):
+    for text in ("step 3: UPDATE", "both: [10, 10]", "without a race: [17, 17]\n", "lost update"):
         assert text in report
+    assert "session.flush()" in report
+    assert "with_for_update=True, populate_existing=True" in report
     assert check(partial(handle, locks=True)) == 26
 
 

@@ -15,7 +15,8 @@ async def handle(session: AsyncSession, message: Paid | Refunded) -> None:
     `async with session.begin_nested():`.
 
     Other messages may be processed concurrently. Update totals in SQL
-    (`SET paid = paid + :amount`), or lock the row using `with_for_update()`.
+    (`SET paid = paid + :amount`). Or call `await session.flush()`, and then read the
+    row with `with_for_update=True, populate_existing=True`.
 
     A batch shares one transaction. If one message fails, the others are rolled back
     and passed to this handler again.

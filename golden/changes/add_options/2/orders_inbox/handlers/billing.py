@@ -15,7 +15,8 @@ def handle(session: Session, message: Credit) -> Receipt:
     `with session.begin_nested():`.
 
     Other messages may be processed concurrently. Update totals in SQL
-    (`SET paid = paid + :amount`), or lock the row using `with_for_update()`.
+    (`SET paid = paid + :amount`). Or call `session.flush()`, and then read the
+    row with `with_for_update=True, populate_existing=True`.
 
     On SQLite, every other writer waits until this returns.
 
