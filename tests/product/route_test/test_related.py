@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 import pytest
 import sqlalchemy as sa
+from sqlalchemy.orm import registry
 
 from inboxgen.testing import CannotTest
 from tests.product.route_test.conftest import on
@@ -19,6 +20,11 @@ accounts = sa.Table(
     sa.Column("name", sa.String(32), primary_key=True),
     sa.Column("balance", sa.Integer),
 )
+
+
+@registry().mapped
+class Account:
+    __table__ = accounts
 
 
 class Payment(NamedTuple):
@@ -105,9 +111,24 @@ def test_a_lost_update_is_named_with_its_fix(check):
     assert findings(report) == {("LOST", "related")}
     for text in ("step 3: UPDATE", "both: [10, 10]", "without a race: [17, 17]\n", "lost update"):
         assert text in report
-    assert "session.flush()" in report
-    assert "with_for_update=True, populate_existing=True" in report
     assert check(partial(handle, locks=True)) == 26
+
+
+@on("asyncpg", "pymysql-on-mysql")
+def test_a_lock_on_a_loaded_row_passes_with_the_reported_fix(check):
+    def handle(session, payment, reloads=False):
+        account = session.get_one(Account, payment.payee)
+        if claim(session, payment.id):
+            session.flush()
+            session.get_one(Account, payment.payee, with_for_update=True, populate_existing=reloads)
+            account.balance += payment.amount
+        session.commit()
+
+    report = report_of(check, handle)
+    assert findings(report) == {("LOST", "related")}
+    for text in ("both: [10, 10]", "session.flush()", "with_for_update=True, populate_existing=True"):
+        assert text in report
+    check(partial(handle, reloads=True))
 
 
 @on("pymysql")
