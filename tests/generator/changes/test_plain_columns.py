@@ -56,6 +56,9 @@ def test_column_changes_skip_nothing_and_read_no_catalog(tmp_path, runtime):
     widened = history.edit(EXTRA.replace("100", "200")).read_text()
     history.edit("")
     dropped = history.edit("", "--settled").read_text()
+    # SQLite's check for views and triggers is the exception, and only a removal has it.
+    assert "sqlite_master" not in added
+    dropped = dropped.replace('op.execute("DROP TABLE inboxgen_check")', "", 1)
     for source in (added, widened, dropped):
         assert not re.search(r"EXISTS|information_schema|pg_attribute|pragma_|COL_LENGTH|PREPARE|DROP TABLE", source)
     for source in (added, dropped):

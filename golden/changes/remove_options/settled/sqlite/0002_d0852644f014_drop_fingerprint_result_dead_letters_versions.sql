@@ -29,6 +29,24 @@ DROP TABLE inboxgen_check;
 
 DROP TABLE "orders_dead_letters";
 
+-- Fails with the message as an invalid JSON path, unless that is NULL.
+CREATE TABLE inboxgen_check AS SELECT json_type('0', 'Dropping fingerprint, result from inbox could break '
+    || group_concat(type || ' ' || name, ', ')
+    || '. Drop these objects, run the migration again, and '
+    || 'then re-create them without the dropped columns.') AS used
+FROM sqlite_master, (
+    -- The pattern for a character that cannot be part of a name.
+    SELECT '[^a-z0-9_$' || char(128) || '-' || char(1114111) || ']' AS edge
+)
+WHERE type IN ('view', 'trigger')
+AND lower(sql) || ' ' GLOB '*' || edge || lower('inbox') || edge || '*'
+AND (
+    lower(sql) || ' ' GLOB '*' || edge || lower('fingerprint') || edge || '*'
+    OR lower(sql) || ' ' GLOB '*' || edge || lower('result') || edge || '*'
+);
+
+DROP TABLE inboxgen_check;
+
 ALTER TABLE "inbox" DROP COLUMN "fingerprint";
 
 ALTER TABLE "inbox" DROP COLUMN "result";

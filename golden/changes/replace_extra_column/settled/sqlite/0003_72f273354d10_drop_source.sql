@@ -13,6 +13,23 @@
 
 BEGIN IMMEDIATE;
 
+-- Fails with the message as an invalid JSON path, unless that is NULL.
+CREATE TABLE inboxgen_check AS SELECT json_type('0', 'Dropping source from inbox could break '
+    || group_concat(type || ' ' || name, ', ')
+    || '. Drop these objects, run the migration again, and '
+    || 'then re-create them without the dropped columns.') AS used
+FROM sqlite_master, (
+    -- The pattern for a character that cannot be part of a name.
+    SELECT '[^a-z0-9_$' || char(128) || '-' || char(1114111) || ']' AS edge
+)
+WHERE type IN ('view', 'trigger')
+AND lower(sql) || ' ' GLOB '*' || edge || lower('inbox') || edge || '*'
+AND (
+    lower(sql) || ' ' GLOB '*' || edge || lower('source') || edge || '*'
+);
+
+DROP TABLE inboxgen_check;
+
 ALTER TABLE "inbox" DROP COLUMN "source";
 
 COMMIT;

@@ -26,6 +26,29 @@ DROP TABLE inboxgen_check;
 
 DROP INDEX "ix_orders_unfinished";
 
+-- Fails with the message as an invalid JSON path, unless that is NULL.
+CREATE TABLE inboxgen_check AS SELECT json_type('0', 'Dropping state, token, leased_until, attempt, '
+    || 'reason, claim_idempotency_key from inbox could break '
+    || group_concat(type || ' ' || name, ', ')
+    || '. Drop these objects, run the migration again, and '
+    || 'then re-create them without the dropped columns.') AS used
+FROM sqlite_master, (
+    -- The pattern for a character that cannot be part of a name.
+    SELECT '[^a-z0-9_$' || char(128) || '-' || char(1114111) || ']' AS edge
+)
+WHERE type IN ('view', 'trigger')
+AND lower(sql) || ' ' GLOB '*' || edge || lower('inbox') || edge || '*'
+AND (
+    lower(sql) || ' ' GLOB '*' || edge || lower('state') || edge || '*'
+    OR lower(sql) || ' ' GLOB '*' || edge || lower('token') || edge || '*'
+    OR lower(sql) || ' ' GLOB '*' || edge || lower('leased_until') || edge || '*'
+    OR lower(sql) || ' ' GLOB '*' || edge || lower('attempt') || edge || '*'
+    OR lower(sql) || ' ' GLOB '*' || edge || lower('reason') || edge || '*'
+    OR lower(sql) || ' ' GLOB '*' || edge || lower('claim_idempotency_key') || edge || '*'
+);
+
+DROP TABLE inboxgen_check;
+
 ALTER TABLE "inbox" DROP COLUMN "state";
 
 ALTER TABLE "inbox" DROP COLUMN "token";
