@@ -4,6 +4,7 @@ import pytest
 
 # Folders and modules with tests that take half a minute or more, and would otherwise run late.
 LONG = (
+    "tests/product/comparison/",
     "tests/product/docs/test_incident.py",
     "tests/product/docs/test_quickstart.py",
     "tests/product/examples/",
