@@ -5,11 +5,13 @@ All services of a delivery share its connection, so their savepoints are nested.
 rollback or close() therefore undoes every write since its savepoint, whichever session
 made it. A session may undo its own writes, and those of the services that were opened
 on it. After any other loss, the end of the service and the outer commit both raise.
+All inboxes of a process share a connection's log.
 """
 
 import re
 from contextvars import ContextVar
 from typing import Any
+from weakref import WeakSet
 
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session, SessionTransaction
@@ -21,11 +23,28 @@ LOST_WRITE = (
     "they share a connection. Commit each service's session, even after only a read, "
     "before another service writes."
 )
-_LOG = "inboxgen_write_log"  # All inboxes of a process share the log under this name.
+_EARLY_COMMIT = "commit the outer session after service_session, and not inside it"
+_LOG = "inboxgen_write_log"
+# A key in a session's `info`. It is present once a service has been opened on that
+# session through a scoped session, and true once close() has undone a service's write.
+_CLOSE_UNDID_SERVICE = "inboxgen_close_undid_service"
 
-_QUOTES_AND_COMMENTS = re.compile(r"""(?sx) '[^']*' | "[^"]*" | --[^\n]* | /\*.*?\*/""")
+# The parts of a statement that can contain any word.
+_NOT_KEYWORDS = re.compile(
+    r"""
+    \b[Ee]'(?:\\.|''|[^'\\])*'             # a string with escapes
+    | '[^']*' | "[^"]*" | `[^`]*`          # a string or a quoted name
+    | (?<!\w)(\$(?!\d)\w*\$).*?\1          # a dollar-quoted string
+    | --[^\n]* | ^\s*\#[^\n]* | /\*.*?\*/  # a comment
+    | %\(\w+\)s                            # a parameter
+    | (\.|\bAS[ ])\w+\b(?!\()              # a qualified column or a label
+    """,
+    re.DOTALL | re.VERBOSE,
+)
 _READ_OR_SAVEPOINT = re.compile(
     r"[( ]*(SELECT|WITH|VALUES|SHOW|SET LOCAL|SAVEPOINT|RELEASE|ROLLBACK)\b"
+    # These write only if they run another statement, as in SET NOCOUNT ON EXEC pay.
+    r"|(SET|EXPLAIN|PRAGMA) (?!.*(;.|\b(CREATE|EXEC|EXECUTE|REFRESH|STATEMENT)\b))"
     r"|SAVE TRAN|IF @@TRANCOUNT = 0 BEGIN TRANSACTION$"  # SQL Server's savepoints
 )
 # A WITH or a SELECT can have one. FOR UPDATE and FOR NO KEY UPDATE only lock rows.
@@ -43,6 +62,7 @@ class WriteLog:
         self._start()
         event.listen(connection, "before_cursor_execute", self._before_statement)
         event.listen(connection, "after_cursor_execute", self._after_statement)
+        event.listen(connection, "rollback_savepoint", self._before_rollback_to)
         event.listen(connection, "commit", self._before_real_commit)
 
     def _start(self) -> None:
@@ -56,11 +76,17 @@ class WriteLog:
         self._may_undo: dict[object, set[object]] = {}
         # For each open savepoint, the number of writes that precede it.
         self._savepoints: dict[SessionTransaction | None, int] = {}
+        self._sessions = WeakSet[Session]()
+        # A savepoint of the caller that began before any loss, and so can undo it too.
+        self._savepoint_before_loss: object = None
 
     def follow(self, session: Session, outer: Session) -> None:
         """Record the writes and savepoints of a service that was opened on `outer`."""
         if not self._is_current():
             self._start()
+        if not (self._savepoints or self.has_lost_write):
+            self._savepoint_before_loss = self._connection.get_nested_transaction()
+        self._sessions.add(session)
         key = session.hash_key
         self._may_undo[key] = {key, *self._may_undo.get(outer.hash_key, ())}
         get_bind = session.get_bind
@@ -74,7 +100,7 @@ class WriteLog:
         event.listen(session, "after_begin", self._after_savepoint)
         event.listen(session, "after_commit", self._after_release)
         event.listen(session, "after_rollback", self._after_rollback)
-        event.listen(session, "after_transaction_end", self._undo)  # close()
+        event.listen(session, "after_transaction_end", self._after_close)
 
     def check_commit(self) -> None:
         """Raise if the transaction has lost a write, and has not been rolled back."""
@@ -110,14 +136,29 @@ class WriteLog:
         # A failed flush rolls back at once, although its transaction ends later.
         self._undo(session, _innermost_transaction(session))
 
-    def _undo(self, session: Session, transaction: SessionTransaction | None) -> None:
+    def _after_close(self, session: Session, transaction: SessionTransaction) -> None:
+        # This follows a commit or a rollback too, but those leave nothing to undo.
+        others = self._undo(session, transaction) - {session.hash_key}
+        if others and not transaction.nested and _CLOSE_UNDID_SERVICE in session.info:
+            session.info[_CLOSE_UNDID_SERVICE] = True
+
+    def _undo(
+        self, session: Session, transaction: SessionTransaction | None
+    ) -> set[object]:
+        """Forget the writes since a savepoint, and return their sessions' keys."""
         if transaction not in self._savepoints:
-            return  # It has been released, or has run no statement.
+            return set()  # It has been released, or has run no statement.
         start = self._savepoints.pop(transaction)
-        for writer in self._writers[start:]:
-            if session.hash_key not in self._may_undo[writer]:
-                self.has_lost_write = True
+        writers = set(self._writers[start:])
         del self._writers[start:]
+        if any(session.hash_key not in self._may_undo[writer] for writer in writers):
+            self.has_lost_write = True
+        return writers
+
+    def _before_rollback_to(self, connection: Connection, *_: object) -> None:
+        savepoint = connection.get_nested_transaction()
+        if savepoint and savepoint is self._savepoint_before_loss:
+            self.has_lost_write = False
 
     def _before_real_commit(self, connection: Connection) -> None:
         if self._is_ending_savepoint:
@@ -125,20 +166,50 @@ class WriteLog:
             self.has_lost_write = True
         try:
             self.check_commit()
+            if self._has_uncommitted_service():
+                raise AtomicityError(_EARLY_COMMIT)
         except AtomicityError:
             connection.connection.rollback()  # SQLAlchemy would not send one.
             raise
 
+    def _has_uncommitted_service(self) -> bool:
+        """Return whether a service has uncommitted writes or pending objects."""
+        for transaction, start in self._savepoints.items():
+            if transaction and transaction.session.hash_key in self._writers[start:]:
+                return True
+        return any(one.new or one.dirty or one.deleted for one in self._sessions)
+
 
 def watch_service(session: Session, outer: Session, connection: Connection) -> WriteLog:
-    """Add a service's session to the log, and make the commit of `outer` check it."""
+    """Add a service's session to the log of its connection."""
     if _LOG not in vars(connection):
         vars(connection)[_LOG] = WriteLog(connection)
     log: WriteLog = vars(connection)[_LOG]
     log.follow(session, outer)
-    outer.info[_LOG] = log
-    event.listen(outer, "before_commit", _before_commit)
     return log
+
+
+def watch_close(outer: Session) -> None:
+    """Note that a scoped session has chosen `outer` for a new service.
+
+    If `outer` belongs to a service, that one may not know of the new service. Its
+    close() or remove() is then a cleanup, and not a decision to undo the other's work.
+    """
+    outer.info.setdefault(_CLOSE_UNDID_SERVICE, False)
+
+
+def check_close(session: Session, log: WriteLog) -> None:
+    """Count such a cleanup as a loss. Call this if the service has not failed."""
+    if session.info.pop(_CLOSE_UNDID_SERVICE, False):
+        log.has_lost_write = True
+
+
+def watch_commit(outer: Session, log: WriteLog) -> None:
+    """After a service, make the commit of `outer` raise if a write has been lost."""
+    # Listen only then: if a before_commit listener runs the service, this call fails.
+    if log.has_lost_write:
+        outer.info[_LOG] = log
+        event.listen(outer, "before_commit", _before_commit)
 
 
 def _before_commit(outer: Session) -> None:
@@ -151,5 +222,5 @@ def _innermost_transaction(session: Session) -> SessionTransaction | None:
 
 def _may_write(sql: str) -> bool:
     """Return False only for a statement that is known to change no row."""
-    words = " ".join(_QUOTES_AND_COMMENTS.sub(" ", sql).upper().split())
+    words = " ".join(_NOT_KEYWORDS.sub(" ", sql).upper().split())
     return not _READ_OR_SAVEPOINT.match(words) or bool(_WRITE_CLAUSE.search(words))

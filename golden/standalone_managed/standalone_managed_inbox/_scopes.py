@@ -7,7 +7,9 @@ request id None. So each delivery and each service enters a `_Redirection`, and:
 1. Code belongs to the innermost redirection whose context it has inherited.
 2. Other code, such as a plain thread, belongs to a redirection only in its *home*, the
    scope in which it was entered. Where that would be a guess, the code raises.
-3. All remaining code gets the application's own sessions.
+3. A task that outlives its delivery gets a private session in that delivery's scope,
+   so that it cannot join the next delivery.
+4. All remaining code gets the application's own sessions.
 
 If you use no scoped session, set `app.scoped_sessions: false` to omit this module.
 """
@@ -32,7 +34,9 @@ _NO_HOME = object()
 
 def delivery_scope(sessions: Any) -> AbstractAsyncContextManager[None]:
     """Keep a scoped session from handing a delivery the session of a concurrent one."""
-    if isinstance(sessions, async_scoped_session) and not _is_thread_local(sessions):
+    if isinstance(sessions, async_scoped_session) and not _is_thread_local(
+        sessions.registry
+    ):
         return _Redirection(sessions).entered()
     return nullcontext()
 
@@ -42,30 +46,44 @@ def service_scope(
 ) -> AbstractAsyncContextManager[None]:
     """Make `scoped` refer to `inner`, the session of a service on `outer`."""
     # Unless `outer` is the scope's session, other code in this scope may be unrelated.
-    has_home = _is_thread_local(scoped) or (scoped.registry.has() and scoped() is outer)
+    registry = scoped.registry
+    has_home = _is_thread_local(registry) or (registry.has() and scoped() is outer)
     redirection = _Redirection(scoped, has_home)
     redirection.serve(outer, inner)
     return redirection.entered()
 
 
-def _is_thread_local(scoped: Any) -> bool:
-    return not hasattr(scoped.registry, "scopefunc")
+def _is_thread_local(registry: object) -> bool:
+    return not hasattr(registry, "scopefunc")
 
 
 class _Switch:
     """Replaces a scoped session's registry, and forwards to the right redirection."""
 
-    def __init__(self, original: Any) -> None:
+    def __init__(self, original: Any, entered: ContextVar[tuple[Any, ...]]) -> None:
         self.original = original
+        self.entered = entered
         self.services: list[Any] = []  # The open redirections, the oldest first.
 
     def _current(self) -> Any:
+        if late_sessions := self._late_sessions():
+            return late_sessions
         for redirection in self.services[
             ::-1
         ]:  # A copy: other threads change the list.
             if redirection.applies():
                 return redirection
         return self.original
+
+    def _late_sessions(self) -> Any:
+        """Return the registry of a task that has outlived its delivery."""
+        for redirection in reversed(self.entered.get()):
+            if redirection.is_open:
+                break
+            sessions = getattr(redirection, "late_sessions", None)
+            if sessions and sessions.scopefunc() == redirection.first_scope:
+                return sessions
+        return None
 
     def __call__(self) -> Any:
         return self._current()()
@@ -75,8 +93,13 @@ class _Switch:
         return getattr(self._current() if is_scoped else self.original, name)
 
     def __setattr__(self, name: str, value: object) -> None:
-        # A standalone package of release 0.7 replaces `scopefunc`.
-        object.__setattr__(self.original if name == "scopefunc" else self, name, value)
+        # A standalone package of 0.7 replaces `scopefunc`, and tests `createfunc`.
+        is_forwarded = name in ("scopefunc", "createfunc")
+        object.__setattr__(self.original if is_forwarded else self, name, value)
+
+    def __delattr__(self, name: str) -> None:
+        # mock.patch deletes an attribute before it restores it.
+        object.__delattr__(self if name in vars(self) else self.original, name)
 
 
 class _Shared:
@@ -84,16 +107,15 @@ class _Shared:
 
     def __init__(self, scoped: Any) -> None:
         self.state = state = scoped.__dict__
-        registry = scoped.registry
-        self.switch: _Switch = state.setdefault(
-            "inboxgen_registry_switch", _Switch(registry)
-        )
-        if registry is not self.switch:  # It stays, because other threads may use it.
-            self.switch.original = registry
-            scoped.registry = self.switch
         # The redirections that the running code has inherited.
         entered = ContextVar[tuple[Any, ...]]("redirections", default=())
         self.entered = state.setdefault("inboxgen_redirections", entered)
+        registry = scoped.registry
+        switch = _Switch(registry, self.entered)
+        self.switch: _Switch = state.setdefault("inboxgen_registry_switch", switch)
+        if registry is not self.switch:  # It stays, because other threads may use it.
+            self.switch.original = registry
+            scoped.registry = self.switch
         # The delivery whose session the running code got last.
         last_used = ContextVar[object]("last_used", default=None)
         self.last_used = state.setdefault("inboxgen_last_used", last_used)
@@ -120,14 +142,15 @@ class _Redirection:
     def __init__(self, scoped: Any, has_home: bool = True) -> None:
         self._shared = _Shared(scoped)
         self._own = ScopedRegistry[Any](scoped.session_factory, self._shared.scope)
-        self._first_scope = self._shared.scope()
-        self._home = self._first_scope if has_home else _NO_HOME
+        self.first_scope = self._shared.scope()
+        self._home = self.first_scope if has_home else _NO_HOME
         self.scopes = self._own.registry  # Its own sessions, by scope.
         self.handed_out: set[object] = set()  # Also the application's sessions.
         self.delivery = object()  # The same for a delivery and its services.
         self.connection: object = None  # Only a service has one.
         self.owner = None  # Only the runtime's redirections belong to one thread.
         self.is_open = True
+        self.late_sessions: object = None  # For the tasks that outlive it.
 
     def serve(self, outer: AsyncSession, inner: AsyncSession) -> None:
         """Start with a service's session, as part of the delivery that has `outer`."""
@@ -142,15 +165,19 @@ class _Redirection:
     async def entered(self) -> AsyncGenerator[None]:
         """Redirect the running code, and the tasks that it starts."""
         shared = self._shared
-        enclosing = shared.inherited()
-        shared.entered.set((*enclosing, self))
+        # After a service on the scope's session, its tasks return to that session.
+        is_on_scoped_session = self.connection and self._home is not _NO_HOME
+        if not is_on_scoped_session:
+            self.late_sessions = ScopedRegistry[Any](self._own.createfunc, shared.scope)
+        previous = shared.entered.get()  # A late task needs the ended ones too.
+        shared.entered.set((*shared.inherited(), self))
         shared.switch.services.append(self)
         try:
             yield
         finally:
             shared.switch.services.remove(self)
             self.is_open = False
-            shared.entered.set(enclosing)  # reset() would fail in another context.
+            shared.entered.set(previous)  # reset() would fail in another context.
             for scope in shared.holders.copy():
                 self._release(scope)
             for session in list(self.scopes.values()):
@@ -211,10 +238,13 @@ class _Redirection:
     def _registry(self) -> Any:
         """Return the application's registry, unless its session is someone else's."""
         scope = self._shared.scope()
-        if self._own.has() or (self.connection and scope == self._first_scope):
+        if self._own.has() or (self.connection and scope == self.first_scope):
             return self._own
+        original = self._shared.switch.original
+        if _is_thread_local(original):
+            return original  # No other thread can have this scope.
         holder = self._shared.holders.setdefault(scope, self)
-        return self._shared.switch.original if holder is self else self._own
+        return original if holder is self else self._own
 
     def _release(self, scope: object) -> None:
         if self._shared.holders.get(scope) is self:
