@@ -12,6 +12,10 @@ from inboxgen.runtime.shell import quote
 RERUN = Rerun("...")
 """Repeats the rejected run. In a sequence of schema changes, each run has its own options, so it is plain text."""
 
+_SETTLE_FIRST = (
+    "undo this edit, run `inboxgen new ... --settled` once every instance runs the new code, then redo the edit"
+)
+
 # The problem, the reason and the fix for each code. `with_spec` completes their commands.
 _MESSAGES = {
     "R601": (
@@ -23,8 +27,7 @@ _MESSAGES = {
     "R602": (
         "the last schema change is not settled yet",
         "instances may still run the release before it, and another change could break them",
-        "undo this edit, run `inboxgen new ... --settled` once every instance runs the new code, then redo the edit. "
-        "If no database has the last revision yet, keep the edit and run `inboxgen new ... --amend`",
+        f"{_SETTLE_FIRST}. If no database has the last revision yet, keep the edit and run `inboxgen new ... --amend`",
     ),
     "R603": (
         "consumers were both removed and added: {detail}",
@@ -211,6 +214,18 @@ def rejection(code: str, inbox: Inbox, detail: str = "", other: str = "") -> Dia
         for text in _MESSAGES[code]
     )
     return Diagnostic(Location(inbox.spec_path), code, what, why, fix)
+
+
+def unsettled_rejection(inbox: Inbox, *, has_revision: bool) -> Diagnostic:
+    """Build R602. It suggests `--amend` only if the unsettled change has a revision to replace."""
+    diagnostic = rejection("R602", inbox)
+    if has_revision:
+        return diagnostic
+    fix = (
+        f"{_SETTLE_FIRST}. If that change is not deployed yet, keep the edit, restore the lock file and the generated "
+        "files from before that change, and run `inboxgen new ...`"
+    )
+    return replace(diagnostic, fix=fix)
 
 
 def with_spec(text: str, spec: str) -> str:

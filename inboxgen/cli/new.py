@@ -5,12 +5,16 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 import click
 
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.diagnostics.fixes import Option, change_commands
 from inboxgen.diagnostics.report import Exit
+
+if TYPE_CHECKING:
+    from inboxgen.repository.lock import Lock
 
 
 @click.command()
@@ -51,6 +55,13 @@ from inboxgen.diagnostics.report import Exit
     help="Replace the last generated revision. Use it only if no database has applied that revision.",
 )
 @click.option(
+    "--replace",
+    "confirmed",
+    metavar="REV",
+    default="",
+    help="Confirm that --amend replaces revision REV, although a later schema change wrote no revision.",
+)
+@click.option(
     "--squashed", is_flag=True, help="Continue from the head (or --after REV) after squashing the generated revisions."
 )
 @click.option("--dry-run", is_flag=True, help="List the changes without writing them.")
@@ -64,6 +75,7 @@ def new(
     accept_key_paths: bool,
     settled: bool,
     amend: bool,
+    confirmed: str,
     squashed: bool,
     dry_run: bool,
 ) -> Exit:
@@ -72,6 +84,8 @@ def new(
     from inboxgen.pipeline.workspace import accepted, open_workspace
 
     workspace = open_workspace(spec)
+    if confirmed:
+        _check_confirmed_revision(confirmed, workspace.lock, amend=amend)
     if workspace.fresh and not (init_alembic or configure or after or accept or settled or amend or squashed):
         from inboxgen.diagnostics.report import up_to_date
 
@@ -96,6 +110,7 @@ def new(
             after=after,
             settled=settled,
             amend=amend,
+            confirmed=confirmed,
             squashed=squashed,
             accept_key_paths=accept_key_paths,
             options=options,
@@ -119,6 +134,14 @@ def new(
         print_message(file_template_note(plan))
         print_message(next_steps(inbox, plan))
     return Exit.DONE
+
+
+def _check_confirmed_revision(revision: str, lock: Lock | None, *, amend: bool) -> None:
+    """Raise UsageError unless `--replace` names the revision that `--amend` replaces."""
+    if not amend:
+        raise click.UsageError("--replace only confirms --amend. Add --amend, or omit --replace.")
+    if lock and lock.head not in ("", revision) and not lock.interrupted:
+        raise click.UsageError(f"--amend replaces only the last generated revision, which is {lock.head}.")
 
 
 def _with_given_options(error: RepositoryError) -> RepositoryError:

@@ -34,7 +34,10 @@ class Rerun:
         Without them, it could fail for a new reason, or add a revision that the user meant to amend.
         """
         kept = (option for option in given if option[0] not in self.omitted and option not in self.options)
-        return replace(self, options=(*self.options, *kept))
+        options = (*self.options, *kept)
+        if ("--amend",) not in options:  # `--replace` is an error without it.
+            options = tuple(option for option in options if option[0] != "--replace")
+        return replace(self, options=options)
 
     def __str__(self) -> str:
         return join(("inboxgen", "new", self.spec, *chain.from_iterable(self.options)))

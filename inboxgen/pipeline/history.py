@@ -75,10 +75,10 @@ def read_history(loaded: LoadedSpec, *, init_alembic: bool, squashed: bool) -> H
 
 
 def choose_starting_point(
-    loaded: LoadedSpec, history: History, *, after: str, amend: bool, squashed: bool
+    loaded: LoadedSpec, history: History, *, after: str, amend: bool, confirmed: str, squashed: bool
 ) -> StartingPoint:
     """Set aside the revisions that this run replaces. Raises RepositoryError if it cannot build on the rest."""
-    kept = _before_last_revision(loaded, history) if amend else history.lock
+    kept = _before_last_revision(loaded, history, confirmed) if amend else history.lock
     resumed = _resume(kept, history.environment, after)
     start = replace(resumed, lock=_after_squash(loaded, resumed)) if squashed else resumed
     if start.lock:
@@ -88,11 +88,12 @@ def choose_starting_point(
     return start
 
 
-def _before_last_revision(loaded: LoadedSpec, history: History) -> Lock:
+def _before_last_revision(loaded: LoadedSpec, history: History, confirmed: str) -> Lock:
     """Return the lock file for `--amend`."""
     return amended(
         history.lock,
         history.environment,
+        confirmed=confirmed,
         spec_path=loaded.inbox.spec_path,
         lock_path=loaded.workspace.lock_path,
         spec=loaded.workspace.spec,

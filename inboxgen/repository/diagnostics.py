@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from posixpath import dirname
 
 from inboxgen.diagnostics import Diagnostic, Location
@@ -146,10 +147,11 @@ _STALE = {
     "S306": "the lock file is out of date",
 }
 
+_PROTECTED_REVISION = "R428"
 _SIGNATURE_MISMATCH = "S307"
 _MISSING_METADATA = "S308"
 
-CODES = (*_REJECTIONS, *_STALE, _SIGNATURE_MISMATCH, _MISSING_METADATA)
+CODES = (*_REJECTIONS, _PROTECTED_REVISION, *_STALE, _SIGNATURE_MISMATCH, _MISSING_METADATA)
 
 
 def rejection(code: str, path: str, spec: str, detail: str = "") -> Diagnostic:
@@ -184,6 +186,22 @@ def _rejected_options(code: str, path: str) -> tuple[str, ...]:
     is_interrupted = code == "R411" and not path.endswith(".lock")
     has_nothing_to_amend = code == "R416"
     return ("--amend",) if is_interrupted or has_nothing_to_amend else ()
+
+
+def protected_revisions(revisions: Sequence[str], lock_path: str, spec: str) -> Diagnostic:
+    """Build the diagnostic for an `--amend` that would replace `revisions`, which precede the last schema change."""
+    named = f"revision{'s' if len(revisions) > 1 else ''} {', '.join(revisions)}"
+    new = Rerun(spec, omitted=("--amend", "--after"))
+    fix = format_fix(
+        "to correct the last change, keep your edit, restore the lock file and the generated files from before that "
+        "change, and run `{new}`; or, if no database has applied {named}: `{replace}`",
+        new=new,
+        named=named,
+        replace=new.adding("--amend").adding("--replace", revisions[-1]),
+    )
+    what = f"--amend would replace {named} of an earlier edit"
+    why = "the last schema change wrote no revision, and databases may have applied the earlier ones"
+    return Diagnostic(Location(lock_path), _PROTECTED_REVISION, what, why, fix)
 
 
 def restore_step(path: str) -> str:

@@ -8,7 +8,7 @@ from pathlib import PurePosixPath
 
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.model import FileKind
-from inboxgen.repository.diagnostics import rejection
+from inboxgen.repository.diagnostics import protected_revisions, rejection
 from inboxgen.repository.lock import NOTHING_EARLIER, Entry, Lock, PendingRevision
 from inboxgen.repository.revisions import AlembicEnvironment, Revision
 from inboxgen.repository.revisions.command import AlembicCommand
@@ -17,16 +17,22 @@ from inboxgen.spec import with_schema_of
 
 
 def amended(
-    lock: Lock | None, environment: AlembicEnvironment | None, *, spec_path: str, lock_path: str, spec: str
+    lock: Lock | None,
+    environment: AlembicEnvironment | None,
+    *,
+    confirmed: str,
+    spec_path: str,
+    lock_path: str,
+    spec: str,
 ) -> Lock:
     """Return the lock file with the revisions of its last edit marked as pending, so that they are generated again.
 
     The revision's files become replaceable, and edits to them are rejected as in any generated file. Consumers and
-    messages are not rolled back. `spec` is the path from the command line; other paths are relative to its
-    directory.
+    messages are not rolled back. `confirmed` is the revision given to `--replace`, if any. `spec` is the path from the
+    command line; other paths are relative to its directory.
 
     Raises RepositoryError if there is no revision (R416), the last run was interrupted (R417), another revision
-    depends on it (R418), or the previous schema is not recorded (R419).
+    depends on it (R418), the previous schema is not recorded (R419), or a later schema change has no revision (R428).
     """
     if lock and lock.interrupted:
         raise RepositoryError([rejection("R417", lock_path, spec)])
@@ -48,6 +54,8 @@ def amended(
     squashed |= lock.head in known and not known.keys() >= set(own)
     if squashed or (not lock.earlier.head and any(entry.kind == FileKind.IMMUTABLE for entry in entries)):
         raise RepositoryError([rejection("R419", lock_path, spec)])
+    if lock.protected and confirmed != lock.head:
+        raise RepositoryError([protected_revisions(own, lock_path, spec)])
     first_parents = known[own[0]].parents if own[0] in known else (lock.earlier.head,)
     parents = (next(iter(first_parents), ""), *lock.earlier.between)
     return replace(
@@ -56,6 +64,8 @@ def amended(
         head=lock.earlier.head,
         unsettled=lock.earlier.unsettled,
         earlier=NOTHING_EARLIER,
+        # If this run only removes revisions, the one that it leaves as the last belongs to an earlier edit.
+        protected=lock.earlier.head,
         features=replace(lock.features, upgraded=lock.earlier.upgraded),
         entries=entries,
         pending_revisions=tuple(map(PendingRevision, own, parents)),

@@ -17,7 +17,7 @@ _CONFLICT = re.compile(r"(<{7}|\|{7}|={7}|>{7})( |$)")
 _SHA256 = re.compile(r"[0-9a-f]{64}")
 # The values of model.FileKind. Importing the model would slow down `check` on an up-to-date tree.
 _KINDS = frozenset({"derived", "frozen", "yours"})
-_SINGLE_KEYWORDS = ("generator", "head", "source", "version")
+_SINGLE_KEYWORDS = ("generator", "head", "protected", "source", "version")
 _LIST_KEYWORDS = ("spec", "unsettled", "accepted", "upgraded", "current", "legacy", "history")
 
 
@@ -110,6 +110,8 @@ class Lock:
         pending_revisions: The revisions of that run, which are not history yet.
         unsettled: The normalized spec before the last schema change, kept until `--settled`.
         earlier: The state before `head`. Empty if `head` is the first revision.
+        protected: `head` if the schema has changed since without a new revision, otherwise empty. `--amend` replaces
+            that revision only with `--replace`. Empty before 0.9.
         accepted: The immutable files that contain an accepted edit.
         absent: `<dialect> <schema hash>` for each dialect that was removed, with its schema at that time.
         features: The schema upgrades and behavior changes that apply.
@@ -126,6 +128,7 @@ class Lock:
     pending_revisions: tuple[PendingRevision, ...] = ()
     unsettled: tuple[str, ...] = ()
     earlier: Earlier = NOTHING_EARLIER
+    protected: str = ""
     accepted: tuple[str, ...] = ()
     absent: tuple[str, ...] = ()
     features: Features = NO_FEATURES
@@ -206,6 +209,7 @@ def parse_lock(text: str, path: str, spec: str = "SPEC") -> Lock:
         generator=single.get("generator", ""),
         version=single.get("version", ""),
         head=single.get("head", ""),
+        protected=single.get("protected", ""),
         entries=tuple(sorted(_parse_entry(f"{keyword} {value}") for keyword, value in records if keyword in _KINDS)),
         pending=tuple(sorted(_parse_entry(value) for value in pending if not value.startswith("head "))),
         pending_revisions=tuple(sorted(_parse_revision(value) for value in pending if value.startswith("head "))),
@@ -288,7 +292,7 @@ def _is_valid_line(line: str) -> bool:
     if keyword == "earlier":
         inner, _, rest = value.partition(" ")
         return inner in ("head", "spec", "unsettled", "upgraded", "between") and bool(rest)
-    return bool(value) and (keyword in ("head", "version", *_LIST_KEYWORDS) or _is_file_entry(line))
+    return bool(value) and (keyword in ("head", "protected", "version", *_LIST_KEYWORDS) or _is_file_entry(line))
 
 
 def _is_file_entry(record: str) -> bool:

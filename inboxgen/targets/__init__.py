@@ -35,7 +35,8 @@ class Tree:
 
     `head` is the last generated revision and `parent` its parent, if any. `spec` is the normal form that was rendered,
     which is an intermediate state during a change that takes several releases. `unsettled` is the normal form before
-    the change that awaits `--settled`. `earlier` is the state that `--amend` restores.
+    the change that awaits `--settled`. `earlier` is the state that `--amend` restores. `protected` is `head` if the
+    schema has changed since without a new revision.
 
     `order` holds the new revision's deployment notes, and `notes` the messages to print. `absent` has the schema hashes
     of removed dialects. `leading` lists the upgrade revision and all but the last change revision among the files.
@@ -53,6 +54,7 @@ class Tree:
     features: Features = NO_FEATURES
     leading: tuple[PendingRevision, ...] = ()
     history: tuple[str, ...] = ()
+    protected: str = ""
 
 
 def render_tree(
@@ -105,6 +107,7 @@ def render_tree(
         ),
         revision.leading,
         format_history(inbox.history),
+        revision.id if revision.is_protected else "",
     )
 
 

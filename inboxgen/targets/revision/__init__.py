@@ -24,7 +24,14 @@ from inboxgen.changes.added_names import avoiding_names_of
 from inboxgen.changes.columns import renamed
 from inboxgen.changes.creation import create_inbox, drop_inbox
 from inboxgen.changes.outbox import unsent_message_notes
-from inboxgen.changes.rejections import ADOPT_FIRST, RERUN, REVERT_REVISION, REVERT_WITHOUT_REVISION, rejection
+from inboxgen.changes.rejections import (
+    ADOPT_FIRST,
+    RERUN,
+    REVERT_REVISION,
+    REVERT_WITHOUT_REVISION,
+    rejection,
+    unsettled_rejection,
+)
 from inboxgen.changes.stored_rows import kept_generation_warnings, reject_misread_rows, waiting_message_notes
 from inboxgen.changes.upgrade import adopt_and_upgrade, upgrade_schema
 from inboxgen.diagnostics import RepositoryError
@@ -60,6 +67,7 @@ class RenderedRevision:
     `inbox` is the inbox to generate code for. During a change it can be an intermediate state, and `unsettled` is then
     the spec before the change. `earlier` is the state that `--amend` restores. `order` holds the deployment notes, and
     `notes` the messages to print. `leading` lists the upgrade revision and all but the last change revision.
+    `is_protected` means that the last schema change came after revision `id`, and has no revision of its own.
     """
 
     id: str
@@ -71,6 +79,7 @@ class RenderedRevision:
     earlier: Earlier = NOTHING_EARLIER
     order: str = ""
     leading: tuple[PendingRevision, ...] = ()
+    is_protected: bool = False
 
 
 def render_revision(
@@ -108,6 +117,7 @@ def render_revision(
         notes=upgrade.notes + change.notes,
         order=change.order or upgrade.order,
         leading=(PendingRevision(upgrade.id, upgrade.parent), *change.leading),
+        is_protected=False,  # The upgrade revision belongs to this edit.
     )
 
 
@@ -193,7 +203,8 @@ def _change_revision(
         rendered = inbox
         unsettled = ()
     if not migrations:
-        return RenderedRevision(lock.head, "", rendered, unsettled, notes=notes, earlier=lock.earlier)
+        unchanged = RenderedRevision(lock.head, "", rendered, unsettled, notes=notes, earlier=lock.earlier)
+        return replace(unchanged, is_protected=bool(changes or lock.protected))
     revisions = _consecutive_revisions(migrations, parent, destination, number)
     earlier = replace(_earlier(lock), between=tuple(revision.revision for revision in revisions.leading))
     return replace(revisions, inbox=rendered, unsettled=unsettled, notes=notes + revisions.notes, earlier=earlier)
@@ -241,7 +252,7 @@ def _new_changes(recorded: Inbox, inbox: Inbox, lock: Lock) -> list[Change]:
     changes = [change for step in split(recorded, inbox) if (change := _without_readded_dialects(step, lock))]
     earlier = unsettled_change(lock) if changes else None
     if earlier and earlier.contract:
-        raise RepositoryError([rejection("R602", inbox)])
+        raise RepositoryError([unsettled_rejection(inbox, has_revision=bool(earlier.expand))])
     return changes
 
 
@@ -253,7 +264,7 @@ def _pending_change(target: Inbox, lock: Lock) -> Change | None:
     change = unsettled_change(lock, target)
     # A renamed extra column is recognized by its field, so a new field name would hide the rename.
     if not change or change.kind is not pending.kind or renamed(change.old, target) != renamed(change.old, pending.new):
-        raise RepositoryError([rejection("R602", target)])
+        raise RepositoryError([unsettled_rejection(target, has_revision=bool(pending.expand))])
     return change
 
 

@@ -6,6 +6,7 @@ import random
 import sqlite3
 from collections.abc import Collection, Iterator
 from contextlib import closing
+from dataclasses import replace
 from itertools import combinations, pairwise
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from sqlalchemy import Connection, Engine
 from inboxgen.changes import split
 from inboxgen.model import Dialect, Inbox, Migrations
 from inboxgen.repository import apply as writer
+from inboxgen.repository.lock import format_lock, parse_lock
 from inboxgen.repository.revisions import find_environment
 from inboxgen.schema import create_statements
 from inboxgen.spec import load
@@ -147,7 +149,11 @@ def test_amend_replaces_every_revision_of_the_edit(amended: str, setting: str, t
     generate(repository, BOTH + setting)
     generate(repository, amended + setting, "--amend")
     generate(straight, amended + setting)
-    assert repository.files() == straight.files()
+    expected = straight.files()
+    if amended == spec():  # No revision is left of the edit, so another `--amend` must not replace the first.
+        lock = parse_lock(expected["orders.lock"], "orders.lock")
+        expected["orders.lock"] = format_lock(replace(lock, protected=lock.head))
+    assert repository.files() == expected
 
 
 def test_scripts_are_listed_in_order_and_run(tmp_path: Path) -> None:

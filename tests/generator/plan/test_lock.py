@@ -35,6 +35,7 @@ locks = st.builds(
     source=digests | st.just(""),
     generator=digests | st.just(""),
     head=words | st.just(""),
+    protected=words | st.just(""),
     version=words | st.just(""),
     entries=entries,
     pending=entries,
