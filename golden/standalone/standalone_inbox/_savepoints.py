@@ -21,7 +21,7 @@ from ._types import AtomicityError
 LOST_WRITE = (
     "a service's rollback or close() also undid the work of another session, because "
     "they share a connection. Commit each service's session, even after only a read, "
-    "before another service writes."
+    "before another service writes, and again before you close it."
 )
 _EARLY_COMMIT = "commit the outer session after service_session, and not inside it"
 _LOG = "inboxgen_write_log"
