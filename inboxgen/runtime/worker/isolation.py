@@ -18,6 +18,7 @@ from .protocol import Message, Raw
 # A handler that runs for longer is no longer waited for: it may never return.
 MAX_WAIT_SECONDS = 30
 CHECK_SECONDS = 0.01
+_LONG_PAUSE_SECONDS = 5
 # Another message's crash adds one delivery, and the release before its retry another.
 _BYSTANDER_DELIVERIES = 2
 
@@ -44,6 +45,7 @@ class Isolation:
         self._owner: object = None
         self._turn_ends = 0.0
         self._is_exclusive = False
+        self._report_at = inf
 
     def excludes(self, loop: object) -> bool:
         """Return whether another loop is running a suspect, or is about to."""
@@ -72,6 +74,8 @@ class Isolation:
             )
             if not is_next and self._owner is not loop:
                 return False
+            if self._owner is not loop:
+                self._report_at = time.monotonic() + _LONG_PAUSE_SECONDS
             self._owner = loop
             self._turn_ends = time.monotonic() + MAX_WAIT_SECONDS
             return True
@@ -90,6 +94,15 @@ class Isolation:
             self._is_exclusive = True
             self._turn_ends = now + MAX_WAIT_SECONDS
             return all(deadline < now for deadline in self._running.values())
+
+    def should_report_pause(self, loop: object) -> bool:
+        """Return True, once per turn, if `loop` has long kept the others waiting."""
+        with self._mutex:
+            is_pausing = self._owner is loop and self._is_exclusive and self.loops > 1
+            if not is_pausing or time.monotonic() < self._report_at:
+                return False
+            self._report_at = inf
+            return True
 
     def enter(self, loop: object) -> bool:
         """Register a handler as running, or return False if it has to wait."""

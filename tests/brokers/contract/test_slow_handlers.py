@@ -1,4 +1,4 @@
-"""The messages that RabbitMQ has delivered behind a slow handler run elsewhere, and not as suspects."""
+"""On RabbitMQ, the messages behind a slow handler run elsewhere. Only a suspect pauses all loops, which is logged."""
 
 import pytest
 
@@ -8,6 +8,7 @@ from tests.brokers.transport.workers import wait_until
 
 pytestmark = pytest.mark.adapters("rabbitmq*")
 FAST = [f"fast-{number}" for number in range(4)]
+PAUSE_WARNING = "all loops are waiting for a slow handler"
 
 
 def run_in_separate_loops(service, message_ids):
@@ -44,6 +45,22 @@ def test_slow_message_does_not_stop_the_other_loop(deploy):
     wait_for_fast_messages(service)
     service.controls.release("slow")
     service.assert_outcome([*earlier, *FAST])
+    assert PAUSE_WARNING not in service.workers[0].log()
+
+
+@pytest.mark.parametrize("slow", ["suspect", "other"])
+def test_pause_for_a_suspect_is_logged_once(service, slow):
+    channel = service.source.channel
+    service.publish(message("suspect", "block" if slow == "suspect" else None))
+    delivery, _, _ = channel.basic_get(service.source.name)
+    worker = service.start("--prefetch", "1", concurrency=2)
+    service.publish(message("other", "block" if slow == "other" else None))
+    service.wait_for_call("other")
+    channel.basic_nack(delivery.delivery_tag)
+    service.wait_until(lambda: PAUSE_WARNING in worker.log(), "the warning")
+    service.controls.release(slow)
+    service.assert_outcome(["suspect", "other"])
+    assert worker.log().count(f"{service.variant.consumer}: {PAUSE_WARNING}") == 1
 
 
 @pytest.mark.one_destination

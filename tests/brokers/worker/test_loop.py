@@ -190,6 +190,30 @@ def test_a_loop_that_hangs_loses_its_place_in_the_queue_for_a_turn(worker, monke
     assert isolation.take_turn("other")
 
 
+@pytest.mark.parametrize(
+    ("loops", "excludes", "expected"),
+    [(2, True, [False, True, False]), (2, False, [False] * 3), (1, True, [False] * 3)],
+)
+def test_a_long_pause_of_other_loops_is_reported_once_per_turn(worker, monkeypatch, loops, excludes, expected):
+    module = worker.module("_core.worker.isolation")
+    clock = Mock(return_value=0)
+    monkeypatch.setattr(module, "time", Mock(monotonic=clock))
+    isolation = module.Isolation(loops)
+    for turn_began in (0, 100):
+        clock.return_value = turn_began
+        assert isolation.take_turn("isolating")
+        reports = []
+        for seconds in (4, 5, 20):
+            clock.return_value = turn_began + seconds
+            assert isolation.take_turn("isolating")
+            if excludes:
+                isolation.exclude_others()
+            assert not isolation.should_report_pause("other")
+            reports.append(isolation.should_report_pause("isolating"))
+        assert reports == expected
+        isolation.end_turn("isolating")
+
+
 @pytest.mark.parametrize("lost", [1, 2, 3])
 @pytest.mark.parametrize(("counts_releases", "released"), [(True, []), (False, ["a", "b"])])
 def test_suspects_behind_a_running_one_are_released_only_if_that_is_free(worker, lost, counts_releases, released):

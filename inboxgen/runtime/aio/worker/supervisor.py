@@ -19,6 +19,10 @@ from .receiver import Receiver
 _REPORT_SECONDS = 0.25
 _CLOSE_SECONDS = 3
 _INVALID_SETTING_ERRORS = (TypeError, ValueError)  # as clients reject their arguments
+_PAUSE_WARNING = (
+    "%s: all loops are waiting for a slow handler, because a redelivered message must "
+    "run alone. If no worker has crashed or stopped, try --prefetch 1."
+)
 
 
 async def supervise(
@@ -74,6 +78,8 @@ async def supervise(
         while all(map(tasks.is_running, running)):
             if on_alive and all(loop.health.is_alive for loop in loops):
                 on_alive()
+            for loop in filter(isolation.should_report_pause, loops):
+                worker.log.warning(_PAUSE_WARNING, loop.subscription.consumer)
             checks = [loop.health.check() for loop in loops]
             yield all(checks)
             if await tasks.wait(stop, _REPORT_SECONDS):

@@ -103,6 +103,8 @@ class RabbitReceiver(Receiver[Incoming]):
         messages = await self._take(timeout, linger)
         await self._consumer.check()
         if messages and self._needs_restart(messages, limit):
+            if self._is_counted:  # a classic queue requeues nothing on a cancel
+                messages += self._read(await self._consumer.take_until_full())
             await self._consumer.stop()
             messages += await self._take()
         self._received_at = monotonic()
@@ -175,7 +177,9 @@ class RabbitReceiver(Receiver[Incoming]):
     async def _take(
         self, timeout: float = 0, linger: float = 0
     ) -> list[Message[Incoming]]:
-        deliveries = await self._consumer.take(timeout, linger)
+        return self._read(await self._consumer.take(timeout, linger))
+
+    def _read(self, deliveries: list[Incoming]) -> list[Message[Incoming]]:
         return [
             self._converter.read(incoming, is_counted=self._is_counted)
             for incoming in deliveries

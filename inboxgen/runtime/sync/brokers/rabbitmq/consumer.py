@@ -9,6 +9,7 @@ from ....brokers.rabbitmq.amqp import Incoming
 from .flavor import Client
 
 _IDLE_CHECK_SECONDS = 5
+_FILL_SECONDS = 0.1
 
 
 class Consumer:
@@ -62,6 +63,18 @@ class Consumer:
             taken.append(incoming)
             remaining = deadline - monotonic() if len(taken) < self.window else 0
             incoming = self._client.next_delivery(remaining)
+        return taken
+
+    def take_until_full(self) -> list[Incoming]:
+        """Take deliveries until the prefetch count is reached, or a short time passes.
+
+        A quorum queue requeues the messages that are on their way to a consumer when
+        it is canceled, and flags them as redelivered. None is sent to a full consumer.
+        """
+        taken: list[Incoming] = []
+        deadline = monotonic() + _FILL_SECONDS
+        while len(self._unsettled) < self.window and monotonic() < deadline:
+            taken += self.take(deadline - monotonic())
         return taken
 
     def check(self) -> None:

@@ -104,6 +104,8 @@ class RabbitReceiver(Receiver[Incoming]):
         messages = self._take(timeout, linger)
         self._consumer.check()
         if messages and self._needs_restart(messages, limit):
+            if self._is_counted:  # a classic queue requeues nothing on a cancel
+                messages += self._read(self._consumer.take_until_full())
             self._consumer.stop()
             messages += self._take()
         self._received_at = monotonic()
@@ -174,7 +176,9 @@ class RabbitReceiver(Receiver[Incoming]):
             self._publisher.close()
 
     def _take(self, timeout: float = 0, linger: float = 0) -> list[Message[Incoming]]:
-        deliveries = self._consumer.take(timeout, linger)
+        return self._read(self._consumer.take(timeout, linger))
+
+    def _read(self, deliveries: list[Incoming]) -> list[Message[Incoming]]:
         return [
             self._converter.read(incoming, is_counted=self._is_counted)
             for incoming in deliveries
