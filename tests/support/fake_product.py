@@ -53,6 +53,7 @@ class FakeTree:
     features: Features = NO_FEATURES
     leading: tuple[PendingRevision, ...] = ()
     history: tuple[str, ...] = ()
+    protected: str = ""
 
 
 real_load = spec.load_tolerating
