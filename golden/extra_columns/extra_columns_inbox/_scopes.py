@@ -37,15 +37,14 @@ def service_scope(
 ) -> AbstractContextManager[None]:
     """Make `scoped` refer to `inner`, the session of a service on `outer`."""
     # Unless `outer` is the scope's session, other code in this scope may be unrelated.
-    registry = scoped.registry
-    has_home = _is_thread_local(registry) or (registry.has() and scoped() is outer)
+    has_home = _is_thread_local(scoped) or (scoped.registry.has() and scoped() is outer)
     redirection = _Redirection(scoped, has_home)
     redirection.serve(outer, inner)
     return redirection.entered()
 
 
-def _is_thread_local(registry: object) -> bool:
-    return not hasattr(registry, "scopefunc")
+def _is_thread_local(scoped: Any) -> bool:
+    return not hasattr(scoped.registry, "scopefunc")
 
 
 class _Switch:
@@ -232,8 +231,8 @@ class _Redirection:
         if self._own.has() or (self.connection and scope == self.first_scope):
             return self._own
         original = self._shared.switch.original
-        if _is_thread_local(original):
-            return original  # No other thread can have this scope.
+        if not hasattr(original, "scopefunc"):
+            return original  # It is thread-local, so no other thread has this scope.
         holder = self._shared.holders.setdefault(scope, self)
         return original if holder is self else self._own
 
