@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from itertools import cycle
+from itertools import cycle, islice
 
 from sqlalchemy import create_engine, text
 from sqlalchemy.exc import DBAPIError
@@ -19,6 +19,9 @@ from tests.databases.migrations.processes import TIMEOUT_SECONDS
 
 MARKERS = 100  # the number that are redelivered
 PAUSE = 0.002  # seconds between inserts, which leaves the CPU to the migration
+# Inserts in a row for a shape that exists. During a rename, most shapes do not, and a short revision could end while
+# only those were tried.
+BURST = 5
 DUPLICATE = 1062  # MySQL and MariaDB, ER_DUP_ENTRY
 
 
@@ -49,16 +52,20 @@ def redelivered(case: Case, where: Database) -> Iterator[Redelivery]:
 
 
 def _insert(written: list[Shape], where: Database, seen: Redelivery, stop: threading.Event) -> None:
+    numbers = cycle(range(1, MARKERS + 1))
     with create_engine(where.owner, isolation_level="READ COMMITTED").connect() as connection:
-        for number in cycle(range(1, MARKERS + 1)):
-            for table, columns in written:
+        for table, columns in cycle(written):
+            names = ", ".join(columns)
+            again = text(f"INSERT INTO {table} ({names}) SELECT {names} FROM {table} WHERE id = :id")
+            for number in islice(numbers, BURST):
                 if stop.is_set():
                     return
-                names = ", ".join(columns)
-                again = text(f"INSERT INTO {table} ({names}) SELECT {names} FROM {table} WHERE id = :id")
                 try:
                     seen.accepted += connection.execute(again, {"id": number}).rowcount
-                except DBAPIError as error:  # the table or a column may not be there yet, or no longer
-                    seen.refused += bool(error.orig and error.orig.args[0] == DUPLICATE)
-                connection.rollback()
+                except DBAPIError as error:
+                    if not (error.orig and error.orig.args[0] == DUPLICATE):
+                        break  # the table or a column may not be there yet, or no longer
+                    seen.refused += 1
+                finally:
+                    connection.rollback()
                 time.sleep(PAUSE)
