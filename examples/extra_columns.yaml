@@ -2,6 +2,7 @@
 inbox: extra_columns
 dialects: [postgresql, mssql]
 runtime: none
+extras: []  # only the claim and its guards
 transaction: caller
 key: {event_id: string(255)}
 extra_columns: {event_type: string(100)}  # only stored, and never part of the key

@@ -52,6 +52,7 @@ def spec_lines(table: Table, roles: Roles, consumers: Sequence[str], used_names:
         yield from _extra_column(event_type, list(fields))
     yield from _consumers(roles.consumer, consumers)
     yield ""
+    yield "# extras: [service_session]       # omit the support for a scoped session in services; default: all extras"
     yield "# api: async                      # for an AsyncSession; default: sync"
     yield "# retention: 30d                  # longer than the sender's longest resend time; default: forever"
     yield f"# package: shop/inbox             # default: {name}_inbox next to this file"

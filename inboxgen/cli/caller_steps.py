@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from inboxgen.model import Api, Inbox
+from inboxgen.model.extras import service_session_hint
 from inboxgen.repository.plan import Plan
 from inboxgen.spec.normal import from_normal_form
 
@@ -42,7 +43,8 @@ def _call_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
         calls = " or ".join(f"{prefix}claim_{name}(session, key)" for name in added)
         return [
             f"do each message's work only if {calls} (from {inbox.module}) returns True, commit, then acknowledge. "
-            "If that work commits or rolls back by itself, run it in service_session(session)"
+            "If that work commits or rolls back by itself, run it in "
+            f"service_session(session){service_session_hint(inbox)}"
         ]
     blocks = " or ".join(f"deduplicate_{name}" for name in added)
     return [f"wrap each message's work in {blocks} (from {inbox.module}), commit, then acknowledge"]

@@ -17,13 +17,18 @@ _SUGGESTION = (
     "note: with `runtime: none`, this spec gives a much smaller package, which has fewer guards: "
     "see `inboxgen explain standalone`\n"
 )
+_EXTRAS_NOTE = (
+    "note: `extras: []` in the spec omits the code for services, scoped sessions and rollback fixtures: "
+    "see `inboxgen explain standalone`\n"
+)
 _BOLD_LIST_ITEM = re.compile(r"^- \*\*(.+?)\.\*\*", re.MULTILINE)
 
 
 def standalone_note(inbox: Inbox, plan: Plan) -> str:
     """Return the note for this run, or an empty string."""
+    extras_note = _EXTRAS_NOTE if inbox.standalone and not inbox.lists_extras else ""
     if not (plan.before and plan.before.spec):
-        return _SUGGESTION if could_be_standalone(Path(plan.spec)) else ""
+        return _SUGGESTION if could_be_standalone(Path(plan.spec)) else extras_note
     if not inbox.standalone:
         return ""
     previous = from_normal_form(plan.before.spec)
@@ -38,7 +43,9 @@ def standalone_note(inbox: Inbox, plan: Plan) -> str:
         losses.append(f"the commands of `python -m {previous.module}`; `inboxgen verify` replaces `probe`")
     losses += [f"the guard against {guard}" for guard in _lost_guards(previous)]
     listed = "".join(f"  - {loss}\n" for loss in losses)
-    return f"warning: with `runtime: none`, the package loses (see `inboxgen explain standalone`):\n{listed}"
+    return (
+        f"warning: with `runtime: none`, the package loses (see `inboxgen explain standalone`):\n{listed}{extras_note}"
+    )
 
 
 def _lost_guards(inbox: Inbox) -> list[str]:

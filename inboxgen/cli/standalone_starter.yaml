@@ -10,6 +10,7 @@ dialects: [postgresql, sqlite]
 # Each consumer processes each message once.
 consumers: [orders_consumer]
 
+# extras: []                      # omit service_session, scoped_session and simulate_commits; default: all three
 # transaction: caller             # claim messages in your own transaction; default: managed, with handlers
 # key: {event_id: string(255)}    # the id that the producer reuses when it retries; default: {message_id: uuid}
 # retention: 30d                  # how long `purge` keeps a marker; default: forever

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from inboxgen.spec.report import Report
 
 __all__ = [
+    "EXTRAS_PREFIXES",
     "could_be_standalone",
     "from_normal_form",
     "json_schema",
@@ -26,10 +27,12 @@ __all__ = [
     "with_schema_of",
 ]
 
+# Prefixes of the normal-form lines that choose the optional parts of a standalone package.
+EXTRAS_PREFIXES = ("scoped_sessions=", "service_session=", "simulate_commits=", "lists_extras=")
 # Prefixes of the normal-form lines that affect generated code but not the database schema.
 _CODE_ONLY_PREFIXES = (
     "consumer.", "message.", "producer=", "extra_paths=", "limits=", "seed=", "installed_runtime=", "standalone=",
-    "scoped_sessions=",
+    *EXTRAS_PREFIXES,
 )  # fmt: skip
 
 

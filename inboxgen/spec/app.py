@@ -40,13 +40,6 @@ def app_metadata(spec: Spec) -> str:
     return (spec.app.metadata or "") if spec.app else ""
 
 
-def scoped_sessions(spec: Spec) -> bool:
-    """Return whether the package supports scoped sessions. The runtime always does."""
-    if spec.runtime != "none" or spec.app is None:
-        return True
-    return spec.app.scoped_sessions
-
-
 def _check_factory_call(report: Report, call: str) -> None:
     try:
         literal_arguments(call)

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from inboxgen.model import Api, Dialect, Inbox, Naming, Uniqueness
+from inboxgen.model.extras import Extra
 from inboxgen.spec import consumers, dead_letters, delivery, keys, tables, target, transport
-from inboxgen.spec.app import app, app_metadata, scoped_sessions
+from inboxgen.spec.app import app, app_metadata
 from inboxgen.spec.broker_names import check_broker_names
 from inboxgen.spec.caller import reject_managed_options
 from inboxgen.spec.expansion import check_expansion
 from inboxgen.spec.extra_paths import check_extra_paths, extra_paths
+from inboxgen.spec.extras import extras
 from inboxgen.spec.limits import limits
 from inboxgen.spec.messages import message_types
 from inboxgen.spec.name_conflicts import check_name_conflicts
@@ -40,6 +42,7 @@ def build(spec: Spec, report: Report, file_name: str) -> Inbox:
             fix="remove the `mssql` key, or add mssql to `dialects`",
         )
     package = target.package(spec, report)
+    parts = extras(spec, report)
     inbox = Inbox(
         name=spec.inbox,
         spec_path=file_name,
@@ -71,7 +74,10 @@ def build(spec: Spec, report: Report, file_name: str) -> Inbox:
         telemetry=spec.telemetry,
         app=app(spec, report),
         app_metadata=app_metadata(spec),
-        scoped_sessions=scoped_sessions(spec),
+        scoped_sessions=Extra.SCOPED_SESSION in parts,
+        service_session=Extra.SERVICE_SESSION in parts,
+        simulate_commits=Extra.SIMULATE_COMMITS in parts,
+        lists_extras=spec.runtime == "none" and spec.extras is not None,
         own_decoder=transport.own_decoder(spec, report),
         producer=producer(spec, report, key),
         extra_paths=extra_paths(spec),

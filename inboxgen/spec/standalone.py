@@ -11,9 +11,9 @@ from inboxgen.spec.tables import PER_TENANT
 
 # The keys that work without the runtime, for each section. A new option is rejected until it is listed here.
 _SPEC_KEYS = {
-    "api", "app", "consumers", "dialects", "drivers", "extra_columns", "golden", "import_name", "inbox", "key",
-    "messages", "migrations", "mssql", "names", "naming", "package", "python", "retention", "runtime", "table", "tests",
-    "transaction", "uniqueness",
+    "api", "app", "consumers", "dialects", "drivers", "extra_columns", "extras", "golden", "import_name", "inbox",
+    "key", "messages", "migrations", "mssql", "names", "naming", "package", "python", "retention", "runtime", "table",
+    "tests", "transaction", "uniqueness",
 }  # fmt: skip
 _TABLE_KEYS = {"name", "schema", "was"}
 _CONSUMER_KEYS = {"handles", "stored_as"}

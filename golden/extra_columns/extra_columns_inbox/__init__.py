@@ -8,10 +8,15 @@ A marker row records each message, in the same transaction as the message's writ
     session.commit()
 
 Acknowledge the message only after the commit, even if it is a duplicate.
-Give code that commits or rolls back by itself a `service_session`.
 
-To review the package, read _claim.py, which has the INSERT. Then read _guard.py,
-which calls it and catches mistakes. _services.py matters only for `service_session`.
+Code that commits or rolls back by itself needs `service_session`. To get it, write
+`extras: [service_session]` in the spec, and regenerate.
+
+To review the package, read its private modules in this order:
+
+- _claim.py has the INSERT.
+- _guard.py calls it, and catches mistakes.
+- _types.py has the message's key and the errors.
 """
 
 from typing import Any
@@ -19,7 +24,6 @@ from typing import Any
 from sqlalchemy.orm import Session, scoped_session
 
 from ._guard import guarded_claim as _guarded_claim
-from ._services import service_session
 from ._types import AtomicityError, MessageKey, RefusedWithoutMarker
 from .classifier import Verdict, classify
 from .models import Marker
@@ -32,7 +36,6 @@ __all__ = [
     "Verdict",
     "claim_credit",
     "classify",
-    "service_session",
 ]
 
 

@@ -149,6 +149,7 @@ def _after_transaction(session: Session, ended: SessionTransaction) -> None:
 
 
 def reject_autocommit(connection: sa.Connection) -> None:
+    """Raise if each statement would commit by itself, the marker's INSERT first."""
     driver: Any = connection.connection.driver_connection
     if connection.dialect.driver in (
         "psycopg",

@@ -85,7 +85,17 @@ def _after_transaction(session: Session, ended: SessionTransaction) -> None:
         claims.flush_error = sys.exc_info()[1]
 
 
+def reject_scoped(sessions: object) -> None:
+    """Raise for a scoped session, which concurrent deliveries could share."""
+    if isinstance(sessions, scoped_session):
+        raise TypeError(
+            "this inbox was generated with `app.scoped_sessions: false`, but got a "
+            "scoped session. Remove that key from the spec, and regenerate."
+        )
+
+
 def reject_autocommit(connection: sa.Connection) -> None:
+    """Raise if each statement would commit by itself, the marker's INSERT first."""
     if connection.dialect.driver in ("psycopg", "psycopg2", "pg8000"):
         autocommits = connection.connection.autocommit
     else:

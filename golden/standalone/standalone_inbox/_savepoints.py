@@ -58,6 +58,7 @@ class WriteLog:
     """The writes that services have made on one connection, and not rolled back."""
 
     def __init__(self, connection: Connection) -> None:
+        """Listen to the connection for as long as it is open."""
         self._connection = connection
         self._start()
         event.listen(connection, "before_cursor_execute", self._before_statement)

@@ -73,7 +73,8 @@ def _classify_postgresql(error: BaseException) -> Verdict:
     if code == "23505":  # unique_violation
         table = _postgresql_field(error, "table_name")
         key = _postgresql_field(error, "constraint_name")
-        is_ours = table == "inbox" and key == "ix_inbox_message_id_consumer"
+        ours = [("inbox", "ix_inbox_message_id_consumer")]
+        is_ours = (table, key) in ours
         return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
     if not code and "OperationalError" in [cls.__name__ for cls in type(error).mro()]:
         return Verdict.TRANSIENT  # No server answered.

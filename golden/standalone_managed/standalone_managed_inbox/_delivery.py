@@ -2,7 +2,6 @@
 """One delivery: claim the message, run its handler, and commit both together."""
 
 from collections.abc import Awaitable, Callable
-from contextlib import ExitStack
 
 import sqlalchemy as sa
 from sqlalchemy import exc
@@ -24,7 +23,8 @@ async def consume(
     handle: Callable[[AsyncSession], Awaitable[object]],
 ) -> Handled:
     """Call `handle` in the marker's transaction, unless the message is a duplicate."""
-    with ExitStack() as cleanup:
+    guard = None
+    try:
         # If the handler ends the transaction, this block cannot begin another.
         async with (
             delivery_scope(sessions),
@@ -42,12 +42,15 @@ async def consume(
                 await session.rollback()
                 return Handled(Outcome.IN_PROGRESS)
             marker = {**key.columns(), "consumer": consumer}
-            guard = await connection.run_sync(Guard, session, marker, cleanup)
+            guard = await connection.run_sync(Guard, session, marker)
             if (result := await handle(session)) is not None:
                 raise TypeError(f"the handler must return None, got {result!r}")
             await session.flush()
             guard.check()
             guard.may_commit = True
+    finally:
+        if guard:
+            guard.close()
     return Handled(Outcome.PROCESSED)
 
 

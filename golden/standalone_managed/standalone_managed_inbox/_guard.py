@@ -3,7 +3,6 @@
 
 import re
 from collections.abc import Mapping
-from contextlib import ExitStack
 from functools import lru_cache
 from typing import Any
 
@@ -46,30 +45,36 @@ class Guard:
         connection: sa.Connection,
         session: AsyncSession,
         marker: Mapping[str, object],
-        cleanup: ExitStack,
     ) -> None:
+        """Start watching, after the claim."""
         self.marker: Mapping[str, object] = marker
         self.was_idle: bool = False  # Whether the driver has reported no transaction.
         self.session: AsyncSession = session
         self.connection: sa.Connection = connection
         savepoint = connection.get_nested_transaction()  # From simulate_commits.
+        self.is_simulated: bool = savepoint is not None
         self.transaction: sa.Transaction | None = (
             savepoint or connection.get_transaction()
         )
         self.may_commit: bool = False
         self.violation: str = ""  # Kept, because the handler can catch the exception.
         self.has_failed: bool = False  # Whether the last statement did not finish.
-        for name, listener in (
-            ("commit", self._before_commit),
-            ("before_cursor_execute", self._before_statement),
-            ("after_cursor_execute", self._after_statement),
-        ):
-            event.listen(connection, name, listener)
-            cleanup.callback(event.remove, connection, name, listener)
-        if savepoint:
-            on_release = (session.sync_session, "before_commit", self._before_release)
-            event.listen(*on_release)
-            cleanup.callback(event.remove, *on_release)
+        event.listen(connection, "commit", self._before_commit)
+        event.listen(connection, "before_cursor_execute", self._before_statement)
+        event.listen(connection, "after_cursor_execute", self._after_statement)
+        if self.is_simulated:
+            event.listen(session.sync_session, "before_commit", self._before_release)
+
+    def close(self) -> None:
+        """Stop watching. A closed connection is never reused, so it needs no work."""
+        if not (connection := self.connection).closed:
+            event.remove(connection, "commit", self._before_commit)
+            event.remove(connection, "before_cursor_execute", self._before_statement)
+            event.remove(connection, "after_cursor_execute", self._after_statement)
+        if self.is_simulated:
+            event.remove(
+                self.session.sync_session, "before_commit", self._before_release
+            )
 
     def check(self) -> None:
         """Raise unless the marker's transaction is intact."""
@@ -155,6 +160,7 @@ _MAX_CACHED_LENGTH = 4096  # Longer ones hold data, and would only fill the memo
 
 
 def reject_autocommit(connection: sa.Connection) -> None:
+    """Raise if each statement would commit by itself, the marker's INSERT first."""
     driver: Any = connection.connection.driver_connection
     if connection.dialect.driver in ("psycopg", "asyncpg", "aioodbc"):
         autocommits = connection.connection.autocommit
@@ -178,7 +184,7 @@ def _is_idle(connection: sa.Connection) -> bool:
     """Return whether the driver reports no open transaction. It sends nothing."""
     driver: Any = connection.connection.driver_connection
     if connection.dialect.driver == "psycopg":
-        return bool(driver.info.transaction_status == 0)  # PQTRANS_IDLE
+        return bool(driver.pgconn.transaction_status == 0)  # PQTRANS_IDLE
     if connection.dialect.driver == "asyncpg":
         return not (driver.is_closed() or driver.is_in_transaction())
     if connection.dialect.driver == "aiosqlite":

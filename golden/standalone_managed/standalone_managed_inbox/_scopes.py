@@ -11,7 +11,7 @@ request id None. So each delivery and each service enters a `_Redirection`, and:
    so that it cannot join the next delivery.
 4. All remaining code gets the application's own sessions.
 
-If you use no scoped session, set `app.scoped_sessions: false` to omit this module.
+If you use no scoped session, omit this module with the spec's `extras`.
 """
 
 import threading
@@ -90,7 +90,7 @@ class _Switch:
         return getattr(self._current() if is_scoped else self.original, name)
 
     def __setattr__(self, name: str, value: object) -> None:
-        # A standalone package of 0.7 replaces `scopefunc`, and tests `createfunc`.
+        # Another inbox can replace `scopefunc`, and a test `createfunc`.
         is_forwarded = name in ("scopefunc", "createfunc")
         object.__setattr__(self.original if is_forwarded else self, name, value)
 
@@ -214,7 +214,7 @@ class _Redirection:
         if self._shared.last_used.get() not in self._shared.possible_deliveries():
             return False
         if "inbox_scope" in self._shared.state:
-            # A standalone package of 0.7 also gets a session just to inspect it.
+            # An inbox that sets this key can get a session just to inspect it.
             raise AtomicityError(_AMBIGUOUS)
         self._reject_guess()
         return True
@@ -249,4 +249,4 @@ class _Redirection:
 
 
 def _delivery_of(redirection: object) -> object:
-    return getattr(redirection, "delivery", redirection)  # Older packages have none.
+    return getattr(redirection, "delivery", redirection)  # Another inbox may set none.

@@ -105,7 +105,8 @@ def _classify_postgresql(error: BaseException) -> Verdict:
     if code == "23505":  # unique_violation
         table = _postgresql_field(error, "table_name")
         key = _postgresql_field(error, "constraint_name")
-        is_ours = table == "inbox" and key == "ix_inbox_message_id_consumer"
+        ours = [("inbox", "ix_inbox_message_id_consumer")]
+        is_ours = (table, key) in ours
         return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
     if not code and "OperationalError" in [cls.__name__ for cls in type(error).mro()]:
         return Verdict.TRANSIENT  # No server answered.
@@ -134,10 +135,8 @@ _SQLITE_TRANSIENT = (
 def _classify_sqlite(error: BaseException) -> Verdict:
     code = getattr(error, "sqlite_errorcode", 0)
     if code in (1555, 2067, 2579):  # SQLITE_CONSTRAINT_PRIMARYKEY, _UNIQUE, _ROWID
-        is_ours = (
-            str(error) == "UNIQUE constraint failed: inbox.message_id, inbox.consumer"
-        )
-        return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
+        ours = ["UNIQUE constraint failed: inbox.message_id, inbox.consumer"]
+        return Verdict.DUPLICATE if str(error) in ours else Verdict.CONFLICT
     return Verdict.TRANSIENT if code & 0xFF in _SQLITE_TRANSIENT else Verdict.OTHER
 
 

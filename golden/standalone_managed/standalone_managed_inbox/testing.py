@@ -7,7 +7,7 @@ from typing import cast
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from ._services import begin_on_sqlite
+from ._services import begin_on_sqlite as _begin_on_sqlite
 
 
 @asynccontextmanager
@@ -18,7 +18,7 @@ async def simulate_commits(connection: AsyncConnection) -> AsyncGenerator[None]:
         raise TypeError(f"connection must be of type AsyncConnection, got {got}")
     if not connection.in_transaction():
         await connection.begin()
-    await connection.run_sync(begin_on_sqlite)
+    await connection.run_sync(_begin_on_sqlite)
     options = await connection.run_sync(lambda core: core.get_execution_options())
     previous = options.get("inbox_simulates_commits", False)
     await connection.execution_options(inbox_simulates_commits=True)

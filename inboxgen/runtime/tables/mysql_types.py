@@ -20,11 +20,13 @@ class BinaryUuid(TypeDecorator[UUID]):
     cache_ok = True
 
     def process_bind_param(self, value: UUID | None, dialect: Dialect) -> bytes | None:
+        """Convert a UUID to its bytes."""
         return None if value is None else value.bytes
 
     def process_result_value(
         self, value: bytes | None, dialect: Dialect
     ) -> UUID | None:
+        """Convert the stored bytes to a UUID."""
         return None if value is None else UUID(bytes=value)
 
 
@@ -41,6 +43,7 @@ class BinaryText(TypeDecorator[str]):
     def __init__(
         self, length: int, charset: str, mysql_collation: str, mariadb_collation: str
     ) -> None:
+        """Take a collation for each server, because their names differ."""
         super().__init__(length)
         self.length = length
         self.charset = charset
@@ -53,11 +56,13 @@ class BinaryText(TypeDecorator[str]):
         return f"{type(self).__name__}{(self.length, self.charset, *collations)}"
 
     def load_dialect_impl(self, dialect: Dialect) -> TypeEngine[str]:
+        """Return a VARCHAR with the server's binary collation."""
         on_mariadb = getattr(dialect, "is_mariadb", False)
         collation = self.mariadb_collation if on_mariadb else self.mysql_collation
         return mysql.VARCHAR(self.length, charset=self.charset, collation=collation)
 
     def bind_expression(self, bindparam: BindParameter[str]) -> ColumnElement[str]:
+        """Make the server decode the hexadecimal parameter."""
         if bindparam.expanding or bindparam.literal_execute:
             # SQLAlchemy would also wrap its SQL for an empty list in UNHEX, and IN
             # would then match almost every row. Each literal has its own UNHEX.
@@ -65,9 +70,12 @@ class BinaryText(TypeDecorator[str]):
         return _Unhex(bindparam)
 
     def process_bind_param(self, value: str | None, dialect: Dialect) -> str | None:
+        """Encode a string in hexadecimal."""
         return None if value is None else value.encode().hex()
 
     def literal_processor(self, dialect: Dialect) -> Callable[..., str]:
+        """Return the function that writes a string as a SQL literal."""
+
         def to_literal(value: str) -> str:
             return f"UNHEX('{self.process_bind_param(value, dialect)}')"
 

@@ -4,11 +4,12 @@ import json
 import shutil
 import subprocess
 import sys
-from itertools import product
+from itertools import combinations, product
 
 import pytest
 
 from inboxgen import testing
+from inboxgen.model.extras import Extra
 from tests.generator.changes.repositories import Repository
 from tests.support.shared_folders import shared_folder
 
@@ -59,6 +60,13 @@ def test_flake8(project):
     assert_passes(project, "flake8", "--extend-ignore=E501")
 
 
+def test_pydocstyle_and_w503_on_the_packages(project):
+    packages = sorted(path.name for path in project.glob("*_inbox"))
+    assert packages
+    assert_passes(project, "pydocstyle", *packages)
+    assert_passes(project, "pycodestyle", "--ignore=E501", *packages)
+
+
 @pytest.mark.parametrize("target", OLDEST_AND_NEWEST)
 @pytest.mark.parametrize("options", [(), ("--extend-select=N",)], ids=["default", "naming"])
 def test_ruff(project, target, options):
@@ -71,6 +79,22 @@ def test_ruff(project, target, options):
 
 def test_mypy(project):
     assert_passes(project, "mypy", ".")
+
+
+def test_each_combination_of_extras(tmp_path):
+    subsets = [extras for size in range(len(Extra) + 1) for extras in combinations(Extra, size)]
+    for number, (mode, extras) in enumerate(product(CONSUMERS, subsets)):
+        name = f"shop{number}"
+        api = "async" if number % 2 else "sync"
+        (tmp_path / f"{name}.yaml").write_text(
+            f"inbox: {name}\ntable: {name}\nruntime: none\nextras: [{', '.join(extras)}]\ntransaction: {mode}\n"
+            f"api: {api}\ndialects: [postgresql, sqlite]\nmigrations: none\ntests: false\n{CONSUMERS[mode]}"
+        )
+        answer = Repository(tmp_path).inboxgen("new", f"{name}.yaml")
+        assert answer.code == 0, answer.output
+    assert len(list(tmp_path.glob("*_inbox"))) == 16
+    assert_passes(tmp_path, "mypy", "--strict", ".")
+    assert_passes(tmp_path, "flake8", "--extend-ignore=E501")
 
 
 def test_pyright(project):

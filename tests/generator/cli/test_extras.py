@@ -1,0 +1,94 @@
+"""`extras` chooses the optional parts of a standalone package, and affects nothing else."""
+
+import ast
+import re
+from itertools import combinations
+
+import pytest
+
+from inboxgen.model.extras import Extra
+from tests.generator.spec.specs import findings, load_text
+from tests.product.upgrades.trees import Tree
+from tests.support.generated import generated, package_sources
+
+SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
+STANDALONE = SPEC + "runtime: none\n"
+CALLER = "transaction: caller\n"
+COMBINATIONS = [", ".join(chosen) for size in range(4) for chosen in combinations(Extra, size)]
+ROUTE = """
+from orders_inbox import MessageKey, claim_credit
+
+def early_commit(session, event_id):
+    if claim_credit(session, MessageKey(message_id=event_id)):
+        session.commit()
+        session.add(object())
+    session.commit()
+"""
+
+
+@pytest.mark.parametrize("mode", ["", CALLER], ids=["managed", "caller"])
+@pytest.mark.parametrize("extras", COMBINATIONS)
+def test_package_has_only_the_listed_parts(extras, mode):
+    spec = f"{STANDALONE}{mode}extras: [{extras}]\n"
+    sources = package_sources(spec)
+    has_services = "service_session" in extras
+    assert ("service_session" in generated(spec).__all__) is has_services
+    assert ("_services.py" in sources) is ("_savepoints.py" in sources) is has_services
+    assert ("_scopes.py" in sources) is ("scoped_session" in extras and (has_services or not mode))
+    assert ("testing.py" in sources) is ("simulate_commits" in extras and not mode)
+    assert "classifier.py" in sources
+    docstring = ast.get_docstring(ast.parse(sources["__init__.py"]))
+    assert set(re.findall(r"_\w+\.py", docstring)) == {path for path in sources if re.match("_[a-z]", path)}
+    assert re.findall(r"\b0\.\d\b", "".join(sources.values())) == []  # Its owner never had those releases.
+
+
+def test_default_is_all_extras():
+    assert package_sources(f"{STANDALONE}extras: [{COMBINATIONS[-1]}]\n").keys() == package_sources(STANDALONE).keys()
+
+
+@pytest.mark.parametrize("runtime", ["copy", "library"])
+def test_other_runtimes_ignore_the_key(tmp_path, runtime):
+    spec = f"{SPEC}runtime: {runtime}\n"
+    assert load_text(tmp_path, spec + "extras: []\napp: {scoped_sessions: true}\n") == load_text(tmp_path, spec)
+
+
+@pytest.mark.parametrize(
+    ("extras", "agrees", "disagrees"), [("", "false", "true"), ("scoped_session", "true", "false")]
+)
+def test_both_keys_must_agree(tmp_path, extras, agrees, disagrees):
+    spec = f"{STANDALONE}extras: [{extras}]\n"
+    assert load_text(tmp_path, f"{spec}app: {{scoped_sessions: {agrees}}}\n") == load_text(tmp_path, spec)
+    assert load_text(tmp_path, f"{spec}app: {{metadata: 'shop:metadata'}}\n").scoped_sessions is bool(extras)
+    (found,) = findings(tmp_path, f"{spec}app: {{scoped_sessions: {disagrees}}}\n")
+    assert found.code == "E326"
+    assert found.fix.startswith("delete `app.scoped_sessions`")
+
+
+@pytest.mark.parametrize("extras", ["[scoped_sessions]", "[service_session, service_session]", "service_session"])
+def test_a_mistake_is_reported_once(tmp_path, extras):
+    assert len(findings(tmp_path, f"{STANDALONE}extras: {extras}\napp: {{scoped_sessions: false}}\n")) == 1
+
+
+def test_changing_the_key_changes_only_the_package(tmp_path):
+    full, lean = Tree(tmp_path / "full"), Tree(tmp_path / "lean")
+    for tree in (full, lean):
+        tree.root.mkdir()
+    assert "note: `extras: []`" in full.generate("--init-alembic", spec=STANDALONE)
+    assert "note: `extras" not in lean.generate("--init-alembic", spec=STANDALONE + "extras: []\n")
+    before = full.files()
+    assert "extras" not in full.generate(spec=STANDALONE + "extras: []\n")
+    assert full.files().keys() == lean.files().keys()
+    assert "orders_inbox/_services.py" in before.keys() - full.files().keys()
+    assert "note: `extras" not in full.generate(spec=STANDALONE)
+    assert full.files() == before
+
+
+@pytest.mark.parametrize("extras", ["scoped_session", "service_session"])
+def test_steps_and_lint_say_how_to_get_service_session(tmp_path, extras):
+    tree = Tree(tmp_path)
+    steps = tree.generate("--init-alembic", spec=f"{STANDALONE}{CALLER}extras: [{extras}]\n")
+    (tmp_path / "route.py").write_text(ROUTE)
+    warning = tree.inboxgen("lint", "orders.yaml", "route.py").output
+    assert "W116" in warning
+    expected = [] if extras == "service_session" else ["extras: [service_session, scoped_session]"]
+    assert re.findall(r"extras: \[.*?\]", steps) == re.findall(r"extras: \[.*?\]", warning) == expected
