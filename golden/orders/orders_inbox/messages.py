@@ -8,12 +8,16 @@ from uuid import UUID
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CreditRequested:
+    """The content of a message."""
+
     account_id: UUID
     amount: Decimal
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class OrderPlaced:
+    """The content of a message."""
+
     order_id: UUID
     version: int
     note: str | None = None

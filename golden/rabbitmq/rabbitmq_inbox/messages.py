@@ -8,6 +8,8 @@ from uuid import UUID
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CreditRequested:
+    """The content of a message."""
+
     account_id: UUID
     amount: Decimal
     note: str | None = None

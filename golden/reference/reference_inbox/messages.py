@@ -24,5 +24,7 @@ class Reference(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class InvoiceScanned:
+    """The content of a message."""
+
     number: str
     scan: Reference

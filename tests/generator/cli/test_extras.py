@@ -92,3 +92,11 @@ def test_steps_and_lint_say_how_to_get_service_session(tmp_path, extras):
     assert "W116" in warning
     expected = [] if extras == "service_session" else ["extras: [service_session, scoped_session]"]
     assert re.findall(r"extras: \[.*?\]", steps) == re.findall(r"extras: \[.*?\]", warning) == expected
+
+
+@pytest.mark.parametrize("api", ["sync", "async"])
+def test_a_claim_runs_the_same_code_without_extras(api):
+    """The tests of `claim_*` therefore apply to both packages."""
+    spec = STANDALONE.replace("[sqlite]", "[postgresql, mssql, sqlite, mysql, mariadb]") + f"{CALLER}api: {api}\n"
+    full, lean = package_sources(spec), package_sources(spec + "extras: []\n")
+    assert {path for path in lean if lean[path] != full[path]} == {"__init__.py"}

@@ -16,7 +16,7 @@ full_isolated_on = guards.isolated_on
 EVERY_DIALECT = "postgresql, sqlite, mysql, mariadb, mssql"
 
 
-def standalone(dialects=EVERY_DIALECT, api="sync"):
+def standalone(dialects=EVERY_DIALECT, api="sync", options=""):
     return generated(f"""
 inbox: orders
 runtime: none
@@ -24,7 +24,7 @@ api: {api}
 dialects: [{dialects}]
 key: {{message_id: string(100)}}
 consumers: [credit, email]
-""")
+{options}""")
 
 
 def reused(test):
@@ -38,10 +38,11 @@ def reused(test):
     return pytest.mark.reduced_matrix(copy)
 
 
-@pytest.fixture(params=["single", "mixed"])
+@pytest.fixture(params=["single", "mixed", "no extras"])
 def package_for(request):
-    """Provide the package for a database. Its code depends on whether the spec has other dialects."""
-    return lambda on, api="sync": standalone(on if request.param == "single" else EVERY_DIALECT, api)
+    """Provide the package for a database. Its code depends on whether the spec has other dialects, and on `extras`."""
+    options = "extras: []\n" if request.param == "no extras" else ""
+    return lambda on, api="sync": standalone(EVERY_DIALECT if request.param == "mixed" else on, api, options)
 
 
 @pytest.fixture
