@@ -1,6 +1,6 @@
 """A shop's tables, and two handlers for a payment event."""
 
-from payments_inbox import MessageKey, claim_credit, service_session
+from payments_inbox import MessageKey, claim_credit
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
@@ -43,6 +43,5 @@ def handle_by_hand(session: Session, event_id: str) -> None:
 def handle_with_inbox(session: Session, event_id: str) -> None:
     """Commit the marker and the payment together."""
     if claim_credit(session, MessageKey(event_id=event_id)):
-        with service_session(session) as inner:
-            record_payment(inner, event_id)
+        session.add(Payment(event_id=event_id))
     session.commit()

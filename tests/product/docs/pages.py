@@ -40,6 +40,14 @@ def anchor(heading):
     return re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-")
 
 
+def extras_of_section(name, heading):
+    """Return the entries of the `extras` line that a section's first paragraph tells the reader to write."""
+    _, section = re.split(rf"^#+ {re.escape(heading)}\n\n", read_page(name), flags=re.MULTILINE)
+    first_paragraph, _, _ = section.partition("\n\n")
+    (entries,) = re.findall(r"`extras: \[(.+?)\]` in the spec, and regenerate", first_paragraph)
+    return entries.split(", ")
+
+
 def example_specs(name):
     """Yield a whole spec for each of a page's YAML examples."""
     spec = ""

@@ -43,6 +43,13 @@ class Terminal:
         with (self.directory / name).open("a" if append else "w", encoding="utf-8") as file:
             file.write(text)
 
+    def add_extras(self, entries):
+        """Put the entries in the spec's empty `extras`, and regenerate."""
+        spec = self.directory / "orders.yaml"
+        before, after = spec.read_text(encoding="utf-8").split("\nextras: []")
+        spec.write_text(f"{before}\nextras: [{', '.join(entries)}]{after}", encoding="utf-8")
+        self.run("inboxgen new orders.yaml")
+
     def run(self, script, exit_code=0):
         if sys.platform == "win32":
             self.output = "".join(self._run_in_cmd(line, exit_code) for line in script.splitlines())

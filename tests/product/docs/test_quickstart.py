@@ -10,7 +10,7 @@ from sqlalchemy import NullPool, create_engine
 
 from tests.brokers.transport.conftest import target as target
 from tests.brokers.transport.workers import wait_until
-from tests.product.docs.pages import blocks, read_page, snippets
+from tests.product.docs.pages import blocks, extras_of_section, read_page, snippets
 from tests.product.docs.running_worker import worker
 from tests.product.docs.terminal import Terminal
 
@@ -63,6 +63,7 @@ def test_the_quickstart_applies_each_credit_once_without_the_runtime(terminal):
     assert query(terminal, "SELECT 10 * COUNT(*) FROM inbox") == query(terminal, "SELECT SUM(balance) FROM account")
     assert query(terminal, "SELECT DISTINCT consumer, event_type FROM inbox") == [("credit", None)]
     assert not (terminal.directory / "orders_inbox/_core").exists()
+    assert not (terminal.directory / "orders_inbox/testing.py").exists()  # an optional part
 
 
 @pytest.mark.slow
@@ -119,6 +120,8 @@ def test_testing_page(postgresql_url, terminal, runtime):
     assert " passed" in terminal.output
     assert "skipped" not in terminal.output
 
+    if runtime == "none":
+        terminal.add_extras(extras_of_section("testing.md", "Routes and callbacks under a rollback fixture"))
     terminal.write(ENGINE_FIXTURE + "".join(snippets("testing.md", "python")))
     terminal.run("python -m pytest -q tests/test_credit.py")
     assert "1 passed" in terminal.output
