@@ -8,13 +8,15 @@ from sqlalchemy import event, exc, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 from tests.databases.sql_server.deliveries import SPEC, apply, raw, swallow_an_error
+from tests.runtime.standalone.specs import ALL_EXTRAS, NO_EXTRAS
 from tests.support.generated import generated
 
-STANDALONE = SPEC + "transaction: caller\nruntime: none\n"
+CALLER = SPEC + "transaction: caller\nruntime: none\n"
+STANDALONE = CALLER + NO_EXTRAS
 
 
-def deliver(session, message):
-    package = generated(STANDALONE)
+def deliver(session, message, spec=STANDALONE):
+    package = generated(spec)
     if is_new := package.claim_credit(session, package.MessageKey(message_id=message)):
         apply(session, message)
     return is_new
@@ -32,12 +34,16 @@ def lose_race(bench, session, message):
     return deliver(session, message)
 
 
-@pytest.mark.parametrize("setting", ["", "SET NOCOUNT ON", "SET XACT_ABORT ON"])
-def test_message_is_applied_once(bench, setting):
+@pytest.mark.parametrize(
+    ("setting", "extras"),
+    [("", NO_EXTRAS), ("SET NOCOUNT ON", NO_EXTRAS), ("SET XACT_ABORT ON", NO_EXTRAS), ("", ALL_EXTRAS)],
+    ids=["no setting", "NOCOUNT", "XACT_ABORT", "all extras"],
+)
+def test_message_is_applied_once(bench, setting, extras):
     message, sessions = bench.message(), bench.sessions(setting)
     for is_new in (True, False):
         with sessions.begin() as session:
-            assert deliver(session, message) is is_new
+            assert deliver(session, message, CALLER + extras) is is_new
     assert bench.count(message) == (1, 1)
 
 
@@ -75,14 +81,15 @@ def test_fault_prevents_the_commit(bench, fault):
 
 @pytest.mark.parametrize("steps", ["", "savepoint before", "savepoint after", "undone claim", "later claim", "service"])
 def test_procedure_that_rolls_back_prevents_the_commit(bench, steps):
-    package, message, other = generated(STANDALONE), bench.message(), bench.message()
+    spec = CALLER + ALL_EXTRAS if steps == "service" else STANDALONE
+    package, message, other = generated(spec), bench.message(), bench.message()
     with pytest.raises((package.AtomicityError, exc.DBAPIError)), bench.sessions().begin() as session:
         if steps == "undone claim":
             with session.begin_nested() as savepoint:
                 assert deliver(session, other)
                 savepoint.rollback()
         with session.begin_nested() if steps == "savepoint before" else nullcontext():
-            assert deliver(session, message)
+            assert deliver(session, message, spec)
         if steps == "savepoint after":
             with session.begin_nested() as savepoint:
                 assert deliver(session, other)
@@ -133,8 +140,9 @@ def test_autocommit_is_rejected(bench):
         deliver(session, bench.message())
 
 
-def test_aioodbc(new_bench, stand_in):
-    package = generated(STANDALONE + "api: async\n")
+@pytest.mark.parametrize("extras", [NO_EXTRAS, ALL_EXTRAS], ids=["no extras", "all extras"])
+def test_aioodbc(new_bench, stand_in, extras):
+    package = generated(CALLER + extras + "api: async\n")
     url = stand_in.url("aioodbc", new_bench("pyodbc").database)
 
     async def claim(**options):

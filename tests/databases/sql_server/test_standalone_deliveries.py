@@ -15,13 +15,16 @@ from tests.databases.sql_server.deliveries import (
     swallow_an_error,
 )
 from tests.runtime.standalone.managed.conftest import reused, standalone
+from tests.runtime.standalone.specs import ALL_EXTRAS, NO_EXTRAS
 
 # Only the runtime reads every result of a batch. This one's error leaves the transaction intact.
 UNDETECTED_WITH_ODBC = "half of a batch"
 
 
-@pytest.fixture(params=["single", "mixed"])
+@pytest.fixture(params=["single", "mixed", "all extras"])
 def bench_package(request):
+    if request.param == "all extras":
+        return standalone("mssql", extras=ALL_EXTRAS)
     return standalone("mssql") if request.param == "single" else standalone()
 
 
@@ -73,7 +76,8 @@ def test_a_commit_a_rollback_and_a_caught_error_are_rejected(bench):
     assert bench.deliver(sessions, message) == NEW
 
 
-def test_async_deliveries(new_bench):
+@pytest.mark.parametrize("extras", [NO_EXTRAS, ALL_EXTRAS], ids=["no extras", "all extras"])
+def test_async_deliveries(new_bench, extras):
     pytest.importorskip("aioodbc")
     handlers = (
         async_deliveries.handler("COMMIT"),
@@ -81,5 +85,6 @@ def test_async_deliveries(new_bench):
         async_deliveries.handler(),
         async_deliveries.handler(),
     )
-    results = async_deliveries.deliveries(new_bench("pyodbc"), *handlers, spec=f"{SPEC}api: async\nruntime: none\n")
+    spec = f"{SPEC}api: async\nruntime: none\n{extras}"
+    results = async_deliveries.deliveries(new_bench("pyodbc"), *handlers, spec=spec)
     assert results == [*[DeliveryResult("AtomicityError", REFUSED)] * 2, NEW, DUPLICATE]

@@ -1,7 +1,10 @@
-"""Parts of a spec that has every key type, on every database."""
+"""Parts of the specs of standalone packages."""
 
 from tests.generator.changes.databases import DRIVERS
 
+# Values for the end of a spec. A test uses the first unless it needs an extra.
+NO_EXTRAS = "extras: []\n"
+ALL_EXTRAS = ""  # the default
 # The first two fields shadow built-in names that the generated class uses.
 ALL_TYPES = """{dict: uuid, type: string(10), code: ascii(10), raw: bytes(10), number: bigint, url: digest,
   token: {type: bytes(2), fixed_length: true}}"""

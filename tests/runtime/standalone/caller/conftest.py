@@ -9,6 +9,7 @@ from sqlalchemy.util import await_only
 from tests.runtime.caller import conftest as blocks
 from tests.runtime.caller.application import SPEC, Application
 from tests.runtime.caller.modes import Claiming, Managed
+from tests.runtime.standalone.specs import NO_EXTRAS
 
 observers = blocks.observers
 pytest_pyfunc_call = blocks.pytest_pyfunc_call
@@ -32,11 +33,22 @@ def runtime(request):
     return request.param
 
 
+@pytest.fixture
+def extras():
+    """Return the spec's `extras`. A test or module that needs an extra overrides this fixture."""
+    return NO_EXTRAS
+
+
+@pytest.fixture
+def settings(runtime, extras):
+    return f"runtime: {runtime}\n" + (extras if runtime == "none" else "")
+
+
 @pytest.fixture(params=blocks.drivers_of("sqlite", "postgresql", "mariadb", "mysql"))
-def app(request, observers, monkeypatch, runtime):
-    return Claimant(*blocks.connect(request.param, observers, monkeypatch), spec=f"{SPEC}runtime: {runtime}\n")
+def app(request, observers, monkeypatch, settings):
+    return Claimant(*blocks.connect(request.param, observers, monkeypatch), spec=SPEC + settings)
 
 
 @pytest.fixture(params=["managed", "caller"])
-def mode(request, app, runtime):
-    return Managed(app, f"runtime: {runtime}\n") if request.param == "managed" else Claiming(app)
+def mode(request, app, settings):
+    return Managed(app, settings) if request.param == "managed" else Claiming(app)

@@ -9,6 +9,7 @@ from sqlalchemy.util import await_only
 
 from tests.runtime.caller.conftest import ALL_DRIVERS, on
 from tests.runtime.caller.modes import Managed
+from tests.runtime.standalone.specs import ALL_EXTRAS
 
 WITHOUT_STATUS = ["pg8000", "mysqlclient", "mysqlclient-on-mysql"]
 WITH_STATUS = [name for name in ALL_DRIVERS if name not in WITHOUT_STATUS]
@@ -21,8 +22,8 @@ def runtime():
 
 
 @pytest.fixture
-def managed(app):
-    return Managed(app, "runtime: none\n")
+def managed(app, settings):
+    return Managed(app, settings)
 
 
 def end_connection(app, session):
@@ -81,6 +82,7 @@ def test_a_commit_on_the_driver_loses_no_later_write(app, managed):
     assert app.committed() == {"credit", "before", "after"}
 
 
+@pytest.mark.parametrize("extras", [ALL_EXTRAS], ids=["all extras"])
 @pytest.mark.parametrize("app", ON_SERVERS, indirect=True)
 def test_a_disconnect_that_a_service_caught_is_transient(app, mode):
     def ignore(inner):

@@ -20,8 +20,8 @@ DATABASE_ERRORS = {
 
 
 @pytest.mark.parametrize("fault", [name for name, (server, *_) in TABLE_FAULTS.items() if server != "mysql"])
-def test_rejected_claim_raises(fault, runtime, tmp_path):
-    package = generated(f"{SPEC}runtime: {runtime}\n")
+def test_rejected_claim_raises(fault, runtime, settings, tmp_path):
+    package = generated(SPEC + settings)
     server, statements, _ = TABLE_FAULTS[fault]
     expected = exc.DBAPIError if runtime == "none" and fault in DATABASE_ERRORS else package.RefusedWithoutMarker
     old, new = package.MessageKey(message_id="old"), package.MessageKey(message_id="new")

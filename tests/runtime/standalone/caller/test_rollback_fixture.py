@@ -14,10 +14,16 @@ from tests.runtime.caller.application import Rejected
 from tests.runtime.caller.conftest import on
 from tests.runtime.caller.modes import Managed
 from tests.runtime.caller.rollback_fixtures import entries, rollback_fixture, simulate_commits
+from tests.runtime.standalone.specs import ALL_EXTRAS
 from tests.support.generated import consume
 
 pytestmark = pytest.mark.filterwarnings("error::sqlalchemy.exc.SAWarning")
 sync_only = pytest.mark.parametrize("app", ["sqlite3"], indirect=True)
+
+
+@pytest.fixture
+def extras():
+    return ALL_EXTRAS
 
 
 @pytest.fixture

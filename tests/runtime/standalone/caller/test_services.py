@@ -17,6 +17,7 @@ from tests.runtime.caller.application import Entry, Rejected
 from tests.runtime.caller.conftest import on
 from tests.runtime.caller.modes import Claiming
 from tests.runtime.caller.scoped_sessions import current, remove, scoped_like
+from tests.runtime.standalone.specs import ALL_EXTRAS
 
 test_commits_and_rollbacks_stay_inside = services.test_a_service_commits_and_rolls_back_inside_the_markers_transaction
 test_a_failure_stores_nothing = services.test_a_failure_after_the_services_commit_leaves_neither_effect_nor_marker
@@ -26,6 +27,11 @@ test_a_change_to_an_outer_object_is_kept = services.test_a_change_to_an_outer_ob
 test_other_threads_and_tasks_keep_their_own_sessions = scopes.test_other_threads_and_tasks_keep_their_own_sessions
 test_a_returned_object_keeps_its_loaded_attributes = scopes.test_a_returned_object_keeps_its_loaded_attributes
 test_services_write_in_their_own_transactions = shared_scope.test_services_write_in_their_own_transactions
+
+
+@pytest.fixture
+def extras():
+    return ALL_EXTRAS
 
 
 @pytest.mark.reduced_matrix

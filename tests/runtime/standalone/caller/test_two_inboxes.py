@@ -6,12 +6,13 @@ from sqlalchemy import event, exc
 from tests.runtime.caller.application import SPEC, Application
 from tests.runtime.caller.conftest import on
 from tests.runtime.standalone.caller.conftest import Claimant
+from tests.runtime.standalone.specs import NO_EXTRAS
 
 
 @pytest.fixture
 def second(app):
     """The same table serves both, but this package has its own guards."""
-    spec = SPEC.replace("inbox: orders", "inbox: other") + "runtime: none\n"
+    spec = SPEC.replace("inbox: orders", "inbox: other") + "runtime: none\n" + NO_EXTRAS
     return Claimant(app.observer, app.url.drivername, app.is_async, spec)
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from tests.runtime.guards import conftest as guards
 from tests.runtime.guards.async_delivery import DRIVERS, AsyncDeliverer
+from tests.runtime.standalone.specs import ALL_EXTRAS, NO_EXTRAS
 from tests.support.generated import generated
 
 shared_engine = guards.shared_engine
@@ -16,7 +17,7 @@ full_isolated_on = guards.isolated_on
 EVERY_DIALECT = "postgresql, sqlite, mysql, mariadb, mssql"
 
 
-def standalone(dialects=EVERY_DIALECT, api="sync", options=""):
+def standalone(dialects=EVERY_DIALECT, api="sync", extras=NO_EXTRAS):
     return generated(f"""
 inbox: orders
 runtime: none
@@ -24,7 +25,7 @@ api: {api}
 dialects: [{dialects}]
 key: {{message_id: string(100)}}
 consumers: [credit, email]
-{options}""")
+{extras}""")
 
 
 def reused(test):
@@ -38,11 +39,11 @@ def reused(test):
     return pytest.mark.reduced_matrix(copy)
 
 
-@pytest.fixture(params=["single", "mixed", "no extras"])
+@pytest.fixture(params=["single", "mixed", "all extras"])
 def package_for(request):
     """Provide the package for a database. Its code depends on whether the spec has other dialects, and on `extras`."""
-    options = "extras: []\n" if request.param == "no extras" else ""
-    return lambda on, api="sync": standalone(EVERY_DIALECT if request.param == "mixed" else on, api, options)
+    extras = ALL_EXTRAS if request.param == "all extras" else NO_EXTRAS
+    return lambda on, api="sync": standalone(EVERY_DIALECT if request.param == "mixed" else on, api, extras)
 
 
 @pytest.fixture

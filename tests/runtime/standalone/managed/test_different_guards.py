@@ -11,6 +11,7 @@ from tests.runtime.guards import caught_errors, handlers, statements
 from tests.runtime.guards.delivery import PROCESSED, Counter, apply, rolled_back
 from tests.runtime.guards.session_factories import bound_to_two, other_database
 from tests.runtime.standalone.managed.conftest import standalone
+from tests.runtime.standalone.specs import ALL_EXTRAS
 
 # Only the runtime rejects these, and REDIRECTING_STATEMENTS. They are not sent, because some affect the whole server.
 ADMINISTRATION = r"^(PREPARE|ANALYZE|OPTIMIZE|UNLOCK|FLUSH|SET)\b"
@@ -45,7 +46,8 @@ def test_keywords_in_quotes_are_allowed_unless_a_backslash_escapes_a_quote(isola
 def test_only_a_rollback_to_a_savepoint_may_follow_an_error(counter, handle):
     """The runtime allows other statements before that rollback. PostgreSQL rejects them by itself."""
     continues = handle is caught_errors.after_a_long_comment
-    is_rejected = continues and counter.package is not standalone("postgresql")
+    only_for_postgresql = (standalone("postgresql"), standalone("postgresql", extras=ALL_EXTRAS))
+    is_rejected = continues and counter.package not in only_for_postgresql
     assert counter.deliver(handle) == (rolled_back() if is_rejected else PROCESSED)
 
 
