@@ -6,9 +6,11 @@ from itertools import combinations
 
 import pytest
 
+from inboxgen.cli import run
 from inboxgen.model.extras import Extra
 from tests.generator.spec.specs import findings, load_text
 from tests.product.upgrades.trees import Tree
+from tests.runtime.standalone.specs import UNRESERVED
 from tests.support.generated import generated, package_sources
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
@@ -24,6 +26,34 @@ def early_commit(session, event_id):
         session.add(object())
     session.commit()
 """
+ROUTE_WITH_ROLLBACK = """
+from sqlalchemy.exc import IntegrityError
+from orders_inbox import claim_credit
+
+def ensure_customer(session, name):
+    try:
+        session.add(Customer(name=name))
+        session.flush()
+    except IntegrityError:
+        session.rollback()
+
+def receive(session, key, name):
+    if claim_credit(session, key):
+        ensure_customer(session, name)
+        session.add(Payment(customer=name))
+    session.commit()
+"""
+EXTRA_MODULES = {"_services.py", "_savepoints.py", "_scopes.py", "testing.py"}
+
+
+def extra_modules(spec):
+    return EXTRA_MODULES & package_sources(spec).keys()
+
+
+def uncomment_extras(spec):
+    uncommented, count = re.subn(r"(?m)^# (?=extras:)", "", spec)
+    assert count == 1
+    return uncommented
 
 
 @pytest.mark.parametrize("mode", ["", CALLER], ids=["managed", "caller"])
@@ -94,9 +124,54 @@ def test_steps_and_lint_say_how_to_get_service_session(tmp_path, extras):
     assert re.findall(r"extras: \[.*?\]", steps) == re.findall(r"extras: \[.*?\]", warning) == expected
 
 
+@pytest.mark.parametrize(
+    ("extras", "expected"),
+    [
+        ("", ["[service_session]"]),
+        ("simulate_commits, scoped_session", ["[service_session, scoped_session, simulate_commits]"]),
+        ("service_session", []),
+    ],
+)
+def test_hint_for_a_rollback_keeps_the_present_extras(tmp_path, extras, expected):
+    tree = Tree(tmp_path)
+    tree.generate("--init-alembic", spec=f"{STANDALONE}{CALLER}extras: [{extras}]\n")
+    (tmp_path / "route.py").write_text(ROUTE_WITH_ROLLBACK)
+    warning = tree.inboxgen("lint", "orders.yaml", "route.py").output
+    assert "W117" in warning
+    assert re.findall(r"write `extras: (.*?)` in the spec", warning) == expected
+
+
+def test_init_offers_to_omit_all_extras(tmp_path):
+    tree = Tree(tmp_path)
+    assert tree.inboxgen("init", "orders.yaml", "--standalone").code == 0
+    assert extra_modules(tree.spec) == EXTRA_MODULES
+    assert "service_session" in generated(tree.spec).__all__
+    assert extra_modules(uncomment_extras(tree.spec)) == set()
+
+
+def test_adopt_offers_to_keep_only_service_session(tmp_path, monkeypatch, capsys):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "hooks.sql").write_text("CREATE TABLE hooks (event_id varchar(100) NOT NULL UNIQUE)")
+    assert run(["adopt", "hooks.sql", "--dialect", "postgresql", "--standalone"]) == 0
+    spec = capsys.readouterr().out
+    assert extra_modules(spec) == EXTRA_MODULES - {"testing.py"}  # `transaction: caller` never has that module.
+    assert "service_session" in generated(spec).__all__
+    assert extra_modules(uncomment_extras(spec)) == {"_services.py", "_savepoints.py"}
+
+
+@pytest.mark.parametrize("api", ["sync", "async"])
+def test_names_stay_reserved_without_extras(tmp_path, api):
+    """Otherwise, adding an extra could force the user to rename a message."""
+    spec = f"{STANDALONE}api: {api}\n"
+    names = {name for name in vars(generated(spec)) if not name.startswith("_")} - set(UNRESERVED)
+    for name in names | {"scoped_session", "async_scoped_session"}:
+        found = findings(tmp_path, f"{spec}extras: []\nmessages: {{{name}: {{amount: int}}}}\n")
+        assert "E302" in [finding.code for finding in found], name
+
+
 @pytest.mark.parametrize("api", ["sync", "async"])
 def test_a_claim_runs_the_same_code_without_extras(api):
-    """The tests of `claim_*` therefore apply to both packages."""
+    """The tests of `claim_*` use `extras: []`, and therefore apply to the default package too."""
     spec = STANDALONE.replace("[sqlite]", "[postgresql, mssql, sqlite, mysql, mariadb]") + f"{CALLER}api: {api}\n"
     full, lean = package_sources(spec), package_sources(spec + "extras: []\n")
     assert {path for path in lean if lean[path] != full[path]} == {"__init__.py"}
