@@ -3,6 +3,6 @@ inbox: standalone
 dialects: [postgresql]
 runtime: none
 transaction: caller
-app: {scoped_sessions: false}  # omits the support for scoped_session
+extras: [service_session]  # for services that commit; omits the support for a scoped session
 consumers: [credit]
 retention: 30d

@@ -89,8 +89,9 @@ def reject_scoped(sessions: object) -> None:
     """Raise for a scoped session, which concurrent deliveries could share."""
     if isinstance(sessions, scoped_session):
         raise TypeError(
-            "this inbox was generated with `app.scoped_sessions: false`, but got a "
-            "scoped session. Remove that key from the spec, and regenerate."
+            "this inbox was generated without support for a scoped session. Write "
+            "`extras: [service_session, scoped_session]` "
+            "in the spec, remove any `app.scoped_sessions`, and regenerate."
         )
 
 
