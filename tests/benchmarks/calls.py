@@ -14,7 +14,8 @@ from time import perf_counter, process_time
 from typing import NamedTuple
 from uuid import uuid4
 
-from sqlalchemy import create_engine, event, make_url, text
+from sqlalchemy import Column, DateTime, MetaData, String, Table, Uuid, create_engine, event, func, make_url, text
+from sqlalchemy.dialects.postgresql import insert
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
@@ -30,6 +31,14 @@ CLAIM = text(
     "VALUES (:id, 'by hand', statement_timestamp(), statement_timestamp()) "
     "ON CONFLICT (message_id, consumer) DO NOTHING"
 ).execution_options(preserve_rowcount=True)
+MARKERS = Table(
+    "inbox",
+    MetaData(),
+    Column("message_id", Uuid),
+    Column("consumer", String),
+    Column("received_at", DateTime(timezone=True)),
+    Column("processed_at", DateTime(timezone=True)),
+)
 
 
 class Setup(NamedTuple):
@@ -85,6 +94,23 @@ class Paths:
         def write(message_id):
             with self._sessions.begin() as session:
                 if session.execute(CLAIM, {"id": message_id}).rowcount == 1:
+                    ledger.handle(session, MESSAGE)
+
+        return Turn(write, _new_ids(SINGLES), SINGLES, SINGLES)
+
+    def by_hand_built(self):
+        """Build the claim for each message, as most applications do."""
+
+        def write(message_id):
+            now = func.statement_timestamp()
+            claim = (
+                insert(MARKERS)
+                .values(message_id=message_id, consumer="by hand", received_at=now, processed_at=now)
+                .on_conflict_do_nothing(index_elements=["message_id", "consumer"])
+                .returning(MARKERS.c.message_id)
+            )
+            with self._sessions.begin() as session:
+                if session.scalar(claim) is not None:
                     ledger.handle(session, MESSAGE)
 
         return Turn(write, _new_ids(SINGLES), SINGLES, SINGLES)

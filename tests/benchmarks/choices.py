@@ -16,7 +16,15 @@ from tests.benchmarks.library import Database, Variant, add_arguments, generate,
 from tests.benchmarks.plot import save_plot
 from tests.support.servers import POSTGRESQL_DRIVER, autocommit_engine, postgresql_database
 
-SPEC = "inbox: orders\nmigrations: none\nconsumers: [credit]\nruntime: {}\ntransaction: {}\ndialects: [postgresql]\n"
+SPEC = """\
+inbox: orders
+runtime: {}
+transaction: {}
+extras: []
+dialects: [postgresql]
+migrations: none
+consumers: [credit]
+"""
 
 
 def generate_plain(folder, runtime, transaction):
@@ -30,7 +38,8 @@ def generate_plain(folder, runtime, transaction):
 def generate_choices(root, full_package):
     """Return each choice's package folder, and the path in calls.py that delivers to it."""
     return {
-        "By hand, `ON CONFLICT DO NOTHING`": (None, "by_hand"),
+        "By hand, a prebuilt `text()`": (None, "by_hand"),
+        "By hand, `insert()` for each message": (None, "by_hand_built"),
         "Standalone, `claim_*`": (generate_plain(root / "standalone_claim", "none", "caller"), "claim"),
         "Standalone, `consume_*`": (generate_plain(root / "standalone_consume", "none", "managed"), "new"),
         "Full runtime, `claim_*`": (generate_plain(root / "runtime_claim", "copy", "caller"), "claim"),

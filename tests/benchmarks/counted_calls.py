@@ -50,7 +50,7 @@ def main():
     other_engine = Paths(sessionmaker(create_engine(url)), None)
     _instrument("on")
     count("No inbox", other_engine.plain)
-    count("Hand-written `ON CONFLICT DO NOTHING`", other_engine.by_hand)
+    count("By hand, a prebuilt `text()`", other_engine.by_hand)
 
     _instrument("off")
     sys.path.insert(0, folder)

@@ -16,10 +16,12 @@ from tests.benchmarks.peers.throughput import print_throughput
 PACKAGES = ("sqlalchemy", "psycopg", "asyncpg", "dbos", "aws-lambda-powertools", "procrastinate", "pgqueuer")
 NO_INBOX = Tool("No inbox", "plain:NoInbox")
 NO_INBOX_ASYNCPG = Tool("No inbox on asyncpg", "plain:NoInboxAsync", uses_asyncpg=True)
-TOOLS = [
+INBOXES = [
     Tool("By hand, `ON CONFLICT DO NOTHING`", "plain:ByHand"),
     Tool("inboxgen, standalone", "generated:Generated", runtime="none"),
     Tool("inboxgen, full runtime", "generated:Generated", runtime="copy"),
+]
+PEERS = [
     Tool("Powertools", "powertools:Powertools"),
     Tool(
         "Procrastinate",
@@ -45,11 +47,12 @@ def main():
 
     match options.table:
         case "behavior":
-            print_behavior([NO_INBOX, *TOOLS, DBOS_WITH_RETRIES])
+            print_behavior([NO_INBOX, *INBOXES, *PEERS, DBOS_WITH_RETRIES])
         case "costs":
-            print_costs([NO_INBOX, *TOOLS])
+            print_costs([NO_INBOX, *INBOXES, *PEERS])
         case "throughput":
-            print_throughput(TOOLS, NO_INBOX, NO_INBOX_ASYNCPG, options)
+            # The `choices` benchmark measures the inboxes, with the same handler and baseline.
+            print_throughput(PEERS, NO_INBOX, NO_INBOX_ASYNCPG, options)
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@ from tests.support.golden import Golden
 from tests.support.trees import generate
 
 README = "../README.md"
+README_SPEC = snippets(README, "yaml")[0]
 CONTENTS = "README.md"
 MANUAL = sorted(path.relative_to(DOCS).as_posix() for path in DOCS.rglob("*.md"))
 EXAMPLE_INDEX = "../examples/README.md"
@@ -39,7 +40,7 @@ def test_example_spec_is_valid(spec, tmp_path):
 
 
 def test_readme_shows_real_output(tmp_path):
-    generate(snippets(README, "yaml")[0].encode(), "orders.yaml", tmp_path)
+    generate(README_SPEC.encode(), "orders.yaml", tmp_path)
     (schema,) = snippets(README, "sql")
     comment, _, excerpt = schema.partition("\n")
     assert_excerpt(excerpt, (tmp_path / comment.split()[1]).read_text(encoding="utf-8"))
@@ -47,8 +48,16 @@ def test_readme_shows_real_output(tmp_path):
     assert signature in (tmp_path / "orders_inbox/handlers/credit.py").read_text(encoding="utf-8")
 
 
-def test_readme_states_the_true_size(tmp_path):
-    generate(snippets(README, "yaml")[0].encode(), "orders.yaml", tmp_path)
+@pytest.mark.parametrize(
+    "spec",
+    [
+        pytest.param(README_SPEC, id="as shown"),
+        pytest.param(README_SPEC.partition("messages:")[0] + "consumers: [credit]\ntransaction: caller\n", id="caller"),
+        pytest.param(re.sub("extras:.*", "", README_SPEC), id="all extras"),
+    ],
+)
+def test_readme_states_the_true_size(spec, tmp_path):
+    generate(spec.encode(), "orders.yaml", tmp_path)
     modules = list((tmp_path / "orders_inbox").rglob("*.py"))
     lines = sum(module.read_bytes().count(b"\n") for module in modules)
     assert f"about {round(lines / 50) * 50} lines in {len(modules)} files" in read_page(README)

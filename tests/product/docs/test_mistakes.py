@@ -1,0 +1,168 @@
+"""Produce each cell of the README's table of mistakes on PostgreSQL.
+
+A faulty handler should write rows A and B. If its delivery raises, a correct handler gets the redelivery.
+"""
+
+import re
+from contextlib import suppress
+from uuid import uuid4
+
+import pytest
+from sqlalchemy import Column, MetaData, String, Table, create_engine, insert, select, text
+from sqlalchemy.exc import DataError, InvalidRequestError
+from sqlalchemy.orm import Session, sessionmaker
+
+from tests.product.docs.pages import read_page, snippets
+from tests.support.generated import consume, generated
+from tests.support.servers import POSTGRESQL_DRIVER
+
+README = "../README.md"
+MANAGED_SPEC = snippets(README, "yaml")[0]
+CALLER_SPEC = MANAGED_SPEC.partition("messages:")[0] + "consumers: [credit]\ntransaction: caller\n"
+EFFECT = Table("effect", MetaData(), Column("name", String))
+CLAIM = text(
+    "INSERT INTO inbox (message_id, consumer, received_at) VALUES (:id, 'credit', now()) "
+    "ON CONFLICT DO NOTHING RETURNING id"
+)
+
+
+class HandlerFailed(Exception):
+    pass
+
+
+def write(session, name):
+    session.execute(insert(EFFECT).values(name=name))
+
+
+def correct(session):
+    write(session, "A")
+    write(session, "B")
+
+
+def fails(session):
+    write(session, "A")
+    raise HandlerFailed
+
+
+def catches_an_error(session):
+    correct(session)
+    with suppress(DataError):
+        session.execute(text("SELECT 1 / 0"))
+
+
+def commits_early(session):
+    write(session, "A")
+    session.commit()
+    raise HandlerFailed
+
+
+def rolls_back(session):
+    write(session, "A")
+    session.rollback()
+    write(session, "B")
+
+
+def commits_on_the_driver(session):
+    write(session, "A")
+    session.connection().connection.driver_connection.commit()
+    raise HandlerFailed
+
+
+def commits_another_session(session):
+    with Session(session.get_bind()) as other, other.begin():
+        write(other, "A")
+    raise HandlerFailed
+
+
+# Each row's handler, and the isolation level of its engine.
+MISTAKES = {
+    "Catches a database error, and returns": (catches_an_error, "READ COMMITTED"),
+    "Fails on an `AUTOCOMMIT` engine": (fails, "AUTOCOMMIT"),
+    "Calls `session.commit()`, and fails later": (commits_early, "READ COMMITTED"),
+    "Calls `session.rollback()`, and continues": (rolls_back, "READ COMMITTED"),
+    "Commits on the driver's connection, and fails later": (commits_on_the_driver, "READ COMMITTED"),
+    "Commits in a second session, and fails later": (commits_another_session, "READ COMMITTED"),
+}
+
+
+def claims_by_hand(session, message_id):
+    return session.scalar(CLAIM, {"id": message_id}) is not None
+
+
+def claims_with_the_package(session, message_id):
+    package = generated(CALLER_SPEC)
+    return package.claim_credit(session, package.MessageKey(message_id=message_id))
+
+
+def route(claims):
+    def deliver(sessions, message_id, handle):
+        with sessions() as session:
+            if claims(session, message_id):
+                handle(session)
+            session.commit()
+
+    return deliver
+
+
+def deliver_to_consume(sessions, message_id, handle):
+    package = generated(MANAGED_SPEC)
+    key = package.MessageKey(message_id=message_id)
+    handled = consume(package, sessions, "credit", key, None, lambda session, _: handle(session))
+    assert handled.outcome is not package.Outcome.IN_PROGRESS
+
+
+COLUMNS = {
+    "Your own `ON CONFLICT`": route(claims_by_hand),
+    "`claim_*`": route(claims_with_the_package),
+    "`consume_*`": deliver_to_consume,
+}
+
+
+@pytest.fixture
+def engine(postgresql_url):
+    engine = create_engine(postgresql_url.set(drivername=POSTGRESQL_DRIVER))
+    EFFECT.create(engine)
+    generated(MANAGED_SPEC).Marker.metadata.create_all(engine)
+    yield engine
+    engine.dispose()
+
+
+def result_of(deliver, handle, isolation_level, engine):
+    """Deliver one message until it is acknowledged, and describe the result in the table's words."""
+    message_id = uuid4()
+    result = "Applied once"
+    rejections = (generated(MANAGED_SPEC).AtomicityError, generated(CALLER_SPEC).AtomicityError, InvalidRequestError)
+    try:
+        deliver(sessionmaker(engine.execution_options(isolation_level=isolation_level)), message_id, handle)
+    except (HandlerFailed, *rejections) as error:
+        if isinstance(error, rejections):
+            result = "Raises"
+        deliver(sessionmaker(engine), message_id, correct)
+    with engine.begin() as connection:
+        names = connection.scalars(EFFECT.delete().returning(EFFECT.c.name)).all()
+    if set(names) != {"A", "B"}:
+        return "**Loses writes**"
+    return "**Repeats writes**" if len(names) > 2 else result
+
+
+def test_the_table_shows_what_happens(engine):
+    rows = [["The handler", *COLUMNS]]
+    for title, mistake in MISTAKES.items():
+        rows.append([title, *(result_of(deliver, *mistake, engine) for deliver in COLUMNS.values())])
+    (table,) = re.findall(r"^\| The handler \|.*\n(?:\|.*\n)+", read_page(README), re.MULTILINE)
+    assert [line.strip("| ").split(" | ") for line in table.splitlines() if "---" not in line] == rows
+
+
+@pytest.mark.parametrize("handle", [correct, fails])
+def test_each_column_is_right_without_a_mistake(handle, engine):
+    results = {result_of(deliver, handle, "READ COMMITTED", engine) for deliver in COLUMNS.values()}
+    assert results == {"Applied once"}
+
+
+@pytest.mark.parametrize("claims", [claims_by_hand, claims_with_the_package])
+def test_a_begin_block_rejects_a_write_after_a_rollback(claims, engine):
+    with pytest.raises(InvalidRequestError, match="closed transaction"), Session(engine) as session, session.begin():
+        assert claims(session, uuid4())
+        rolls_back(session)
+    with engine.connect() as connection:
+        assert connection.scalars(select(EFFECT.c.name)).all() == []
