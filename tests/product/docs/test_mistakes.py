@@ -68,6 +68,11 @@ def commits_on_the_driver(session):
     raise HandlerFailed
 
 
+def forgets_another_session(session):
+    with Session(session.get_bind()) as other:
+        correct(other)
+
+
 def commits_another_session(session):
     with Session(session.get_bind()) as other, other.begin():
         write(other, "A")
@@ -81,6 +86,7 @@ MISTAKES = {
     "Calls `session.commit()`, and fails later": (commits_early, "READ COMMITTED"),
     "Calls `session.rollback()`, and continues": (rolls_back, "READ COMMITTED"),
     "Commits on the driver's connection, and fails later": (commits_on_the_driver, "READ COMMITTED"),
+    "Writes in a second session, which nobody commits": (forgets_another_session, "READ COMMITTED"),
     "Commits in a second session, and fails later": (commits_another_session, "READ COMMITTED"),
 }
 
