@@ -1,4 +1,4 @@
-"""The packages that the programs run with.
+"""The packages that the programs run with, and each release's route test.
 
 To record those of a release: `python -m tests.product.comparison.packages CHECKOUT COMMIT`.
 """
@@ -6,6 +6,7 @@ To record those of a release: `python -m tests.product.comparison.packages CHECK
 import argparse
 import contextlib
 import importlib
+import importlib.util
 import io
 import shutil
 import sys
@@ -18,6 +19,7 @@ from tests.support.shared_folders import shared_folder
 
 RELEASES = {"0.7": "83791d3d0", "0.8": "93e8f9b8e"}  # The oldest first.
 CHECKOUT = "checkout"
+ROUTE_TEST = "testing.py"
 
 DIALECTS = ("postgresql", "mysql", "sqlite")
 APIS = ("sync", "async")
@@ -51,8 +53,17 @@ def packages_folder(release, dialect):
     """Return the folder with the packages of a release, or of the checkout, for one database."""
     if release == CHECKOUT:
         return shared_folder(f"comparison_packages/{dialect}", partial(_generate_packages, dialect))
-    commit = RELEASES[release]
-    return shared_folder(f"comparison_packages/{commit}", partial(unpack, _archive_of(commit))) / dialect
+    return _unpacked(release) / dialect
+
+
+def import_route_test(release):
+    """Return `inboxgen.testing` of a release or of the checkout. Unlike a package, it adds no listener on import."""
+    if release == CHECKOUT:
+        return importlib.import_module("inboxgen.testing")
+    spec = importlib.util.spec_from_file_location(f"route_test_{RELEASES[release]}", _unpacked(release) / ROUTE_TEST)
+    module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)  # A dataclass looks up its module.
+    spec.loader.exec_module(module)
+    return module
 
 
 def import_packages(api):
@@ -62,6 +73,11 @@ def import_packages(api):
 
 def _package_name(runtime, transaction, api):
     return f"{runtime}_{transaction}_{api}"
+
+
+def _unpacked(release):
+    commit = RELEASES[release]
+    return shared_folder(f"comparison_packages/{commit}", partial(unpack, _archive_of(commit)))
 
 
 def _archive_of(commit):
@@ -99,6 +115,7 @@ def main():
     with tempfile.TemporaryDirectory() as folder:
         for dialect in DIALECTS:
             _generate_packages(dialect, Path(folder, dialect))
+        shutil.copy(imported / ROUTE_TEST, folder)
         pack(Path(folder), _archive_of(options.commit))
 
 

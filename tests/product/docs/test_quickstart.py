@@ -58,8 +58,8 @@ def terminal(quickstart, tmp_path):
 
 
 def test_the_quickstart_applies_each_credit_once_without_the_runtime(terminal):
-    # The route test sends a related message to five accounts: in both orders, and in a race at each of three steps.
-    assert query(terminal, "SELECT balance FROM account WHERE balance != 10") == [(20,)] * 5
+    # The route test sends a related message to seven accounts: twice in each order, and in three races.
+    assert query(terminal, "SELECT balance FROM account WHERE balance != 10") == [(20,)] * 7
     assert query(terminal, "SELECT 10 * COUNT(*) FROM inbox") == query(terminal, "SELECT SUM(balance) FROM account")
     assert query(terminal, "SELECT DISTINCT consumer, event_type FROM inbox") == [("credit", None)]
     assert not (terminal.directory / "orders_inbox/_core").exists()

@@ -1,6 +1,7 @@
 """Run the route test's guide and its example."""
 
 import ast
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -77,14 +78,15 @@ def terminal(tmp_path):
 
 @pytest.mark.slow
 def test_the_guides_tests_pass_and_fail_without_the_claim(terminal, postgresql_url):
-    terminal.run("python -m pytest -q tests/routes")
+    (command,) = (text.strip() for text in snippets("route-test.md", "sh") if "pytest" in text)
+    terminal.run(command)
     assert "3 passed" in terminal.output
 
     payments = terminal.directory / "shop/payments.py"
     claim = "claim_credit(session, MessageKey(event_id=event_id))"
     payments.write_text(payments.read_text().replace(claim, "True"))
     terminal.environment["TEST_DATABASE_URL"] = postgresql_url.render_as_string(hide_password=False)
-    terminal.run("python -m pytest -q tests/routes || true")
+    terminal.run(f"{command} || true")
     assert "3 failed" in terminal.output
     assert terminal.output.count("REPEATED [twice]") >= 3
 
@@ -108,6 +110,11 @@ def test_the_pages_show_the_examples_real_failure():
         (failure,) = snippets(page, "text")
         assert f"by hand:\n{failure}" in output
     assert output.endswith("with the inbox:\nall 17 schedules passed\n")
+
+
+def test_the_guide_lists_every_name_for_skip():
+    table = read_page("route-test.md").partition("\n## Faults\n")[2].partition("\n#")[0]
+    assert re.findall(r"^\| `(.+?)` \|", table, re.MULTILINE) == inboxgen.testing._SKIP_NAMES
 
 
 def test_the_module_loads_nothing_of_the_generator():

@@ -43,7 +43,7 @@ def test_each_driver_raises_the_servers_error(shop):
     assert shop.check(handle) == 17
     errors.clear()
     # On a busy machine, a kill can also fail the redelivery, so its number of errors varies.
-    assert shop.check(handle, skip=["race"]) == 11
+    assert shop.check(handle, skip=["race", "outside effects"]) == 11
     injected = [error for error in errors if isinstance(error, sa.exc.DBAPIError) and "injected" in str(error.orig)]
     assert len(injected) == 8
     assert sum(error.connection_invalidated for error in injected) == 2

@@ -149,7 +149,25 @@ def test_a_delivery_that_hangs_is_stuck_and_ends_the_test(shop):
         release.set()
     assert findings(report) == {("STUCK", "error")}
     assert "    effects: 0\n" in report
-    assert report.endswith("within 3 s\nThe later schedules were not tried. A delivery is still running.")
+    assert "    a delivery did not return within 3 s\n" in report
+    assert report.endswith("\nThe later schedules were not tried. A delivery is still running.")
+
+
+@on("aiosqlite")
+def test_a_loop_that_retries_without_a_limit_is_named(shop):
+    async def route(sessions, message):
+        while True:
+            try:
+                async with sessions() as session:
+                    await session.run_sync(handlers.claim_first, message)
+                return True
+            except sa.exc.OperationalError:
+                await asyncio.sleep(0.01)
+
+    report = report_of(shop.check_route, route, skip=["race"], timeout=3)
+    assert findings(report) == {("STUCK", "crash")}
+    assert "a loop that retries without a limit" in report
+    assert "event loop" not in report
 
 
 @on("sqlite3")
@@ -193,7 +211,9 @@ def test_a_sync_statement_that_blocks_the_event_loop_cannot_hang_the_test(shop):
             await session.run_sync(handlers.claim_first, message)
         return True
 
-    assert findings(report_of(shop.check_route, route, timeout=3)) == {("STUCK", "race")}
+    report = report_of(shop.check_route, route, timeout=3)
+    assert findings(report) == {("STUCK", "race")}
+    assert "A sync statement blocked the event loop: INSERT INTO orders" in report
 
 
 @on("aiosqlite")
@@ -208,6 +228,20 @@ def test_an_async_test_raises_without_the_frames_of_its_thread(shop, options):
 def test_a_location_omits_launchers_and_the_standard_library():
     files = ["/env/bin/pytest", "/env/Scripts/pytest.exe/__main__.py", asyncio.__file__, "/shop/route.py", "<string>"]
     assert _describe_frames(FrameSummary(file, 7, "") for file in files) == "shop/route.py:7"
+
+
+@pytest.mark.parametrize(
+    ("calls", "shown"),
+    [
+        ("test_api api api", "test_api:1 api:2 api:3"),
+        ("conftest test_api auth api api db", "auth:3 api:4 api:5 db:6"),
+        ("test_api test_api test_api test_api", "test_api:1 test_api:2 test_api:3 test_api:4"),
+        ("api_test auth api a b c d e db", "auth:2 api:3 a:4 ... d:7 e:8 db:9"),
+    ],
+)
+def test_a_long_location_keeps_the_route_and_the_statement(calls, shown):
+    frames = [FrameSummary(f"/shop/{name}.py", line, "") for line, name in enumerate(calls.split(), start=1)]
+    assert re.sub(r"shop/|\.py| >", "", _describe_frames(frames)) == shown
 
 
 @on("sqlite3")

@@ -209,7 +209,7 @@ def test_an_external_consumer_is_stuck_while_its_claim_is_open(shop_of, doubts):
     shop = shop_of(package)
     route = external_route(package, lambda message, _: charges.append(message), waits=False)
     assert shop.check_route(route, effects=charges.count, skip=["exception", "crash", "late crash"]) >= 9
-    assert ["another service" in doubt for doubt in doubts] == [True]
+    assert doubts == []  # The check for outside effects would need the crashes.
     found = findings(report_of(shop.check_route, route, effects=charges.count, skip=["race", "crash", "late crash"]))
     assert found == {("STUCK", "exception")}
 

@@ -65,6 +65,18 @@ def test_one_message_for_every_schedule(shop):
         shop.check(handlers.claim_first, new_message=lambda: message)
 
 
+def test_one_key_for_every_message(shop):
+    key = new_id()
+
+    def handle(session, message):
+        if handlers.claim(session, key):
+            handlers.no_marker(session, message)
+        session.commit()
+
+    with pytest.raises(CannotTest, match=r"taken for a duplicate.* the application's key contains that id"):
+        shop.check(handle)
+
+
 def test_messages_that_take_a_shorter_path(shop):
     numbers = count()
 

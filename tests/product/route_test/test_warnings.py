@@ -81,19 +81,56 @@ def test_a_copy_that_waits_in_its_commit_gets_no_warning(shop, doubts):
     assert doubts == []
 
 
-@on("sqlite3")
-@pytest.mark.parametrize("skip", [["race"], ["race", "late crash"]])
-def test_effects_of_a_raw_driver_next_to_an_audit_row(shop, doubts, skip):
-    def handle(session, message):
-        handlers.mark(session, handlers.new_id())
-        session.commit()
+def credits_through_the_driver(shop, is_before_commit):
+    """Return a handler whose only write through SQLAlchemy is an audit row."""
+
+    def credit(message):
         with closing(sqlite3.connect(shop.url.database, isolation_level=None)) as raw:
             if raw.execute("INSERT OR IGNORE INTO orders (number) VALUES (?)", [message]).rowcount:
                 raw.execute("INSERT INTO credits (message) VALUES (?)", [message])
 
-    shop.check(handle, skip=skip)
+    def handle(session, message):
+        if is_before_commit:
+            credit(message)
+        handlers.mark(session, handlers.new_id())
+        session.commit()
+        credit(message)
+
+    return handle
+
+
+@on("sqlite3")
+@pytest.mark.parametrize("is_before_commit", [False, True])
+def test_effects_of_a_raw_driver_next_to_an_audit_row(shop, doubts, is_before_commit):
+    shop.check(credits_through_the_driver(shop, is_before_commit), skip=["race"])
     (doubt,) = doubts
-    assert doubt.startswith("effects() became 1 although every transaction of SQLAlchemy was rolled back.")
+    assert doubt.startswith("effects() changed from 0 to 1 without a commit of SQLAlchemy.")
+    assert "skip=['outside effects']" in doubt
+
+
+@on("sqlite3")
+@pytest.mark.parametrize("name", ["outside effects", "crash", "late crash"])
+def test_three_names_skip_the_check_for_outside_effects(shop, doubts, name):
+    shop.check(credits_through_the_driver(shop, is_before_commit=True), skip=["race", name])
+    assert doubts == []
+
+
+@on("sqlite3")
+def test_an_error_in_a_check_that_only_warns_becomes_a_warning(shop, doubts):
+    """`effects` expects every delivered message to be finished, which holds in all schedules that can fail."""
+    delivered = set()
+
+    def handle(session, message):
+        delivered.add(message)
+        handlers.claim_first(session, message)
+
+    def effects(message):
+        return 1 / shop.count_credits(message) if message in delivered else 0
+
+    assert shop.check(handle, effects=effects, skip=["race"]) == 11
+    (doubt,) = doubts
+    assert doubt.startswith("The check for outside effects, which can only warn, did not finish: ZeroDivisionError")
+    assert all(map(shop.count_credits, delivered))
 
 
 @on("sqlite3")

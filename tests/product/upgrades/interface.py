@@ -62,12 +62,14 @@ def of_generator():
 
 
 def _of_route_test():
-    """Describe the names of `inboxgen.testing`, and the faults that `skip` accepts."""
+    """Describe the names of `inboxgen.testing`, and those that `skip` accepts."""
     testing = _submodule(importlib.import_module("inboxgen"), "testing")
     if testing is None:  # Releases before 0.7 have no route test.
         return {}
     public = {f"inboxgen.testing.{name}": getattr(testing, name) for name in testing.__all__}
-    return _of_values(public) | {f"inboxgen.testing skip {fault.name}": [] for fault in testing._FAULTS}
+    # Until 0.9, every name was that of a fault.
+    names = getattr(testing, "_SKIP_NAMES", [fault.name for fault in testing._FAULTS])
+    return _of_values(public) | {f"inboxgen.testing skip {name}": [] for name in names}
 
 
 def _flags(command, flags, choices):
