@@ -235,7 +235,8 @@ def test_a_location_omits_launchers_and_the_standard_library():
     [
         ("test_api api api", "test_api:1 api:2 api:3"),
         ("conftest test_api auth api api db", "auth:3 api:4 api:5 db:6"),
-        ("test_api test_api test_api test_api", "test_api:1 test_api:2 test_api:3 test_api:4"),
+        ("test_api test_api test_api test_api", "test_api:2 test_api:3 test_api:4"),
+        ("test_api harness harness test_api", "harness:2 harness:3 test_api:4"),
         ("api_test auth api a b c d e db", "auth:2 api:3 a:4 ... d:7 e:8 db:9"),
     ],
 )

@@ -65,13 +65,16 @@ def test_one_message_for_every_schedule(shop):
         shop.check(handlers.claim_first, new_message=lambda: message)
 
 
-def test_one_key_for_every_message(shop):
+@pytest.mark.parametrize("duplicate_commits", [False, True])
+def test_one_key_for_every_message(shop, duplicate_commits):
     key = new_id()
 
     def handle(session, message):
         if handlers.claim(session, key):
             handlers.no_marker(session, message)
-        session.commit()
+        elif duplicate_commits:
+            handlers.is_marked(session, key)
+            session.commit()
 
     with pytest.raises(CannotTest, match=r"taken for a duplicate.* the application's key contains that id"):
         shop.check(handle)
