@@ -12,13 +12,19 @@ from inboxgen.adoption.alterations import alter_table, drop_key, reject_change, 
 from inboxgen.adoption.definitions import add_key
 from inboxgen.adoption.placeholders import PlaceholderError
 from inboxgen.adoption.script import Clause, flatten
+from inboxgen.adoption.stray_text import HiddenStatementError
 from inboxgen.adoption.table import Table, UniqueKey
-from inboxgen.adoption.table_names import quoted, readings, spelling
+from inboxgen.adoption.table_names import ALEMBIC_TABLE, quoted, readings, reject_alembic_table, spelling
 from inboxgen.model import MYSQL_DIALECTS, Dialect
 from inboxgen.runtime.shell import quote
 
 _DEFAULT_SCHEMAS = {Dialect.POSTGRESQL: "public", Dialect.MSSQL: "dbo", Dialect.SQLITE: "main"}
 _CREATE_TABLE = ("CREATE TABLE", "CREATE UNLOGGED TABLE", "CREATE OR REPLACE TABLE")
+_INDEX_CHANGES = ("DROP INDEX", "ALTER INDEX")  # These need not name their table.
+_TABLE_CHANGES = ("ALTER TABLE", "DROP TABLE", "RENAME TABLE", "CREATE UNIQUE")
+# After one of these words, DDL is a privilege, a command's subject or the body of a routine.
+_MENTIONS_DDL = ("GRANT", "REVOKE", "SHOW")
+_ROUTINES = ("FUNCTION", "PROCEDURE", "TRIGGER", "EVENT")
 _DYNAMIC_DDL = re.compile(
     r"\s*(?:ALTER\s+TABLE\s+(?:IF\s+EXISTS\s+)?(?:ONLY\s+)?(?=\S+\s+(?:ADD|ALTER|CHANGE|DROP|MODIFY|RENAME)\b)"
     r"|(?:DROP|RENAME)\s+TABLE\s+(?:IF\s+EXISTS\s+)?|DROP\s+INDEX\s+\S+\s+ON\s+)([^\s;,]+)",
@@ -49,9 +55,12 @@ class Catalog:
         self._entries: dict[tuple[str, str], Entry] = {}
         self._removals: dict[str, int] = {}  # the line that dropped or renamed a table, by its name in lower case
         self._templates: list[tuple[Clause, PlaceholderError]] = []
+        self._hidden: list[tuple[int, Clause]] = []  # each statement inside another, with the outer one's line
 
     def apply(self, clause: Clause) -> None:
         """Record one statement, without consuming it."""
+        if inner := _inner_statement(clause):
+            self._hidden.append((clause.line, inner))
         try:
             self._apply(clause.copy())
         except PlaceholderError as error:  # It matters only if the statement could concern the chosen table.
@@ -59,8 +68,12 @@ class Catalog:
 
     def choose(self, name: str | None) -> Entry:
         """Return the table that `--table` names, or else the only one."""
-        entries = [entry for entry in self._entries.values() if entry.table.name != "sqlite_sequence"]
+        internal = ("sqlite_sequence", ALEMBIC_TABLE)
+        entries = [entry for entry in self._entries.values() if entry.table.name not in internal]
         matches = entries if name is None else self._matches(name)
+        for entry in matches:
+            reject_alembic_table(entry.table.name)
+        self._reject_hidden_statements(name, matches)
         for clause, error in self._templates:
             if name is None or not matches or any(_may_concern(clause, error, entry.table) for entry in matches):
                 raise error
@@ -81,6 +94,16 @@ class Catalog:
             entry = matches[choices.index(name)]
             choices[choices.index(name)] = f"{quoted(entry.schema)}.{quoted(entry.table.name)}"
         raise AdoptionError(f"{problem}. Pass --table with one of: {', '.join(map(quote, choices))}")
+
+    def _reject_hidden_statements(self, name: str | None, matches: list[Entry]) -> None:
+        """Raise for a statement that was not read, unless it is about another table."""
+        names = {entry.table.name.casefold() for entry in matches} | self._removals.keys()  # also its earlier names
+        names |= {table.casefold() for _, table in readings(name or "")} - {""}
+        for line, statement in self._hidden:
+            could_be_the_only_table = name is None and statement.at(*_CREATE_TABLE)
+            is_named = any(item.text.casefold() in names for item in statement.items)
+            if is_named or could_be_the_only_table or statement.at(*_INDEX_CHANGES):
+                raise HiddenStatementError(line, statement.line)
 
     def _apply(self, clause: Clause) -> None:
         if create := clause.accept(*_CREATE_TABLE):
@@ -260,6 +283,23 @@ class Catalog:
 
     def _shown(self, schema: str) -> str:
         return "" if schema == self._default_schema else schema
+
+
+def _inner_statement(clause: Clause) -> Clause | None:
+    """Return the rest of the clause, from the first DDL that follows other text without a semicolon."""
+    if clause.at("ALTER PUBLICATION", "ALTER EXTENSION"):  # Their DROP TABLE only removes a member.
+        return None
+    phrases = (*_CREATE_TABLE, *_TABLE_CHANGES, *(() if clause.at("ALTER TABLE") else _INDEX_CHANGES))
+    first_words = {phrase.split()[0] for phrase in phrases}
+    longest = max(len(phrase.split()) for phrase in phrases)
+    for position, item in enumerate(clause.items[1:], start=1):
+        if item.word in _ROUTINES and clause.at("CREATE"):
+            return None
+        if item.word not in first_words or (clause.at(*_MENTIONS_DDL) and item.line == clause.line):
+            continue
+        if Clause(clause.items[position : position + longest], clause.dialect, item.line).at(*phrases):
+            return Clause(clause.items[position:], clause.dialect, item.line)
+    return None
 
 
 def _may_concern(clause: Clause, error: PlaceholderError, table: Table) -> bool:

@@ -19,7 +19,7 @@ from inboxgen.adoption.index_columns import element_columns
 from inboxgen.adoption.roles import Roles
 from inboxgen.adoption.script import statements
 from inboxgen.adoption.table import Column, Table, UniqueKey, canonical_type
-from inboxgen.adoption.table_names import quoted, readings
+from inboxgen.adoption.table_names import ALEMBIC_TABLE, quoted, readings, reject_alembic_table
 from inboxgen.changes.existing_table import column_problems, table_problems, union
 from inboxgen.dialects import DATABASES
 from inboxgen.dialects.fragments import spelled_out
@@ -59,6 +59,7 @@ def reflect_table(connection: sa.Connection, dialect: Dialect, qualified_name: s
     """Return the definition of the table `name` or `schema.name`."""
     inspector = sa.inspect(connection)
     schema, name = _find_table(inspector, qualified_name)
+    reject_alembic_table(name)
     table = Table(dialect, schema, name)
     # SQLAlchemy's reflection omits collations on SQLite, and inherited ones on MySQL.
     if dialect is Dialect.SQLITE:
@@ -106,9 +107,8 @@ def _find_table(inspector: sa.Inspector, text: str) -> tuple[str, str]:
     if any(name in inspector.get_view_names(schema or None) for schema, name in candidates):
         raise AdoptionError(f"{text} is a view. Pass its table; you can then name the view in `seed.table`.")
     schema, name = candidates[-1]
-    fix = (
-        closest(name, inspector.get_table_names(schema or None)) or "write SCHEMA.TABLE for a table in another schema."
-    )
+    tables = [table for table in inspector.get_table_names(schema or None) if table != ALEMBIC_TABLE]
+    fix = closest(name, tables) or "write SCHEMA.TABLE for a table in another schema."
     raise AdoptionError(f"the table {text} does not exist, or this user has no privilege on it: {fix}")
 
 

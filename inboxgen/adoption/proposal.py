@@ -11,7 +11,7 @@ from inboxgen.adoption.assessment import find_hazards, find_obstacles, find_sign
 from inboxgen.adoption.expressions import column_sql, condition_problems
 from inboxgen.adoption.live import RowStatistics, failed_checks, read_statistics
 from inboxgen.adoption.roles import Roles, find_roles
-from inboxgen.adoption.spec_text import SpecWriter, bullets, comment, simple_name
+from inboxgen.adoption.spec_text import SpecWriter, bullets, comment, renamed_keys, simple_name
 from inboxgen.adoption.standalone import GUIDE, inbox_name, key_warnings, spec_lines
 from inboxgen.adoption.table import Table
 from inboxgen.model import Dialect, Inbox
@@ -68,7 +68,7 @@ def propose(table: Table, choices: Choices, connection: sa.Connection | None = N
     hazards = list(find_hazards(table, roles, rows))
     if hazards:
         header += ["#", "# Unsafe in the table as it is:", *bullets(hazards)]
-    assumptions = [roles.key_doubt] if roles.key_doubt else []
+    assumptions = _key_assumptions(roles)
     if condition and not choices.processed and not roles.shows_completion:
         assumptions.append(
             "A row counts as processed as soon as it is inserted. "
@@ -96,7 +96,7 @@ def propose_standalone(
     header = comment(f"A standalone inbox in front of the code that uses {table.qualified_name}.")
     header += comment(f"Follow {GUIDE}.")
     warnings = [*find_hazards(table, roles, rows), *key_warnings(table, roles)]
-    assumptions = [roles.key_doubt] if roles.key_doubt else []
+    assumptions = _key_assumptions(roles)
     for title, items in (("Warnings", warnings), ("Assumed", assumptions)):
         if items:
             header += ["#", f"# {title}:", *bullets(items)]
@@ -113,6 +113,10 @@ def added_problems(spec: str, changed_spec: str) -> list[str]:
     _, before = _validate([spec])
     _, after = _validate([changed_spec])
     return [problem for problem in after if problem not in before]
+
+
+def _key_assumptions(roles: Roles) -> list[str]:
+    return [*filter(None, [roles.key_doubt]), *renamed_keys(roles)]
 
 
 def _evident_condition(table: Table, roles: Roles, rows: RowStatistics) -> str:

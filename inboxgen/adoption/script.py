@@ -16,6 +16,7 @@ from sqlglot.errors import TokenError
 
 from inboxgen.adoption import AdoptionError
 from inboxgen.adoption.placeholders import PlaceholderError, Placeholders
+from inboxgen.adoption.stray_text import reject_apostrophe, without_known_output
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect
 
@@ -221,6 +222,7 @@ def _tokens(script: str, dialect: Dialect) -> Iterator[Item]:
     if "\x1b[" in script:
         line = script.partition("\x1b[")[0].count("\n") + 1
         raise AdoptionError(f"line {line}: found terminal color codes. Export only the schema, directly to a file.")
+    script = without_known_output(script)
     for ignored in (_CLIENT_TEXT, _DOWN_SECTION):
         script = ignored.sub(lambda match: "\n" * match[0].count("\n"), script)
     if dialect is Dialect.POSTGRESQL:
@@ -242,6 +244,7 @@ def _tokens(script: str, dialect: Dialect) -> Iterator[Item]:
     for token in tokens:
         kind = token.token_type.name
         if kind.endswith(("IDENTIFIER", "STRING")):
+            reject_apostrophe(script, token.start, token.end)
             name = placeholders.name_at(token.start, token.start)  # The text between the quotes is not searched.
             yield Item(token.text, "", token.line, is_string=kind.endswith("STRING"), placeholder=name)
         else:

@@ -172,6 +172,13 @@ def key_fields(roles: Roles) -> dict[str, Column]:
     return fields
 
 
+def renamed_keys(roles: Roles) -> Iterator[str]:
+    """Yield a note for each key column whose field differs by more than its spelling."""
+    for field, column in key_fields(roles).items():
+        if field != snake_case(column.name) and not holds_document(column):
+            yield f"The key column {column.name} is the field {field}, because a spec cannot use the column's name."
+
+
 def consumer_names(stored_names: Iterable[str]) -> dict[str, str]:
     """Return the consumers' stored names by their names in the spec."""
     names: dict[str, str] = {}

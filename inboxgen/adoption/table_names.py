@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import re
 
+from inboxgen.adoption import AdoptionError
+
+ALEMBIC_TABLE = "alembic_version"
 _PART = r'"(?:[^"]|"")+"|`(?:[^`]|``)+`|\[(?:[^\]]|\]\])+\]|[^."`\[]+'
 _SQL_NAME = re.compile(rf"(?:({_PART})\.)?({_PART})")
 
@@ -15,6 +18,14 @@ def readings(text: str) -> list[tuple[str, str]]:
     if match := _SQL_NAME.fullmatch(text):
         found.append((_unquoted(match[1] or ""), _unquoted(match[2])))
     return list(dict.fromkeys(found))
+
+
+def reject_alembic_table(name: str) -> None:
+    """Raise for Alembic's version table, whose single unique column would pass for a message id."""
+    if name.casefold() == ALEMBIC_TABLE:
+        raise AdoptionError(
+            f"{name} is Alembic's version table. Pass --table with the table that records your processed messages."
+        )
 
 
 def spelling(schema: str, name: str) -> str:

@@ -1,0 +1,97 @@
+"""Text that is not SQL never makes `adopt` skip a statement about the table."""
+
+import shutil
+import subprocess
+
+import pytest
+
+from tests.generator.changes.databases import url_of
+from tests.generator.changes.repositories import execute
+
+SEEN = "CREATE TABLE seen (event_id varchar(36) NOT NULL, CONSTRAINT uq UNIQUE (event_id));\n"
+VERSIONS = "CREATE TABLE alembic_version (version_num varchar(32) NOT NULL, PRIMARY KEY (version_num));\n"
+WIDEN = "ALTER TABLE seen ALTER COLUMN event_id TYPE varchar(255);\n"
+
+
+@pytest.mark.parametrize("timestamp", ["", "2026-01-02 03:04:05,678 "])
+def test_alembics_log_lines_and_version_table_are_skipped(adopt, timestamp):
+    log = f"{timestamp}INFO  [alembic.runtime.migration] Running upgrade a -> b, don't drop table seen (yet\n"
+    result = adopt(log + VERSIONS + log + SEEN + log + WIDEN, "postgresql")
+    assert "event_id: string(255)" in result.out, result.err
+    assert result.out == adopt(SEEN + WIDEN, "postgresql").out
+
+
+@pytest.mark.parametrize(
+    "hidden",
+    [
+        f"UserWarning: an old option\n{WIDEN}",
+        f"Set up the database\n{WIDEN}",
+        f"CREATE TABLE other (a int)\n{WIDEN}",
+        f"it doesn't matter\n{WIDEN}it isn't SQL;",
+        "done\nDROP INDEX uq;",
+        "done\nCREATE UNIQUE INDEX wider ON public.seen (event_id);",
+        "done\nDROP TABLE seen;",
+    ],
+)
+def test_other_text_before_a_statement_about_the_table_is_rejected(adopt, hidden):
+    result = adopt(SEEN + hidden, "postgresql", "--table", "seen")
+    assert (result.code, result.out) == (2, "")
+    assert "line 2: this text hides the statement on line 3" in result.err
+
+
+def test_a_hidden_statement_can_use_an_earlier_name_or_create_the_table(adopt):
+    renamed = adopt(f"{SEEN}done\n{WIDEN}ALTER TABLE seen RENAME TO events;", "postgresql", "--table", "events")
+    assert "line 2: this text hides" in renamed.err
+    for options in ([], ["--table", "seen"]):
+        assert "line 1: this text hides" in adopt(f"shop=# {SEEN}", "postgresql", *options).err
+
+
+@pytest.mark.parametrize(
+    ("dialect", "harmless"),
+    [
+        ("mysql", "done\nALTER TABLE other ADD a int;"),
+        ("mysql", "ALTER TABLE other DROP INDEX a;"),
+        ("mysql", "SHOW CREATE TABLE seen;"),
+        ("mysql", "CREATE PROCEDURE p()\nDROP TABLE seen;"),
+        ("postgresql", "ALTER PUBLICATION changes DROP TABLE seen;"),
+        ("postgresql", "INSERT INTO history VALUES ('\nDROP TABLE seen'), (E'\nDROP TABLE seen');"),
+        ("mssql", "EXEC(N'\nDROP TABLE other');"),
+    ],
+)
+def test_text_that_hides_nothing_about_the_table_is_skipped(adopt, dialect, harmless):
+    result = adopt(SEEN + harmless, dialect, "--table", "seen")
+    assert (result.code, result.out) == (0, adopt(SEEN, dialect).out), result.err
+
+
+@pytest.mark.parametrize("engine", ["mysql", "mariadb"])
+@pytest.mark.parametrize("terminator", [";", "\\G"])
+def test_the_clients_output_of_show_create_table(engine, terminator, request, adopt, adopt_live):
+    url = url_of(request, engine)
+    client = shutil.which("mariadb") or shutil.which("mysql") or pytest.skip("needs the mysql client")
+    execute(url, SEEN.rstrip(";\n"))
+    command = f"SHOW CREATE TABLE seen{terminator}"
+    login = [f"--host={url.host}", f"--port={url.port}", f"--user={url.username}", f"--password={url.password or ''}"]
+    output = subprocess.check_output([client, *login, "--table", "-e", command, url.database], text=True)
+    expected = adopt_live(url, "seen").out.partition("\ninbox:")[2]
+    assert "event_id" in expected
+    for text in (output, f"mysql> {command}\n{output}1 row in set (0.00 sec)\n"):
+        result = adopt(text, engine)
+        assert result.out.partition("\ninbox:")[2] == expected, result.err
+
+
+def test_alembics_version_table_is_neither_offered_nor_accepted(adopt, adopt_live, request):
+    several = adopt(VERSIONS + SEEN + "CREATE TABLE other (a int);", "sqlite")
+    assert "Pass --table with one of: seen, other" in several.err
+    url = url_of(request, "sqlite")
+    execute(url, VERSIONS)
+    assert "alembic_version" not in adopt_live(url, "alembic_versoin").err
+    for result in (adopt(VERSIONS, "sqlite", "--table", "alembic_version"), adopt_live(url, "alembic_version")):
+        assert (result.code, result.out) == (2, "")
+        assert "is Alembic's version table" in result.err
+
+
+@pytest.mark.parametrize("options", [[], ["--standalone"]])
+def test_a_renamed_key_is_reported(adopt, options):
+    result = adopt("CREATE TABLE seen (sa varchar(36) PRIMARY KEY);", "sqlite", *options)
+    assert "assumed: The key column sa is the field message_sa" in result.err
+    assert "is the field" not in adopt("CREATE TABLE seen (EventId varchar(36) PRIMARY KEY);", "sqlite", *options).err
