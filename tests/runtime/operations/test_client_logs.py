@@ -12,6 +12,8 @@ from inboxgen.runtime.worker.logs import forward_client_errors
 from tests.runtime.operations.specs import RABBITMQ
 from tests.support.generated import environment, generated
 
+pytestmark = pytest.mark.usefixtures("full_shutdown")
+
 URL = "amqp://user:hunter%32@broker/"
 MESSAGE = SimpleNamespace(body="confidential")
 

@@ -12,6 +12,8 @@ import pytest
 from tests.runtime.outbox_commands.harness import SECRET
 from tests.support.generated import environment, generated
 
+pytestmark = pytest.mark.usefixtures("full_shutdown")
+
 # Only `outbox` enables commands here.
 SPEC = """
 inbox: orders

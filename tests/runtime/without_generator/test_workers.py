@@ -13,6 +13,8 @@ from tests.support.generated import packages_folder
 from tests.support.library import LIBRARY
 from tests.support.servers import POSTGRESQL_DRIVER
 
+pytestmark = pytest.mark.usefixtures("full_shutdown")
+
 rabbitmq = pytest.importorskip("tests.brokers.transport.rabbitmq")
 
 SPEC = work.SPEC + "dead_letters: true\n"

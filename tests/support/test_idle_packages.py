@@ -1,0 +1,21 @@
+"""An idle package has no listeners, and gets them back when it is used."""
+
+from sqlalchemy.orm import Session
+
+from tests.support.generated import generated
+from tests.support.idle_packages import detach_listeners
+
+
+def test_listeners_return_with_the_next_use():
+    package = generated()
+
+    def listeners():
+        return [one for one in Session().dispatch.after_begin if one.__module__.startswith(package.__name__)]
+
+    package.MessageKey("first")
+    attached = listeners()
+    assert attached
+    detach_listeners()
+    assert listeners() == []
+    package.MessageKey("second")
+    assert listeners() == attached
