@@ -12,10 +12,10 @@ def test_listeners_return_with_the_next_use():
     def listeners():
         return [one for one in Session().dispatch.after_begin if one.__module__.startswith(package.__name__)]
 
-    package.MessageKey("first")
+    package.MessageKey(message_id="first")
     attached = listeners()
     assert attached
     detach_listeners()
     assert listeners() == []
-    package.MessageKey("second")
+    package.MessageKey(message_id="second")
     assert listeners() == attached
