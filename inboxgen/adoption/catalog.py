@@ -12,7 +12,13 @@ from inboxgen.adoption.alterations import alter_table, drop_key, reject_change, 
 from inboxgen.adoption.clause import Clause, flatten
 from inboxgen.adoption.definitions import add_key
 from inboxgen.adoption.placeholders import PlaceholderError
-from inboxgen.adoption.stray_text import CREATE_TABLE, INDEX_CHANGES, HiddenStatementError, inner_statements
+from inboxgen.adoption.stray_text import (
+    ALTER_TABLE,
+    CREATE_TABLE,
+    INDEX_CHANGES,
+    HiddenStatementError,
+    inner_statements,
+)
 from inboxgen.adoption.table import Table, UniqueKey
 from inboxgen.adoption.table_names import quoted, readings, reject_alembic_table, spelling
 from inboxgen.model import MYSQL_DIALECTS, Dialect
@@ -102,8 +108,8 @@ class Catalog:
     def _apply(self, clause: Clause) -> None:
         if create := clause.accept(*CREATE_TABLE):
             self._create_table(create, clause)
-        elif clause.accept("ALTER TABLE"):
-            self._alter_table(clause)
+        elif alter := clause.accept(*ALTER_TABLE):
+            self._alter_table(alter, clause)
         elif clause.accept("DROP TABLE", "DROP TABLES"):
             for part in clause.split():
                 if entry := self._read_name(part):
@@ -159,13 +165,16 @@ class Catalog:
         elif not is_conditional and clause.text().casefold() != earlier.definition.text().casefold():
             earlier.changes.append(partial(reject_change, earlier.table, clause.line, "has a second definition of"))
 
-    def _alter_table(self, clause: Clause) -> None:
+    def _alter_table(self, alter: str, clause: Clause) -> None:
         name_clause = clause.copy()
         entry = self._read_name(clause)
         if entry is None:
             self._note_unclear_schema(name_clause)
             return
-        if clause.accept("SET SCHEMA"):
+        if alter != "ALTER TABLE" and clause.has(*INDEX_CHANGES):
+            what = f"uses {alter} to change an index of"
+            entry.changes.append(partial(reject_change, entry.table, clause.line, what))
+        elif clause.accept("SET SCHEMA"):
             self._rename(entry, clause.name(), entry.table.name, line=clause.line)
         elif not clause.has(",") and (clause.accept("RENAME TO", "RENAME AS") or self._accept_bare_rename(clause)):
             schema, name = clause.qualified_name()

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 import sqlalchemy as sa
 
 from inboxgen.adoption.assessment import find_hazards, find_obstacles, find_signs_of_unprocessed_rows
+from inboxgen.adoption.column_names import CONSUMER, matching
 from inboxgen.adoption.expressions import column_sql, condition_problems
 from inboxgen.adoption.live import RowStatistics, failed_checks, read_statistics
 from inboxgen.adoption.roles import Roles, find_roles
@@ -15,6 +16,7 @@ from inboxgen.adoption.spec_text import SpecWriter, bullets, comment, renamed_ke
 from inboxgen.adoption.standalone import GUIDE, inbox_name, key_warnings, spec_lines
 from inboxgen.adoption.table import Table
 from inboxgen.model import Dialect, Inbox
+from inboxgen.runtime.shell import quote
 from inboxgen.spec.check import check
 from inboxgen.spec.report import Report
 from inboxgen.spec.rules import build
@@ -68,7 +70,7 @@ def propose(table: Table, choices: Choices, connection: sa.Connection | None = N
     hazards = list(find_hazards(table, roles, rows))
     if hazards:
         header += ["#", "# Unsafe in the table as it is:", *bullets(hazards)]
-    assumptions = _key_assumptions(roles)
+    assumptions = [*_key_assumptions(roles), *_consumer_assumptions(table, roles)]
     if condition and not choices.processed and not roles.shows_completion:
         assumptions.append(
             "A row counts as processed as soon as it is inserted. "
@@ -96,7 +98,7 @@ def propose_standalone(
     header = comment(f"A standalone inbox in front of the code that uses {table.qualified_name}.")
     header += comment(f"Follow {GUIDE}.")
     warnings = [*find_hazards(table, roles, rows), *key_warnings(table, roles)]
-    assumptions = _key_assumptions(roles)
+    assumptions = [*_key_assumptions(roles), *_consumer_assumptions(table, roles)]
     for title, items in (("Warnings", warnings), ("Assumed", assumptions)):
         if items:
             header += ["#", f"# {title}:", *bullets(items)]
@@ -117,6 +119,17 @@ def added_problems(spec: str, changed_spec: str) -> list[str]:
 
 def _key_assumptions(roles: Roles) -> list[str]:
     return [*filter(None, [roles.key_doubt]), *renamed_keys(roles)]
+
+
+def _consumer_assumptions(table: Table, roles: Roles) -> list[str]:
+    """Name the columns that may distinguish consumers, if the spec has only one."""
+    if roles.consumer:
+        return []
+    return [
+        f"{column.name} does not name the consumer. If it does, pass --consumer {quote(column.name)}, "
+        "or only the first consumer will process each message."
+        for column in matching(roles.others(table), CONSUMER)
+    ]
 
 
 def _evident_condition(table: Table, roles: Roles, rows: RowStatistics) -> str:

@@ -16,7 +16,7 @@ from sqlglot.errors import TokenError
 from inboxgen.adoption import AdoptionError
 from inboxgen.adoption.clause import Clause, Item, SqlSyntaxError
 from inboxgen.adoption.placeholders import PlaceholderError, Placeholders
-from inboxgen.adoption.stray_text import reject_apostrophe, without_known_output
+from inboxgen.adoption.stray_text import is_harmless_command, reject_apostrophe, without_known_output
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect
 
@@ -83,6 +83,10 @@ def statements(script: str, dialect: Dialect) -> Iterator[Clause]:
     items = groups[0].children
     start = 0
     for position, item in enumerate(items):
+        follows_first_line = items[start].line == items[position - 1].line < item.line
+        if follows_first_line and is_harmless_command(items[start:position], dialect):
+            yield Clause(items[start:position], dialect, item.line)
+            start = position
         next_words = [other.word for other in items[position : position + 2]]
         starts_ddl = next_words[:1] in _STATEMENT_STARTS or next_words in _STATEMENT_STARTS
         starts_block = dialect is Dialect.POSTGRESQL and items[position - 1].word in ("BEGIN", "THEN", "ELSE", "LOOP")

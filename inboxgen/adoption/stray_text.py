@@ -7,12 +7,13 @@ from collections.abc import Iterator
 from itertools import pairwise
 
 from inboxgen.adoption import AdoptionError
-from inboxgen.adoption.clause import Clause
-from inboxgen.model import MYSQL_DIALECTS
+from inboxgen.adoption.clause import Clause, Item
+from inboxgen.model import MYSQL_DIALECTS, Dialect
 
 CREATE_TABLE = ("CREATE TABLE", "CREATE UNLOGGED TABLE", "CREATE OR REPLACE TABLE")
+ALTER_TABLE = ("ALTER TABLE", "ALTER ONLINE TABLE", "ALTER IGNORE TABLE", "ALTER ONLINE IGNORE TABLE")
 INDEX_CHANGES = ("DROP INDEX", "ALTER INDEX")  # These need not name their table.
-_DDL = (*CREATE_TABLE, *INDEX_CHANGES, "ALTER TABLE", "DROP TABLE", "RENAME TABLE", "CREATE UNIQUE")
+_DDL = (*CREATE_TABLE, *ALTER_TABLE, *INDEX_CHANGES, "DROP TABLE", "RENAME TABLE", "CREATE UNIQUE")
 _DDL_FIRST_WORDS = {phrase.split()[0] for phrase in _DDL}
 _LOOKAHEAD = 6  # The longest start to recognize is DROP INDEX IF EXISTS name ON.
 # After one of these words, DDL is a privilege, a command's subject or the body of a routine.
@@ -36,10 +37,23 @@ class HiddenStatementError(AdoptionError):
     """Skipping the statement could give a wrong spec, and the text before it could change its meaning."""
 
     def __init__(self, text_line: int, statement_line: int) -> None:
-        super().__init__(
-            f"line {text_line}: this text hides the statement on line {statement_line}, which may concern the table. "
-            "Remove the text if it is not SQL, or else end it with a semicolon."
-        )
+        if text_line == statement_line:
+            problem = "cannot interpret the text before a statement that may concern the table"
+            fix = "export the table's current definition"
+        else:
+            problem = f"this text hides the statement on line {statement_line}, which may concern the table"
+            fix = "end it with a semicolon if it is"
+        super().__init__(f"line {text_line}: {problem}. Remove the text if it is not SQL, {fix}, or use --url.")
+
+
+def is_harmless_command(line: list[Item], dialect: Dialect) -> bool:
+    """Return whether a line is a client command that needs no semicolon and, unlike `.read`, changes no table."""
+    match [item.word for item in line]:
+        case ["USE", _]:
+            return dialect in MYSQL_DIALECTS
+        case [".", "BAIL", _]:
+            return dialect is Dialect.SQLITE
+    return False
 
 
 def without_known_output(script: str) -> str:
@@ -82,7 +96,7 @@ def _inner_starts(clause: Clause) -> Iterator[int]:
 
 def _is_action(before: Clause, change: Clause) -> bool:
     """Return whether a DROP INDEX or ALTER INDEX belongs to an ALTER TABLE that precedes it."""
-    if not before.accept("ALTER TABLE"):
+    if not before.accept(*ALTER_TABLE):
         return False
     if before.dialect in MYSQL_DIALECTS:  # Only the statement names its table.
         after_name = change.items[5 if change.at("DROP INDEX IF EXISTS") else 3 :]

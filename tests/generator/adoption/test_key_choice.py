@@ -175,3 +175,19 @@ def test_each_offered_column_works_in_a_shell(adopt, columns, arguments, option)
     offered = re.search(r"one of: ([^.\n]+)", adopt(script, "postgresql", *arguments).err)[1]
     for choice in offered.split(", "):
         assert adopt(script, "postgresql", option, *shlex.split(choice)).code == 0
+
+
+@pytest.mark.parametrize("options", [(), ("--standalone",)])
+def test_a_likely_consumer_column_that_is_left_out_is_named(sqlite_url, adopt, adopt_live, options):
+    script = "CREATE TABLE seen (messageId varchar(80), processorName varchar(80))"
+    execute(sqlite_url, script, "INSERT INTO seen VALUES ('a', 'billing'), ('a', 'email')")
+    assumption = "processorName does not name the consumer"
+    for result in (adopt(script, "sqlite", *options), adopt_live(sqlite_url, "seen", *options)):
+        assert f"assumed: {assumption}" in result.err
+        assert assumption in result.out
+
+    fix = re.search(r"pass (--consumer \w+)", result.err)[1]
+    fixed = adopt_live(sqlite_url, "seen", *options, *shlex.split(fix))
+    assert list(yaml.safe_load(fixed.out)["consumers"]) == ["billing", "email"]
+    assert assumption not in fixed.err
+    assert assumption not in adopt(script, "sqlite", *options, "--key", "messageId", "--key", "processorName").err

@@ -62,7 +62,49 @@ def test_a_hidden_statement_can_use_an_earlier_name_or_create_the_table(adopt):
     renamed = adopt(f"{SEEN}done\n{WIDEN}ALTER TABLE seen RENAME TO events;", "postgresql", "--table", "events")
     assert "line 2: this text hides" in renamed.err
     for options in ([], ["--table", "seen"]):
-        assert "line 1: this text hides" in adopt(f"shop=# {SEEN}", "postgresql", *options).err
+        assert "line 1: cannot interpret the text before" in adopt(f"shop=# {SEEN}", "postgresql", *options).err
+
+
+@pytest.mark.parametrize(
+    ("dialect", "command"),
+    [("mysql", "USE shop"), ("mariadb", "use `my shop` -- ours"), ("sqlite", ".bail off\n.bail on")],
+)
+@pytest.mark.parametrize("drop", ["", "DROP TABLE IF EXISTS seen;\n"])
+def test_a_harmless_client_command_needs_no_semicolon(adopt, dialect, command, drop):
+    result = adopt(f"{command}\n{drop}{SEEN}", dialect)
+    assert (result.code, result.out) == (0, adopt(SEEN, dialect).out), result.err
+
+
+def test_use_without_a_semicolon_selects_the_database(adopt):
+    script = f"USE shop\n{SEEN}USE archive\nDROP TABLE IF EXISTS seen;"
+    assert adopt(script, "mysql").out == adopt(SEEN, "mysql").out
+    assert "line 4: the script drops" in adopt(script.replace("archive", "shop"), "mysql").err
+
+
+@pytest.mark.parametrize("alter", ["ALTER ONLINE TABLE", "ALTER IGNORE TABLE", "ALTER ONLINE IGNORE TABLE"])
+def test_alter_table_with_a_modifier_is_skipped_only_for_another_table(adopt, alter):
+    assert adopt(f"{SEEN}{alter} other DROP INDEX uq;", "mariadb").out == adopt(SEEN, "mariadb").out
+    assert "event_id: string(99)" in adopt(f"{SEEN}{alter} seen MODIFY event_id varchar(99);", "mariadb").out
+    rejected = adopt(f"{SEEN}{alter} seen DROP INDEX uq;", "mariadb")
+    assert f"line 2: the script uses {alter} to change an index of seen" in rejected.err
+
+
+@pytest.mark.parametrize(
+    ("dialect", "script", "problem"),
+    [
+        ("sqlite", ".read more.sql\nDROP TABLE IF EXISTS seen;", "this text hides"),
+        ("postgresql", "SELECT ddl FROM pending \\gexec\nDROP TABLE IF EXISTS seen;", "this text hides"),
+        ("mysql", "Use this with care\nDROP TABLE IF EXISTS seen;", "this text hides"),
+        ("mariadb", "ALTER ONLINE TABLE other ADD a int\nDROP INDEX uq ON seen;", "this text hides"),
+        ("mariadb", "done\nALTER IGNORE TABLE seen ADD UNIQUE (a);", "this text hides"),
+        ("mysql", "CREATE PROCEDURE p() BEGIN DO 1; IF a THEN DROP INDEX i ON t; END IF; END;", "cannot interpret"),
+    ],
+)
+def test_a_rejection_offers_the_url_and_no_line_hides_itself(adopt, dialect, script, problem):
+    result = adopt(f"{script}\n{SEEN}", dialect)
+    assert (result.code, result.out) == (2, "")
+    assert f"line 1: {problem}" in result.err
+    assert "or use --url" in result.err
 
 
 @pytest.mark.parametrize(
