@@ -8,6 +8,7 @@ from pathlib import PurePosixPath
 
 from inboxgen.brokers import client_of
 from inboxgen.changes.keys import SKIP_BACKFILL_CHECK
+from inboxgen.changes.order import DROP_KEY_COLUMN, DROP_OPTIONAL
 from inboxgen.changes.rejections import with_spec
 from inboxgen.cli.caller_steps import caller_steps, route_test_steps
 from inboxgen.cli.create_all_steps import create_all_steps
@@ -205,9 +206,12 @@ def _migration_step(inbox: Inbox, plan: Plan) -> str:
     """Describe how to migrate. For a schema change, start with the deployment order from the revision's header."""
     if plan.before is None:
         return _migration_command(inbox, plan)
-    order = with_spec(" ".join(plan.order.split("\n\n")[0].split()), plan.spec)
-    advice = backfill_advice(inbox, plan, _without_backfill_check(inbox, plan))
-    return "\n     ".join((order, f"To migrate: {_migration_command(inbox, plan)}", *advice))
+    lines = [with_spec(" ".join(plan.order.split("\n\n")[0].split()), plan.spec)]
+    if plan.order in (DROP_KEY_COLUMN, DROP_OPTIONAL):
+        lines.append("First check your own triggers: one that uses what this revision drops can make every claim fail.")
+    lines.append(f"To migrate: {_migration_command(inbox, plan)}")
+    lines += backfill_advice(inbox, plan, _without_backfill_check(inbox, plan))
+    return "\n     ".join(lines)
 
 
 def _without_backfill_check(inbox: Inbox, plan: Plan) -> str:

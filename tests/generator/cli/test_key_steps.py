@@ -73,6 +73,15 @@ def test_no_step_if_the_calls_still_work(before, after, tmp_path):
     assert "MessageKey" not in output
 
 
+@pytest.mark.parametrize("before", [EXTRA, LONGER_KEY], ids=["extra column", "key column"])
+def test_the_step_that_drops_a_column_warns_of_triggers_before_its_command(before, tmp_path):
+    repository = Repository(tmp_path)
+    generate(repository, STANDALONE + before, "--init-alembic")
+    assert "your own triggers" not in generate(repository, STANDALONE + KEY)
+    output = generate(repository, STANDALONE + KEY, "--settled")
+    assert re.search(r"First check your own triggers.*\n +To migrate: ", output)
+
+
 def test_later_releases_of_a_rename_repeat_nothing(tmp_path):
     repository = Repository(tmp_path)
     head = STANDALONE.replace("sqlite", "postgresql")

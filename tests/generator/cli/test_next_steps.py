@@ -35,7 +35,7 @@ def test_deployment_order_matches_the_revision_header(case: Case, tmp_path: Path
         if "migrations/versions" not in answer.output:  # SQLite has no old name to drop
             continue
         steps = re.sub(r"^1\. (wherever your code builds a MessageKey, .*? 2\. )?", "", next_steps(answer))
-        when, _, command = steps.partition(" To migrate: ")
+        when, command = re.split(r"(?: First check your own triggers[^.]*\.)? To migrate: ", steps)
         assert command.startswith("alembic upgrade head")
         assert when.replace("new orders.yaml --settled", "new ... --settled") in header(repository, answer)
         assert re.match("Migrate first|Code first|Two releases|Migrate once |Wait until no ", when)
