@@ -144,7 +144,78 @@ CASES = {
                 session.rollback()  # W117
             save(session)
     """,
+    "rollbacks that always run": """
+        def price(session):
+            try:
+                return session.get(Price, 1)
+            finally:
+                session.rollback()  # W117
+
+        def helper(session):
+            if claim_credit(session, key):
+                session.add(Payment(price(session)))
+            session.commit()
+
+        def dependency(session=Depends(get_db)):
+            if claim_credit(session, key):
+                session.rollback()  # W117
+                session.add(row)
+    """,
     "harmless rollbacks": """
+        def dry_run(session):
+            if claim_credit(session, key):
+                session.add(row)
+            session.rollback()
+            save(session)
+
+        def only_looks_first(session):
+            if claim_credit(session, key):
+                session.rollback()
+                if claim_credit(session, key):
+                    save(session)
+
+        def leaves_the_commit_to_its_caller(session):
+            if claim_credit(session, key):
+                if invalid:
+                    session.rollback()
+                    session.add(failure)
+                    session.commit()
+
+        def succeeds_in_the_except_clause(session):
+            if claim_credit(session, key):
+                try:
+                    session.query(Ban).one()
+                except NoResultFound:
+                    save(session)
+                    return
+                session.rollback()
+                session.add(failure)
+                session.commit()
+
+        def succeeds_after_a_yield(session):
+            if claim_credit(session, key):
+                if invalid:
+                    session.rollback()
+                    session.add(failure)
+                    session.commit()
+                    raise Invalid
+                yield
+                session.commit()
+
+        def succeeds_in_a_context_manager(session):
+            if claim_credit(session, key):
+                if invalid:
+                    session.rollback()
+                    session.add(failure)
+                    session.commit()
+                    return
+                with timed():
+                    save(session)
+
+        @contextmanager
+        def timed():
+            yield
+
         def records_the_failure(session):
             if claim_credit(session, key):
                 try:
