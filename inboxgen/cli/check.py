@@ -29,4 +29,6 @@ def check(specs: tuple[str, ...], output_format: str) -> Exit:
     if not problems and output_format == Format.TEXT:
         print_result("".join(up_to_date(spec) for spec in paths))
     print_message("".join(f"{warning}\n" for _, plan in results.plans for warning in plan.fork_warnings))
+    print_message("".join(workspace.env_warnings for workspace in results.fresh))
+    print_message("".join(plan.env_warnings for _, plan in results.plans))
     return results.exit_code

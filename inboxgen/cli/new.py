@@ -91,6 +91,7 @@ def new(
         from inboxgen.diagnostics.report import up_to_date
 
         print_result(up_to_date(spec))
+        print_message(workspace.env_warnings)
         print_message(ignored_files_warning(workspace, workspace.lock))
         return Exit.DONE
     if amend and squashed:
@@ -98,6 +99,7 @@ def new(
     if after and workspace.lock and workspace.lock.head and not (amend or squashed or workspace.lock.interrupted):
         raise click.UsageError(f"--after applies only to the first revision, and {spec} already has one. Omit --after.")
     from inboxgen.cli.create_all_steps import create_all_warning
+    from inboxgen.cli.removed_names import removed_names_warning
     from inboxgen.cli.standalone_notes import standalone_note
     from inboxgen.cli.summary import dead_letters_note, format_changed_files, format_warnings, next_steps
     from inboxgen.cli.template_steps import file_template_note
@@ -130,11 +132,13 @@ def new(
 
         plan = configure_application(inbox, plan, dry_run=dry_run)
     print_message(format_warnings(plan, has_color(err=True)))
+    print_message(plan.env_warnings)
     print_message(create_all_warning(inbox, plan))
     print_message(ignored_files_warning(workspace, plan.after))
     if plan.changes:
         print_message(dead_letters_note(inbox))
-        print_message(standalone_note(inbox, plan))
+        # The note for a switch to `runtime: none` already lists the removed names.
+        print_message(standalone_note(inbox, plan) or removed_names_warning(inbox, plan))
     if not dry_run:
         print_message(file_template_note(plan))
         print_message(next_steps(inbox, plan))

@@ -19,6 +19,7 @@ def regenerate(specs: tuple[str, ...], force: bool) -> Exit:
     from inboxgen.cli.ignored_files import ignored_files_warning
     from inboxgen.cli.output import has_color, print_message, print_result
     from inboxgen.cli.recorded import expand_patterns, recorded_specs
+    from inboxgen.cli.removed_names import removed_names_warning
     from inboxgen.cli.summary import format_changed_files, format_warnings, next_steps
     from inboxgen.cli.survey import survey
     from inboxgen.diagnostics.report import text, up_to_date
@@ -32,9 +33,9 @@ def regenerate(specs: tuple[str, ...], force: bool) -> Exit:
     if results.rejections:
         print_message(text(results.rejections, has_color(err=True)))
         return results.worst
-    for spec in results.fresh:
-        print_result(up_to_date(spec))
-        workspace = open_workspace(spec)
+    for workspace in results.fresh:
+        print_result(up_to_date(workspace.spec))
+        print_message(workspace.env_warnings)
         print_message(ignored_files_warning(workspace, workspace.lock))
     head_changed = False
     for inbox, plan in results.plans:
@@ -44,7 +45,9 @@ def regenerate(specs: tuple[str, ...], force: bool) -> Exit:
         head_changed |= plan.revision is not None
         print_result(format_changed_files(plan, has_color()))
         print_message(format_warnings(plan, has_color(err=True)))
+        print_message(plan.env_warnings)
         print_message(create_all_warning(inbox, plan))
         print_message(ignored_files_warning(open_workspace(plan.spec), plan.after))
+        print_message(removed_names_warning(inbox, plan))
         print_message(next_steps(inbox, plan))
     return Exit.DONE

@@ -60,18 +60,17 @@ def missing_metadata(
     statement = wrapper_import(module)
     script = parse_or_empty(text)
     condition = inbox_condition(script, sections, database)
-    current = _target_metadata(script) if database is None else None
-    if current is None and condition is not None and (argument := _metadata_argument(script)):
-        value = wrapped(ast.unparse(argument), module, condition)
-        fix = f"`{statement}`, then pass `target_metadata={value}` to each `context.configure`"
-        return diagnostic(Location(repository.shown(path)), "", fix)
-    if current is None or condition is None or isinstance(current, ast.Dict):  # A dict has metadata per database.
+    argument = _metadata_argument(script)
+    serves_several_databases = database is None and isinstance(_target_metadata(script), ast.Dict)
+    if argument is None or condition is None or serves_several_databases:
         value = wrapped("your_metadata", module, inbox_condition(script, sections, None) or {})
         fix = f"`{statement}`, then pass `{value}` to `context.configure` for {_describe(database)}"
         return diagnostic(Location(repository.shown(path)), "", fix)
-    fix = f"`{statement}`, then `target_metadata = {wrapped(ast.unparse(current), module, condition)}`"
-    source = text.split("\n")[current.lineno - 1]
-    return diagnostic(Location(repository.shown(path), current.lineno, current.col_offset + 1), source, fix)
+    # The wrapper returns a list. Assigning that to the variable would break code that reads `target_metadata.tables`.
+    value = wrapped(ast.unparse(argument), module, condition)
+    fix = f"`{statement}`, then pass `target_metadata={value}` to each `context.configure`"
+    source = text.split("\n")[argument.lineno - 1]
+    return diagnostic(Location(repository.shown(path), argument.lineno, argument.col_offset + 1), source, fix)
 
 
 def _missing_without_script(
@@ -152,7 +151,8 @@ def _bound_names(node: ast.AST) -> set[str]:
 def _metadata_argument(script: ast.Module) -> ast.expr | None:
     """Return the expression that is passed as `target_metadata`, if all calls pass the same one."""
     keywords = [node for node in ast.walk(script) if isinstance(node, ast.keyword)]
-    values = [keyword.value for keyword in keywords if keyword.arg == "target_metadata"]
+    in_any_call = [keyword.value for keyword in keywords if keyword.arg == "target_metadata"]
+    values = passed_values(script, "context.configure", "target_metadata") or in_any_call
     return values[0] if len(set(map(ast.unparse, values))) == 1 else None
 
 

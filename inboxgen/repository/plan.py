@@ -15,6 +15,8 @@ from inboxgen.repository.core_changes import split_core
 from inboxgen.repository.core_folder import foreign_modules
 from inboxgen.repository.decisions import Action, Disk, Recorded, Row, Step, Wanted, decide
 from inboxgen.repository.diagnostics import rejection, signature_diagnostic, stale_folder, staleness
+from inboxgen.repository.env_script import ENV
+from inboxgen.repository.env_warnings import env_warnings
 from inboxgen.repository.fingerprint import (
     Comments,
     compare_comments,
@@ -109,6 +111,14 @@ class Plan:
                     f"on different branches: {fix}"
                 )
         return tuple(warnings)
+
+    @property
+    def env_warnings(self) -> str:
+        """The warnings about env.py as it is now, which includes any edit by `--configure`."""
+        if self.environment is None:
+            return ""
+        path = f"{self.environment.script_folder}/{ENV}"
+        return env_warnings(self.repository, path, self.after, awaits_edit=self.missing_metadata is not None)
 
     @property
     def stale(self) -> tuple[Diagnostic, ...]:

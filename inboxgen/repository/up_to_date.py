@@ -36,13 +36,14 @@ def is_fresh(lock: Lock, source: str, repository: Repository) -> bool:
     )
 
 
-def _settings(lock: Lock) -> dict[str, str]:
+def recorded_settings(lock: Lock) -> dict[str, str]:
+    """Return the values of the lock file's spec as text, by dotted key."""
     return {key: value.strip('"') for key, _, value in (line.partition("=") for line in lock.spec)}
 
 
 def _parent_package_changed(lock: Lock, repository: Repository) -> bool:
     """Return whether adding or deleting an `__init__.py` has changed the package's import name."""
-    settings = _settings(lock)
+    settings = recorded_settings(lock)
     if "layout.import_name" in settings:
         return False
     detected = parent_package(repository.locate(settings.get("package", "")), repository.root)
@@ -60,7 +61,7 @@ def _unchanged(entry: Entry, signature: Signature | None, repository: Repository
 
 def _may_have_forked(lock: Lock, repository: Repository) -> bool:
     """Return whether an unlisted file looks like a revision of this inbox, or has the same parent as one."""
-    inbox_name = _settings(lock).get("name", "")
+    inbox_name = recorded_settings(lock).get("name", "")
     file_name = re.compile(rf"[0-9a-f]{{12}}_{re.escape(snake_case(inbox_name))}_")
     frozen = {PurePosixPath(entry.path) for entry in lock.entries if entry.kind == "frozen"}
     folders = {path.parent for path in frozen if path.suffix == ".py"}
@@ -79,15 +80,21 @@ def _may_lack_metadata(lock: Lock, repository: Repository) -> bool:
     """Return whether env.py omits the package, or cannot be found without reading Alembic's configuration."""
     if "migrations.enabled=false" in lock.spec:
         return False
-    revisions = [entry.path for entry in lock.entries if entry.kind == "frozen" and entry.path.endswith(".py")]
-    if not revisions:  # After a squash, the only revision is user-owned.
+    path = recorded_env_script(lock, repository)
+    if path is None:
         return True
     generated = [PurePosixPath(entry.path) for entry in lock.entries if entry.kind == "derived"]
-    module = next((path.parent.name for path in generated if path.name == "models.py"), "")
-    for folder in map(str, PurePosixPath(revisions[0]).parents):
-        if ENV in repository.names(folder):
-            # Only the full comparison knows whether a standalone package can do without its wrapper.
-            import_suffices = "app_metadata" in _settings(lock)
-            text = read_file(repository.locate(f"{folder}/{ENV}")).text or ""
-            return not mentions_package(text, module, import_suffices=import_suffices, needs_wrapper=lock.standalone)
-    return True
+    module = next((file.parent.name for file in generated if file.name == "models.py"), "")
+    # Only the full comparison knows whether a standalone package can do without its wrapper.
+    import_suffices = "app_metadata" in recorded_settings(lock)
+    text = read_file(repository.locate(path)).text or ""
+    return not mentions_package(text, module, import_suffices=import_suffices, needs_wrapper=lock.standalone)
+
+
+def recorded_env_script(lock: Lock, repository: Repository) -> str | None:
+    """Return the path of the env.py above the generated revisions. After a squash, there may be no such revision."""
+    revisions = [entry.path for entry in lock.entries if entry.kind == "frozen" and entry.path.endswith(".py")]
+    if not revisions or "migrations.enabled=false" in lock.spec:
+        return None
+    folders = PurePosixPath(revisions[0]).parents
+    return next((str(folder / ENV) for folder in folders if ENV in repository.names(str(folder))), None)

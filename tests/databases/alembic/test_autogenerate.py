@@ -10,6 +10,7 @@ import pytest
 from sqlalchemy import URL
 
 from inboxgen.diagnostics import Diagnostic
+from inboxgen.repository.configure import add_metadata
 from inboxgen.repository.metadata import missing_metadata
 from inboxgen.repository.tree import Repository as Tree
 from tests.databases.alembic.projects import write, write_stock_environment
@@ -51,7 +52,7 @@ def test_missing_metadata_is_reported_until_it_is_added(shop: Repository, sqlite
     made = shop.new(SPEC)
     assert made.code == 0, made.output
     assert (
-        "`target_metadata = with_orders_inbox(Base.metadata)`"
+        "`target_metadata=with_orders_inbox(target_metadata)`"
         in made.output.partition("Next:\n  1. ")[2].split("\n")[0]
     )
     assert "drop_table('inbox')" in autogenerate(shop, sqlite_url, "unread")
@@ -61,10 +62,14 @@ def test_missing_metadata_is_reported_until_it_is_added(shop: Repository, sqlite
     (found,) = json.loads(checked.output)
     assert (found["code"], found["path"]) == ("S308", "migrations/env.py")
     env = shop.root / "migrations/env.py"
-    lines = env.read_text().split("\n")
-    assert lines[found["line"] - 1] == "target_metadata = Base.metadata"
-    lines[found["line"] - 1] = "\n".join(re.findall("`(.*?)`", found["fix"]))
-    env.write_text("\n".join(lines))
+    script = env.read_text()
+    assert "target_metadata=target_metadata" in script.split("\n")[found["line"] - 1]
+    statement, argument, _ = re.findall("`(.*?)`", found["fix"])
+    # The variable must remain a MetaData.
+    script = script.replace(
+        "target_metadata=target_metadata", f"{argument}, version_table_schema=target_metadata.schema"
+    )
+    env.write_text(f"{statement}\n{script}")
     (unread,) = shop.root.glob("migrations/versions/*_unread.py")
     unread.unlink()
 
@@ -91,27 +96,22 @@ def found(root: Path, text: str, *, separate_schema: bool = False) -> Diagnostic
 
 
 @pytest.mark.parametrize(
-    ("given", "wanted"),
-    [
-        ("= None", "None"),
-        ("= Base.metadata", "Base.metadata"),
-        (": MetaData = metadata()", "metadata()"),
-        ("= [shop.metadata,\n    stock.metadata]  # both", "[shop.metadata, stock.metadata]"),
-        ("= shop.metadata, stock.metadata", "(shop.metadata, stock.metadata)"),
-        ("= [base.metadata for base in bases]", "[base.metadata for base in bases]"),
-        ("= shop + stock", "shop + stock"),
-        ("= None\ntarget_metadata = Base.metadata", "Base.metadata"),
-    ],
+    "given",
+    ["None", "target_metadata", "metadata()", "(shop, stock)", "[base.metadata for base in bases]", "shop + stock"],
 )
-def test_fix_gives_the_corrected_target_metadata_line(tmp_path: Path, given: str, wanted: str) -> None:
-    finding = found(tmp_path, f"# my_orders_inbox2\r\ntarget_metadata {given}\n")
+def test_fix_is_the_edit_that_configure_makes(tmp_path: Path, given: str) -> None:
+    call = f"context.configure(target_metadata={given})"
+    script = f"import shop  # my_orders_inbox2\r\ntarget_metadata = Base.metadata\n{call}\n"
+    argument = f"target_metadata=with_orders_inbox({given})"
+    finding = found(tmp_path, script)
     assert finding
-    assert finding.fix == f"`{IMPORT}`, then `target_metadata = with_orders_inbox({wanted})`"
-    assert finding.source.startswith("target_metadata")
+    assert finding.fix == f"`{IMPORT}`, then pass `{argument}` to each `context.configure`"
+    assert finding.source == call
+    assert argument in add_metadata(script, "orders_inbox")
 
 
 @pytest.mark.parametrize("text", ["target_metadata = {}\n", "run(get_metadata())\n", "if x:\n", "\0"])
-def test_fix_names_context_configure_without_a_target_metadata_line(tmp_path: Path, text: str) -> None:
+def test_fix_names_context_configure_without_a_target_metadata_argument(tmp_path: Path, text: str) -> None:
     finding = found(tmp_path, text)
     assert finding
     assert IMPORT in finding.fix

@@ -22,7 +22,8 @@ OWN_MODULES = {
     "inboxgen.diagnostics": "report",
     "inboxgen.pipeline": "workspace",
     "inboxgen.repository": (
-        "comments core_folder env_script fingerprint generated_revisions generator handlers lock syntax tree up_to_date"
+        "comments core_folder env_script env_warnings fingerprint generated_revisions generator handlers lock "
+        "syntax tree up_to_date"
     ),
     "inboxgen.spec": "paths",
 }

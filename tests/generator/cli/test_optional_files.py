@@ -150,9 +150,11 @@ def test_leaving_alembic_continues_the_numbering(tree):
     assert_up_to_date(tree)
 
 
-def test_leaving_alembic_with_every_script_needs_no_warning(tree):
+def test_leaving_alembic_with_every_script_warns_only_of_the_wrapper(tree):
     tree.generate("--init-alembic", spec=spec())
-    assert "warning" not in tree.generate(spec=spec(NO_ALEMBIC))
+    output = tree.generate(spec=spec(NO_ALEMBIC))
+    assert output.count("warning") == 1
+    assert output.endswith("loses:\n  - these names in orders_inbox.models: with_inbox\n")
 
 
 def test_script_applies_to_a_database_that_alembic_created(tree, sqlite_url):
