@@ -23,11 +23,14 @@ _NOT_WRITABLE = (
     3906,  # A read-only database, which includes a readable secondary.
     3908,  # A database in emergency mode.
 )
+# Azure SQL ended a transaction that used too much time, tempdb space or log space.
+_TRANSACTION_LIMITS = (40549, 40551, 40552)
 # The codes of a duplicate. The generated classifier.py is rendered from these.
 UNIQUE_VIOLATIONS = {2601: "unique index", CONSTRAINT_VIOLATION: "unique constraint"}
 FAULTS = {
     # Deadlock, a snapshot's conflict with an update or DDL, or an in-memory conflict.
     **dict.fromkeys((1205, 3960, 3961, 41301, 41302, 41305, 41325), Fault.RETRY),
+    601: Fault.RETRY,  # Another transaction moved the rows of a NOLOCK scan.
     # LOCK_TIMEOUT expired.
     1222: Fault.LOCK_WAIT,
     # Missing column, table, schema or permission.
@@ -35,10 +38,14 @@ FAULTS = {
     # Out of locks, memory, disk space, log space or connections.
     **dict.fromkeys((701, 802, 1101, 1105, 1204, 8645), Fault.UNAVAILABLE),
     **dict.fromkeys((1132, 8651, 9002, 17809), Fault.UNAVAILABLE),
+    # Out of space for row versions or for memory-optimized tables.
+    **dict.fromkeys((3966, 41823, 41840), Fault.UNAVAILABLE),
     # Failover: the database is read-only, recovering, restarting or a secondary.
     **dict.fromkeys((615, 921, 922, 926, 976, 978, 979), Fault.UNAVAILABLE),
     **dict.fromkeys((981, 982, 983), Fault.UNAVAILABLE),
     **dict.fromkeys((3906, 3908, 4221, 6005, 17142, 18401), Fault.UNAVAILABLE),
+    # The database or a replica is changing state, lacks a quorum or lags behind.
+    **dict.fromkeys((952, 988, 3947, 3948), Fault.UNAVAILABLE),
     # The login failed, or the database cannot be opened.
     **dict.fromkeys((4060, 18456), Fault.UNAVAILABLE),
     # The connection was refused or lost.
@@ -47,7 +54,8 @@ FAULTS = {
     # Unknown prepared statement.
     8179: Fault.UNAVAILABLE,
     # Azure SQL is throttling, moving or resuming the database.
-    **dict.fromkeys((10928, 10929, 10936, 41839, 42108, 42109), Fault.UNAVAILABLE),
+    **dict.fromkeys((10928, 10929, 10930, 10936), Fault.UNAVAILABLE),
+    **dict.fromkeys((41839, 42108, 42109), Fault.UNAVAILABLE),
     **dict.fromkeys((40143, 40197, 40501, 40540, 40544, 40613), Fault.UNAVAILABLE),
     **dict.fromkeys((40549, 40550, 40551, 40552, 40553), Fault.UNAVAILABLE),
     **dict.fromkeys((49918, 49919, 49920, 49977, 49983), Fault.UNAVAILABLE),
@@ -91,12 +99,15 @@ class SQLServerErrors(DatabaseErrors):
         return number in _NOT_WRITABLE
 
     def exceeds_statement_limit(self, error: BaseException) -> bool:
-        """Detect that the driver stopped waiting for a statement."""
+        """Detect the driver's query timeout, or Azure SQL's limits on a transaction."""
         # A login timeout has the same code, but no statement.
         if not isinstance(error, exc.DBAPIError) or not error.statement:
             return False
         cause = error.orig or error
-        return package_of(cause) in self.drivers and is_client_timeout(cause)
+        if package_of(cause) not in self.drivers:
+            return False
+        number, _ = number_and_text(cause)
+        return is_client_timeout(cause) or number in _TRANSACTION_LIMITS
 
     @cached_property
     def _duplicate_message(self) -> re.Pattern[str]:

@@ -58,6 +58,8 @@ _SERVER_ERRORS = {
 }
 _STEP_PREFIX = re.compile(r"^[A-Za-z ]+: (?=\[)")  # "Executing parameters: ", from 1.19
 _VENDOR_PREFIX = re.compile(r"^(?:\[[^\]]*\])*")  # [Microsoft][SQL Server]
+# pymssql's commit() reports the number only inside its text.
+_FAILED_COMMIT = re.compile(r"Cannot commit transaction: \((\d+),")
 # These keywords identify other integrity errors, and are never translated.
 _NOT_UNIQUE = re.compile(
     r"\b(?:NULL|FOREIGN KEY|CHECK|REFERENCE|CREATE UNIQUE INDEX)\b"
@@ -109,6 +111,8 @@ def _parse_pymssql(error: BaseException) -> tuple[int, str]:
     text = next((part for part in parts if isinstance(part, str | bytes)), "")
     if isinstance(text, bytes):
         text = text.decode(errors="replace")
+    elif failed_commit := _FAILED_COMMIT.match(text):
+        number = int(failed_commit[1])
     return number, text
 
 

@@ -40,6 +40,8 @@ def error_fields(error: BaseException) -> ErrorFields:
 
 def is_connection_error(error: BaseException) -> bool:
     """Detect a failed connection, for which no server could send a SQLSTATE."""
+    if str(error).endswith("parameters must be between 0 and 65535"):
+        return False  # psycopg raises OperationalError for this too.
     symptoms = [
         any(base.__name__ == "OperationalError" for base in type(error).__mro__),
         isinstance(error.__cause__, OSError),  # pg8000 wraps the socket's error.

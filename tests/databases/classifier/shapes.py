@@ -90,6 +90,10 @@ def pymssql_fetch(number: int, text: str = "") -> Exception:
     return _class("pymssql.exceptions", "OperationalError")(number, _dblib(text))
 
 
+def pymssql_commit(number: int, text: str = "") -> Exception:
+    return _class("pymssql.exceptions", "OperationalError")(f"Cannot commit transaction: {(number, _dblib(text))}")
+
+
 def pymssql_batch(number: int, text: str = "") -> Exception:
     return _bare("pymssql._mssql", "MSSQLDatabaseException", (number, _dblib(text)), number=number)
 

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+from pathlib import Path
 from typing import Any
 
 from sqlalchemy import exc
@@ -9,12 +11,20 @@ from sqlalchemy import exc
 from inboxgen.model import Inbox
 from inboxgen.runtime.classifier import Classifier, _causes
 from inboxgen.runtime.faults import Fault, package_of
-from inboxgen.runtime.faults.mssql_drivers import number_and_text
 from inboxgen.runtime.faults.postgresql_drivers import error_fields
 from inboxgen.targets.package import shared_context
 from inboxgen.targets.package.standalone import StandaloneContext
 from inboxgen.targets.rendering.render import render
 from tests.databases.classifier.rendered import classifier_of
+
+REFERENCE = Path(__file__).parents[3] / "docs/reference/standalone.md"
+# Rows of its table of differences.
+LOST_CONNECTION = "Any error that SQLAlchemy attributes to a lost connection"
+MISSING_TABLE = "A missing table or privilege in the inbox's own SQL"
+UNKNOWN_DATABASE = "MySQL's unknown database (1049), outside the handler's SQL"
+STALE_STATEMENT = "A stale prepared statement with pg8000"
+CLOSED_CONNECTION = "Use of a closed PostgreSQL connection, without SQLAlchemy"
+OLD_MSSQL_PYTHON = "Most server errors with mssql-python before 1.19"
 
 
 def standalone_names(inbox: Inbox) -> dict[str, Any]:
@@ -26,14 +36,16 @@ def standalone_names(inbox: Inbox) -> dict[str, Any]:
 
 
 def compared_classifier(inbox: Inbox) -> Classifier:
-    """Return the runtime's classifier, which fails the test whenever the standalone one disagrees."""
+    """Return the runtime's classifier, which fails the test on any difference that the reference does not list."""
     classifier = classifier_of(inbox)
     diagnose = classifier.diagnose
     standalone = standalone_names(inbox)
+    listed = listed_differences()
 
     def compare(error: BaseException) -> Fault:
         fault = diagnose(error)
-        expected = _intended(fault, error)
+        row = _difference(fault, error)
+        expected = listed[row] if row else fault
         assert standalone["classify"](error).value == expected.verdict, f"runtime: none differs on {error!r}"
         assert standalone["is_lock_timeout"](error) == (expected is Fault.LOCK_WAIT), repr(error)
         return fault
@@ -42,27 +54,27 @@ def compared_classifier(inbox: Inbox) -> Classifier:
     return classifier
 
 
-def _intended(fault: Fault, error: BaseException) -> Fault:
-    """Return the standalone classifier's fault, given the runtime's. These are all of the intended differences."""
+def listed_differences() -> dict[str, Fault]:
+    """Return the standalone classifier's fault for each row of the reference's table."""
+    section = REFERENCE.read_text(encoding="utf-8").split("### Differences in `classify`")[1].partition("\n#")[0]
+    faults = {"OTHER": Fault.OTHER, "TRANSIENT": Fault.UNAVAILABLE, "DUPLICATE": Fault.UNIQUE_OURS}
+    return {row: faults[verdict] for row, verdict in re.findall(r"(?m)^\| (.+?) \| `(\w+)` \|", section)}
+
+
+def _difference(fault: Fault, error: BaseException) -> str | None:
+    """Return the row that applies to an error of the runtime's tests. test_differences.py covers every row."""
     *_, cause = _causes(error)
-    # A lost connection takes precedence over the error's code.
     if isinstance(error, exc.DBAPIError) and error.connection_invalidated:
-        return Fault.UNAVAILABLE
-    # It does not read the statement, so a missing table, privilege or MySQL database is always OTHER.
-    if fault is Fault.UNDEPLOYED or 1049 in (*cause.args, getattr(cause, "errno", None)):
-        return Fault.OTHER
-    # A stale plan has no code of its own.
-    if error_fields(cause).routine == "RevalidateCachedQuery":
-        return Fault.OTHER
-    # It leaves the detection of a closed connection to SQLAlchemy.
+        return LOST_CONNECTION
+    if fault is Fault.UNDEPLOYED:
+        return MISSING_TABLE
+    if 1049 in (*cause.args, getattr(cause, "errno", None)):
+        return UNKNOWN_DATABASE
+    if package_of(cause) == "pg8000" and error_fields(cause).routine == "RevalidateCachedQuery":
+        return STALE_STATEMENT
     if type(error).__name__ == "InterfaceError" and str(error).endswith(" closed"):
-        return Fault.OTHER
-    # Before 1.19, mssql-python has no error numbers, so only its transient categories are recognized.
+        return CLOSED_CONNECTION
     category = getattr(cause, "driver_error", "")
     if category.endswith("violation") and not getattr(cause, "native_error", None):
-        return Fault.OTHER
-    # It finds the key's name only in SQL Server's English messages.
-    if fault is Fault.UNIQUE_OURS and package_of(cause) in ("pyodbc", "pymssql", "mssql_python"):
-        before_value = number_and_text(cause)[1].partition("(")[0]
-        return fault if "Cannot insert" in before_value else Fault.UNIQUE_OTHER
-    return fault
+        return OLD_MSSQL_PYTHON
+    return None

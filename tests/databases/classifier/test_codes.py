@@ -25,6 +25,9 @@ EF_CORE = (
     "https://github.com/dotnet/efcore: src/EFCore.SqlServer/Storage/Internal/SqlServerTransientExceptionDetector.cs"
 )
 AZURE = "https://learn.microsoft.com/azure/azure-sql/database/troubleshoot-common-errors-issues"
+IN_MEMORY = (
+    "https://learn.microsoft.com/sql/relational-databases/in-memory-oltp/transactions-with-memory-optimized-tables"
+)
 AVAILABILITY = "https://learn.microsoft.com/sql/database-engine/availability-groups/windows"
 
 POSTGRESQL = [
@@ -40,7 +43,7 @@ POSTGRESQL = [
     (APPENDIX, "40002 40003 55006 42P07 42883", "OTHER"),
 ]
 MYSQL = [
-    (MYSQL_SERVER, "1213", "RETRY"),
+    (MYSQL_SERVER, "1213 1412 3058", "RETRY"),
     (f"{MARIADB_CODES}: ER_CHECKREAD", "1020", "RETRY"),
     (MYSQL_SERVER, "1205 3572", "LOCK_WAIT"),
     (MYSQL_SERVER, "1021 1037 1038 1040 1041 1114 1203 1226", "UNAVAILABLE"),
@@ -65,7 +68,10 @@ SQLITE = [
     (RESULT_CODES, "11 18 19 275 787 1299 1811 3091 20 26 0", "OTHER"),
 ]
 SQL_SERVER = [
-    (ENGINE_ERRORS, "1205 3960", "RETRY"),
+    (ENGINE_ERRORS, "601 1205 3960", "RETRY"),
+    (ENGINE_ERRORS, "952 988 3966", "UNAVAILABLE"),
+    (EF_CORE, "3947 3948 10930", "UNAVAILABLE"),
+    (IN_MEMORY, "41823 41840", "UNAVAILABLE"),
     (EF_CORE, "41301 41302 41305 41325", "RETRY"),
     (ENGINE_ERRORS, "1222", "LOCK_WAIT"),
     (ENGINE_ERRORS, "701 802 1101 1105 8645 8651 9002 17809 8179 596 6005 17142", "UNAVAILABLE"),

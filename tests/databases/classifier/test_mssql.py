@@ -182,12 +182,14 @@ def test_missing_inbox_table_is_undeployed(shape: Callable[[int, str], Exception
         (shapes.pyodbc(0, "Query timeout expired", state="HYT00"), True),
         (shapes.pymssql_fetch(20003, "Adaptive Server connection timed out"), True),
         (shapes.mssql_python("Query timeout expired", "Timeout expired"), True),
+        *((shapes.pyodbc(number), True) for number in (40549, 40551, 40552)),
+        *((shapes.pyodbc(number), False) for number in (40197, 40501, 40613)),
         (shapes.pyodbc(0, "Connection timeout expired", state="HYT01"), False),
         (shapes.pymssql_fetch(20009, "Unable to connect"), False),
         (shapes.mssql_python("TCP Provider: Error code 0x68", "Communication link failure"), False),
     ],
 )
-def test_a_client_timeout_has_an_age_limit_only_in_the_handlers_sql(error, is_timeout):
+def test_a_timeout_or_oversized_transaction_has_an_age_limit_only_in_the_handlers_sql(error, is_timeout):
     package = generated(
         "inbox: orders\ndialects: [mssql]\ndrivers: [pyodbc, pymssql, mssql-python]\n"
         "consumers: [credit]\ndead_letters: {max_failures: 3}\n"

@@ -243,3 +243,13 @@ def test_connection_failure_is_unavailable(
     url: URL, how: tuple[str, str], problem: str, classifier: Classifier
 ) -> None:
     assert classifier.diagnose(no_connection(url, how, problem)).name == "UNAVAILABLE"
+
+
+def test_table_rebuilt_since_the_snapshot_is_retried(url: URL, connection: Connection, classifier: Classifier) -> None:
+    connection.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+    with connect(url, "pymysql", "raw") as other:
+        other.run("ALTER TABLE longer FORCE, ALGORITHM=COPY")
+    error = connection.fails("SELECT count(*) FROM longer")
+    connection.run("ROLLBACK")
+    assert classifier.diagnose(error).name == "RETRY"
+    assert connection.run("SELECT count(*) FROM longer") == 1

@@ -9,8 +9,9 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
 from inboxgen.model import Leftover
 from tests.databases.classifier import shapes
+from tests.databases.classifier.connections import connect
 from tests.databases.classifier.rendered import make_inbox
-from tests.databases.classifier.standalone import compared_classifier, standalone_names
+from tests.databases.classifier.standalone import compared_classifier
 
 
 def test_both_names_count_during_a_key_change():
@@ -46,12 +47,14 @@ def test_a_deadlock_inside_a_savepoint_is_transient(mariadb):
     assert compared_classifier(make_inbox()).classify(error).name == "TRANSIENT"
 
 
-def test_an_error_of_the_applications_connect_hook_is_other():
-    """Intended difference: the runtime finds the pool in the traceback, and reports TRANSIENT."""
-
-    def connect():
-        raise RuntimeError("no token")
-
-    with pytest.raises(RuntimeError) as caught:
-        sa.create_engine("sqlite://", creator=connect).connect()
-    assert standalone_names(make_inbox())["classify"](caught.value).name == "OTHER"
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
+def test_a_stale_prepared_statement_is_transient(postgresql, driver):
+    with connect(postgresql, driver, "sqlalchemy") as connection:
+        connection.run("CREATE TEMPORARY TABLE note (body varchar(9))")
+        connection.run("PREPARE notes AS SELECT body FROM note")
+        # In a DO block, because psycopg deallocates all statements when it sees an ALTER.
+        connection.run("DO $$ BEGIN ALTER TABLE note ALTER body TYPE text; END $$")
+        stale = connection.fails("EXECUTE notes")
+        unsupported = connection.fails("SELECT count(*) FROM note FOR UPDATE")  # It has the same SQLSTATE.
+    classifier = compared_classifier(make_inbox(["postgresql"], [driver]))
+    assert [classifier.classify(error).name for error in (stale, unsupported)] == ["TRANSIENT", "OTHER"]

@@ -55,6 +55,24 @@ def test_loser_of_a_race_is_a_duplicate(scripted, ignore_dup_key):
     assert scripted.count("a") == (1, 1)
 
 
+def test_loser_of_a_race_is_a_duplicate_if_errors_are_translated(scripted):
+    def translate(context):
+        raise RuntimeError("the application's own error")
+
+    with scripted.sessions().begin() as session:
+        event.listen(session.bind, "handle_error", translate, once=True)
+        assert not lose_race(scripted, session, "a")
+    assert scripted.count("a") == (1, 1)
+
+
+@pytest.mark.parametrize(("number", "verdict"), [(40197, "TRANSIENT"), (50000, "OTHER")])
+def test_failed_commit_is_classified_by_its_number(scripted, number, verdict):
+    with pytest.raises(exc.DBAPIError) as caught, scripted.sessions().begin() as session:
+        assert deliver(session, "a")
+        scripted.database.script("^COMMIT", {"number": number, "text": "(1205, is not its number"})
+    assert [generated(spec).classify(caught.value).name for spec in (STANDALONE, SPEC)] == [verdict, verdict]
+
+
 def test_loser_of_a_race_cannot_commit_after_xact_abort(scripted):
     with scripted.sessions("SET XACT_ABORT ON")() as session:
         with pytest.raises(generated(STANDALONE).AtomicityError, match="XACT_ABORT"):
