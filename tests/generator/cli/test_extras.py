@@ -69,7 +69,7 @@ def test_package_has_only_the_listed_parts(extras, mode):
     assert "classifier.py" in sources
     docstring = ast.get_docstring(ast.parse(sources["__init__.py"]))
     assert set(re.findall(r"_\w+\.py", docstring)) == {path for path in sources if re.match("_[a-z]", path)}
-    assert re.findall(r"\b0\.\d\b", "".join(sources.values())) == []  # Its owner never had those releases.
+    assert re.findall(r"\b0\.\d+\b", "".join(sources.values())) == []  # Its owner never had those releases.
 
 
 def test_default_is_all_extras():

@@ -44,6 +44,7 @@ EXAMPLES = [
     "kafka_fallback",
     "kafka_worker",
     "library",
+    "no_extras",
     "orders",
     "outbox",
     "outbox_async",

@@ -8,7 +8,7 @@ from inboxgen import __version__
 from tests.product.docs.pages import read_page
 from tests.product.upgrades.trees import CALLER, RELEASED, Tree
 
-ROW = r"^\| 0\.\d \| `(\w+)` \| `(generator \w+|version [\d.]+)"
+ROW = r"^\| \d+\.\d+ \| `(\w+)` \| `(generator \w+|version [\d.]+)"
 ROWS = re.findall(ROW, read_page("reference/releases.md"), re.MULTILINE)
 
 

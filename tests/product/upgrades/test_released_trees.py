@@ -44,10 +44,12 @@ from tests.product.upgrades.trees import (
     KEY_CHANGE_0_6,
     KEY_CHANGE_0_7,
     KEY_CHANGE_0_8,
+    KEY_CHANGE_0_9,
     LIBRARY_0_5,
     LIBRARY_0_6,
     LIBRARY_0_7,
     LIBRARY_0_8,
+    LIBRARY_0_9,
     OUTBOX_0_5,
     OUTBOX_0_6,
     OUTBOX_0_7,
@@ -57,11 +59,13 @@ from tests.product.upgrades.trees import (
     RUNTIME_0_6,
     RUNTIME_0_7,
     RUNTIME_0_8,
+    RUNTIME_0_9,
     STANDALONE_EXTRA_COLUMN_0_7,
     STANDALONE_EXTRA_COLUMN_0_8,
     STANDALONE_EXTRA_COLUMN_ADDED_0_7,
     STANDALONE_EXTRA_COLUMN_ADDED_0_8,
     STANDALONE_EXTRA_COLUMN_REMOVED_0_8,
+    STANDALONE_EXTRA_COLUMN_REMOVED_0_9,
     STANDALONE_KEY_CHANGE_0_6,
     STANDALONE_KEY_CHANGE_0_7,
     STANDALONE_KEY_CHANGE_0_8,
@@ -118,6 +122,7 @@ def upgrade(tree, url):
         (KEY_CHANGE_0_6, ["settle_tenant"], "postgresql"),
         (KEY_CHANGE_0_7, ["settle_tenant"], "postgresql"),
         (KEY_CHANGE_0_8, ["settle_tenant"], "postgresql"),
+        (KEY_CHANGE_0_9, ["settle_tenant"], "postgresql"),
         (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "postgresql"),
         (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "mysql"),
         (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "sqlite"),
@@ -206,14 +211,16 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
     assert run(stored_event_types, tree.root, url) == {"a": "created", "b": "paid", "c": long_type, "d": "refunded"}
 
 
-def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(url, tmp_path):
+@pytest.mark.parametrize("released", [STANDALONE_EXTRA_COLUMN_REMOVED_0_8, STANDALONE_EXTRA_COLUMN_REMOVED_0_9])
+@pytest.mark.reduced_matrix(f"*-{STANDALONE_EXTRA_COLUMN_REMOVED_0_8}", "sqlite-*")
+def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, url, tmp_path):
     def has_region():
         columns = sa.inspect(sa.create_engine(url, poolclass=sa.NullPool)).get_columns("inbox")
         return "region" in {column["name"] for column in columns}
 
     # The release widened `event_type`, and then removed `region` from the spec.
-    tree = Tree.copy_of(STANDALONE_EXTRA_COLUMN_REMOVED_0_8, tmp_path)
-    old = released_tree(STANDALONE_EXTRA_COLUMN_REMOVED_0_8)
+    tree = Tree.copy_of(released, tmp_path)
+    old = released_tree(released)
     tree.migrate(url, "upgrade head")
     long_type = "x" * 100
     assert run(deliver_with_event_type, old, url, long_type, "a") == ["a"]
@@ -331,8 +338,9 @@ def test_stored_trace_headers_are_sent_by_either_release(sqlite_url, tmp_path):
         (LIBRARY_0_6, RUNTIME_0_6, "0.6.0"),
         (LIBRARY_0_7, RUNTIME_0_7, "0.7.0"),
         (LIBRARY_0_8, RUNTIME_0_8, "0.8.0"),
+        (LIBRARY_0_9, RUNTIME_0_9, "0.9.0"),
     ],
-    ids=["0.5", "0.6", "0.7", "0.8"],
+    ids=["0.5", "0.6", "0.7", "0.8", "0.9"],
 )
 def test_a_library_tree_is_upgraded_with_its_runtime(released, runtime, version, url, tmp_path):
     old = Tree.copy_of(released, tmp_path / "old")

@@ -1,0 +1,8 @@
+inbox: orders
+dialects: [postgresql, mssql, sqlite, mysql, mariadb]
+runtime: none
+extras: []
+transaction: caller
+key: {message_id: string(100)}
+consumers: [credit]
+retention: 30d
