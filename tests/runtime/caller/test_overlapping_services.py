@@ -90,6 +90,25 @@ def test_undoing_a_nested_services_commit_fails_the_delivery(app, mode, ending, 
     assert app.committed() == {"credit", "effect"}
 
 
+@on("sqlite")
+def test_an_unflushed_object_after_the_block_fails_the_delivery(app, mode, request):
+    services = []
+
+    def handle(session, uses_ended_service=True):
+        with mode.service_session(session) as service:
+            services.append(service)
+        mode.app.add(service if uses_ended_service else session, "effect")
+
+    advice = "do not use the service's session after that block"
+    if request.node.callspec.params["mode"] == "managed":  # Its guard against other sessions raises first.
+        advice = "Write through the handler's `session`"
+    with pytest.raises(mode.package.AtomicityError, match=advice):
+        mode.deliver(handle)
+    assert app.committed() == set()
+    assert mode.deliver(lambda session: handle(session, uses_ended_service=False))
+    assert app.committed() == {"credit", "effect"}
+
+
 WRITES = {
     "flush": lambda app, session: (app.add(session, "effect"), session.flush()),
     "text": lambda app, session: session.execute(sa.text(f"/* SELECT */ {INSERT}"), {"message": app.message}),
