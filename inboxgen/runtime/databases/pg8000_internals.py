@@ -1,0 +1,38 @@
+"""Keeps pg8000 in step with the server, through functions that it does not document.
+
+If pg8000 cannot encode a parameter, it leaves a reply unread. It then misreads the
+transaction status and skips BEGIN, so a later marker could commit without its writes.
+
+Other drivers never run this listener. To omit it, list the spec's `drivers` without
+pg8000, and regenerate.
+"""
+
+from functools import cache
+from traceback import walk_tb
+from typing import Any
+
+from sqlalchemy import event
+from sqlalchemy.dialects import registry
+
+
+@cache
+def watch_pg8000() -> None:
+    """Listen to every pg8000 engine, because any user of a pool can cause the error."""
+    event.listen(registry.load("postgresql.pg8000"), "handle_error", _recover)
+
+
+def _recover(context: Any) -> None:
+    if context.sqlalchemy_exception or context.is_disconnect:
+        return
+    frames = walk_tb(context.original_exception.__traceback__)
+    functions = {frame.f_code.co_name for frame, _ in frames}
+    if functions & {"make_params", "send_BIND"}:
+        # Encoding failed. Keep the transaction, because the caller may catch the error.
+        driver = context.connection.connection.driver_connection
+        probe = driver.execute_simple("SELECT 1")
+        if not probe.rows:  # It got the unread reply, so its own is still waiting.
+            driver.handle_messages(probe)
+    elif "handle_messages" in functions:
+        # Reading stopped in the middle of a reply, and cannot be resumed.
+        context.is_disconnect = True
+        context.invalidate_pool_on_disconnect = False
