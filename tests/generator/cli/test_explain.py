@@ -21,6 +21,15 @@ SNIPPETS = [
 ]
 REMOVE_INBOX = "rm -r orders.lock orders_inbox tests golden migrations/versions/*.py"
 ADD_REVISION = """printf 'revision = "{0}"\\ndown_revision = None\\n' > migrations/versions/{0}.py"""
+ENV_WITHOUT_INBOX = """
+import sqlalchemy as sa
+from alembic.config import Config
+from alembic.runtime.environment import EnvironmentContext
+
+context = EnvironmentContext(Config(), None)
+connection = sa.create_engine("sqlite://").connect()
+target_metadata = sa.MetaData()
+"""
 
 # The shell commands that cause each diagnostic in a newly generated tree.
 CAUSES = {
@@ -45,7 +54,7 @@ CAUSES = {
     "R515": f"{REMOVE_INBOX}; rm alembic.ini; cp -r migrations reporting",
     "R517": f"{REMOVE_INBOX}; sed -i.bak 's/def upgrade()/def upgrade(engine_name)/' migrations/script.py.mako",
     "S301": REMOVE_INBOX,
-    "S308": "echo 'import sqlalchemy.orm; Base = sqlalchemy.orm.declarative_base()' > migrations/env.py",
+    "S308": f"echo '{ENV_WITHOUT_INBOX}' > migrations/env.py",
 }
 
 
