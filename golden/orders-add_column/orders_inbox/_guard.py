@@ -11,7 +11,11 @@ from sqlalchemy import event, exc
 from sqlalchemy.orm import Session, scoped_session
 
 from ._claim import is_stored
+from ._pg8000 import watch_pg8000
 from ._types import AtomicityError
+
+watch_pg8000()
+
 
 _CAUGHT_ERROR = "a database error was caught outside session.begin_nested()"
 # These find SQL such as text("COMMIT"), which SQLAlchemy's events do not report.
@@ -119,8 +123,9 @@ def reject_scoped(sessions: object) -> None:
 
 def reject_autocommit(connection: sa.Connection) -> None:
     """Raise if each statement would commit by itself, the marker's INSERT first."""
+    pooled: Any = connection.connection
     if connection.dialect.driver in ("psycopg", "psycopg2", "pg8000"):
-        autocommits = connection.connection.autocommit
+        autocommits = pooled.autocommit
     else:
         raise AtomicityError(f"the spec lacks the driver {connection.dialect.driver}")
     if autocommits:

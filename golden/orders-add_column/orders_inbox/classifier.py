@@ -84,10 +84,15 @@ def _classify_postgresql(error: BaseException) -> Verdict:
         ours = [("inbox", "ix_inbox_message_id_consumer")]
         is_ours = (table, key) in ours
         return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
+    if not code and str(error).endswith("parameters must be between 0 and 65535"):
+        return Verdict.OTHER  # psycopg raises OperationalError, as for an outage.
     if not code and "OperationalError" in [cls.__name__ for cls in type(error).mro()]:
         return Verdict.TRANSIENT  # No server answered.
     if isinstance(error.__cause__, OSError) or str(error) == "network error":
         return Verdict.TRANSIENT  # pg8000 has no connection.
+    routine = getattr(getattr(error, "diag", None), "source_function", None)
+    if code == "0A000" and routine == "RevalidateCachedQuery":
+        return Verdict.TRANSIENT  # A migration made a prepared statement stale.
     is_transient = code.startswith(_POSTGRESQL_TRANSIENT)
     return Verdict.TRANSIENT if is_transient else Verdict.OTHER
 

@@ -6,7 +6,6 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
-from sqlalchemy import exc
 from sqlalchemy.dialects import postgresql, sqlite
 
 from ._types import AtomicityError, MessageKey, RefusedWithoutMarker
@@ -105,7 +104,7 @@ def _try_insert(connection: sa.Connection, marker: Mapping[str, object]) -> bool
         return not result.returns_rows or _note_id(
             connection, marker, result.scalars().all()
         )
-    except exc.DBAPIError as error:
+    except Exception as error:  # A handle_error listener can replace the DBAPIError.
         if classify(error) not in (Verdict.DUPLICATE, Verdict.CONFLICT):
             raise
         xact_abort = sa.text("SELECT @@OPTIONS & 16384")

@@ -11,7 +11,11 @@ from sqlalchemy import event, exc
 from sqlalchemy.orm import Session, scoped_session
 
 from ._claim import CONFIRM, LOST_TRANSACTION, is_stored, markers_to_confirm
+from ._pg8000 import watch_pg8000
 from ._types import AtomicityError
+
+watch_pg8000()
+
 
 _CAUGHT_ERROR = "a database error was caught outside session.begin_nested()"
 # These find SQL such as text("COMMIT"), which SQLAlchemy's events do not report.
@@ -156,6 +160,7 @@ def reject_scoped(sessions: object) -> None:
 
 def reject_autocommit(connection: sa.Connection) -> None:
     """Raise if each statement would commit by itself, the marker's INSERT first."""
+    pooled: Any = connection.connection
     driver: Any = connection.connection.driver_connection
     if connection.dialect.driver in (
         "psycopg",
@@ -166,7 +171,7 @@ def reject_autocommit(connection: sa.Connection) -> None:
         "pyodbc",
         "mssqlpython",
     ):
-        autocommits = connection.connection.autocommit
+        autocommits = pooled.autocommit
     elif connection.dialect.driver == "pysqlite":
         autocommits = not (_begins_lazily(driver) or driver.in_transaction)
     elif connection.dialect.driver in ("pymysql", "mysqldb"):

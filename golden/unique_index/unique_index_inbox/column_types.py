@@ -60,7 +60,9 @@ class BinaryText(TypeDecorator[str]):
         """Return a VARCHAR with the server's binary collation."""
         on_mariadb = getattr(dialect, "is_mariadb", False)
         collation = self.mariadb_collation if on_mariadb else self.mysql_collation
-        return mysql.VARCHAR(self.length, charset=self.charset, collation=collation)
+        # SQLAlchemy 2.0.40 does not annotate the constructor.
+        varchar: Callable[..., TypeEngine[str]] = mysql.VARCHAR
+        return varchar(self.length, charset=self.charset, collation=collation)
 
     def bind_expression(self, bindparam: BindParameter[str]) -> ColumnElement[str]:
         """Make the server decode the hexadecimal parameter."""

@@ -12,6 +12,9 @@ from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 
 from .column_types import BinaryText, BinaryUuid
 
+# SQLAlchemy 2.0.40 does not annotate the constructors of its MySQL types.
+# mypy: allow-untyped-calls
+
 TABLE_COMMENT = (
     "Processed messages. Deleting a row lets its message be processed again."
 )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from inboxgen.model import Dialect, Inbox
+from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
 from inboxgen.targets.package.models import Column, ModelsContext
 from inboxgen.targets.package.standalone.copied import CopiedContext
 
@@ -19,6 +19,11 @@ class StandaloneModelsContext(ModelsContext):
     def columns(self) -> list[Column]:
         """The attributes of `Marker`, each with an explicit type."""
         return [replace(column, type=column.type or "TIMESTAMP") for column in self.marker_columns]
+
+    @property
+    def has_mysql_types(self) -> bool:
+        """Whether a column has a variant for MySQL or MariaDB."""
+        return any(dialect in MYSQL_DIALECTS for dialect in self.inbox.dialects)
 
     @property
     def keeps_existing_objects(self) -> bool:

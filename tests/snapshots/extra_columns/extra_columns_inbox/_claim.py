@@ -6,7 +6,6 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
-from sqlalchemy import exc
 from sqlalchemy.dialects import postgresql
 
 from ._types import AtomicityError, MessageKey, RefusedWithoutMarker
@@ -116,9 +115,11 @@ def _try_insert(connection: sa.Connection, marker: Mapping[str, object]) -> bool
         result = connection.execute(_CLAIMS[connection.dialect.name], marker)
         # SQL Server returns the id, because SET NOCOUNT hides the row count.
         return _note_id(connection, marker, result.scalars().all())
-    except exc.DBAPIError as error:
+    except Exception as error:  # A handle_error listener can replace the DBAPIError.
         if classify(error) not in (Verdict.DUPLICATE, Verdict.CONFLICT):
-            has_failed[connection.get_transaction()] = True
+            # Only a database error can have ended the transaction.
+            if isinstance(error.__cause__, connection.dialect.loaded_dbapi.Error):
+                has_failed[connection.get_transaction()] = True
             raise
         xact_abort = sa.text("SELECT @@OPTIONS & 16384")
         if connection.dialect.name == "mssql" and connection.scalar(xact_abort):

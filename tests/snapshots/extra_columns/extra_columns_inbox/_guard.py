@@ -25,7 +25,10 @@ from ._claim import (
     insert_marker,
     markers_to_confirm,
 )
+from ._pg8000 import watch_pg8000
 from ._types import AtomicityError, MessageKey
+
+watch_pg8000()
 
 
 def guarded_claim(
@@ -150,6 +153,7 @@ def _after_transaction(session: Session, ended: SessionTransaction) -> None:
 
 def reject_autocommit(connection: sa.Connection) -> None:
     """Raise if each statement would commit by itself, the marker's INSERT first."""
+    pooled: Any = connection.connection
     driver: Any = connection.connection.driver_connection
     if connection.dialect.driver in (
         "psycopg",
@@ -158,7 +162,7 @@ def reject_autocommit(connection: sa.Connection) -> None:
         "pyodbc",
         "mssqlpython",
     ):
-        autocommits = connection.connection.autocommit
+        autocommits = pooled.autocommit
     elif connection.dialect.driver == "pymssql":
         autocommits = driver.autocommit_state
     else:

@@ -15,7 +15,10 @@ from sqlalchemy.orm import (
 )
 
 from ._claim import BIND, insert_marker
+from ._pg8000 import watch_pg8000
 from ._types import AtomicityError, MessageKey
+
+watch_pg8000()
 
 
 def guarded_claim(
@@ -97,8 +100,9 @@ def reject_scoped(sessions: object) -> None:
 
 def reject_autocommit(connection: sa.Connection) -> None:
     """Raise if each statement would commit by itself, the marker's INSERT first."""
+    pooled: Any = connection.connection
     if connection.dialect.driver in ("psycopg", "psycopg2", "pg8000"):
-        autocommits = connection.connection.autocommit
+        autocommits = pooled.autocommit
     else:
         raise AtomicityError(f"the spec lacks the driver {connection.dialect.driver}")
     if autocommits:

@@ -41,7 +41,7 @@ def service_session(
             inner.commit()  # Raises after a caught database error.
         outer.flush()
     finally:
-        watch_commit(outer, log)
+        watch_commit(outer, log, inner)
         outer.expire_all()  # The service may have changed the rows that it has loaded.
 
 

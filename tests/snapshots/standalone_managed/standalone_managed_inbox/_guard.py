@@ -161,9 +161,10 @@ _MAX_CACHED_LENGTH = 4096  # Longer ones hold data, and would only fill the memo
 
 def reject_autocommit(connection: sa.Connection) -> None:
     """Raise if each statement would commit by itself, the marker's INSERT first."""
+    pooled: Any = connection.connection
     driver: Any = connection.connection.driver_connection
     if connection.dialect.driver in ("psycopg", "asyncpg", "aioodbc"):
-        autocommits = connection.connection.autocommit
+        autocommits = pooled.autocommit
     elif connection.dialect.driver == "aiosqlite":
         autocommits = not (_begins_lazily(driver) or driver.in_transaction)
     elif connection.dialect.driver in ("aiomysql", "asyncmy"):

@@ -61,7 +61,7 @@ async def service_session(
             await (scoped or inner).commit()  # Raises after a caught database error.
         await outer.flush()
     finally:
-        watch_commit(outer.sync_session, log)
+        watch_commit(outer.sync_session, log, inner)
         outer.expire_all()  # The service may have changed the rows that it has loaded.
 
 

@@ -108,11 +108,17 @@ def _classify_postgresql(error: BaseException) -> Verdict:
         ours = [("inbox", "ix_inbox_message_id_consumer")]
         is_ours = (table, key) in ours
         return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
+    if not code and str(error).endswith("parameters must be between 0 and 65535"):
+        return Verdict.OTHER  # psycopg raises OperationalError, as for an outage.
     if not code and "OperationalError" in [cls.__name__ for cls in type(error).mro()]:
         return Verdict.TRANSIENT  # No server answered.
     name = type(error).__name__
     if name in ("TargetServerAttributeNotMatched", "InternalClientError"):
         return Verdict.TRANSIENT  # asyncpg found no primary, or lost its connection.
+    routine = getattr(getattr(error, "diag", None), "source_function", None)
+    routine = getattr(error, "server_source_function", routine)  # asyncpg
+    if code == "0A000" and routine == "RevalidateCachedQuery":
+        return Verdict.TRANSIENT  # A migration made a prepared statement stale.
     is_transient = code.startswith(_POSTGRESQL_TRANSIENT)
     return Verdict.TRANSIENT if is_transient else Verdict.OTHER
 
@@ -142,7 +148,7 @@ def _classify_sqlite(error: BaseException) -> Verdict:
 
 _MYSQL_TRANSIENT = (
     # A deadlock, a stale snapshot or a lock timeout.
-    *(1020, 1213, 1205, 3572),
+    *(1020, 1213, 1412, 3058, 1205, 3572),
     # An outage or a lack of resources.
     *(1021, 1037, 1038, 1040, 1041, 1045, 1047, 1053, 1114, 1129, 1158, 1159, 1160),
     *(1161, 1180, 1203, 1226, 1243, 1290, 1317, 1461, 1615, 1792, 1836, 1927, 1969),
@@ -182,13 +188,22 @@ def _parse_mysql(error: BaseException) -> tuple[int, str]:
 
 _MSSQL_TRANSIENT = (
     # A deadlock, a stale snapshot or a lock timeout.
-    *(1205, 3960, 3961, 41301, 41302, 41305, 41325, 1222),
+    *(601, 1205, 3960, 3961, 41301, 41302, 41305, 41325, 1222),
     # An outage or a lack of resources.
-    *(20, 53, 64, 121, 233, 596, 615, 701, 802, 921, 922, 926, 976, 978, 979, 981),
-    *(982, 983, 997, 1101, 1105, 1132, 1204, 3906, 3908, 4060, 4221, 6005, 8179, 8645),
-    *(8651, 9002, 10053, 10054, 10060, 10061, 10928, 10929, 10936, 17142, 17809),
-    *(18401, 18456, 40143, 40197, 40501, 40540, 40544, 40549, 40550, 40551, 40552),
-    *(40553, 40613, 41839, 42108, 42109, 49918, 49919, 49920, 49977, 49983),
+    *(20, 53, 64, 121, 233, 596, 615, 701, 802, 921, 922, 926, 952, 976, 978, 979),
+    *(981, 982, 983, 988, 997, 1101, 1105, 1132, 1204, 3906, 3908, 3947, 3948, 3966),
+    *(4060, 4221, 6005, 8179, 8645, 8651, 9002, 10053, 10054, 10060, 10061, 10928),
+    *(10929, 10930, 10936, 17142, 17809, 18401, 18456, 40143, 40197, 40501, 40540),
+    *(40544, 40549, 40550, 40551, 40552, 40553, 40613, 41823, 41839, 41840, 42108),
+    *(42109, 49918, 49919, 49920, 49977, 49983),
+)
+# A table or key in an English, German, Spanish, French or Japanese error.
+_MSSQL_NAME = re.compile(
+    r"""\B['"«]\s?(.*?)\s?['"»]\B"""  # In quotes. \B excludes an apostrophe.
+    r"|(?:das|eindeutigen) (\S+)-(?:Objekt|Index)"  # German can omit the quotes.
+    r"|PRIMARY KEY.*"  # Skip the names of a primary key.
+    r"|\(.*",  # Skip the duplicate value, which the sender controls.
+    re.DOTALL,
 )
 
 
@@ -197,10 +212,9 @@ def _classify_mssql(error: BaseException) -> Verdict:
     if number in (2601, 2627):  # Unique index, unique constraint.
         table = "([^.']+\\.)?inbox"
         key = "ix_inbox_message_id_consumer"
-        index = f"object '{table}' with unique index '({key})'"
-        constraint = f"UNIQUE KEY constraint '({key})'[^'(]*'{table}'"
-        # Stop at the parenthesis before the value, which the sender controls.
-        is_ours = re.match(f"[^'(]*({index}|{constraint})", text)
+        names = [quoted or bare for quoted, bare in _MSSQL_NAME.findall(text)]
+        either_order = f"{table}'({key})|({key})'{table}"
+        is_ours = re.fullmatch(either_order, "'".join(names[:2]))
         return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
     return Verdict.TRANSIENT if number in _MSSQL_TRANSIENT else Verdict.OTHER
 
