@@ -51,6 +51,7 @@ class Consumer:
         ignore: Patterns for the types to acknowledge without processing, unless they have a route.
         tombstone_message: The message that a Kafka record with a null value is decoded as.
         ignores_tombstones: Whether such a record is acknowledged without processing.
+        listed_messages: The spec's `handles`, sorted by name, if that lists several messages. `handles` is then None.
     """
 
     name: str
@@ -72,6 +73,7 @@ class Consumer:
     ignore: tuple[str, ...] = ()
     tombstone_message: Message | None = None
     ignores_tombstones: bool = False
+    listed_messages: tuple[Message, ...] = ()
 
     @property
     def messages(self) -> tuple[Message, ...]:
@@ -85,6 +87,8 @@ class Consumer:
         """The messages of the spec's `handles`, sorted by name."""
         if self.handles:
             return (self.handles,)
+        if self.listed_messages:
+            return self.listed_messages
         by_name = {route.message.name: route.message for route in self.routes}
         return tuple(by_name[name] for name in sorted(by_name))
 

@@ -99,7 +99,7 @@ def signatures(normal_form: Iterable[str]) -> Mapping[str, Signature]:
 
 def _message_type(consumer: Mapping[str, Any]) -> str:
     routed = sorted({route["message"] for route in consumer.get("routes", ())})
-    return " | ".join(routed) or str(consumer.get("handles", UNTYPED))
+    return " | ".join(consumer.get("listed_messages", routed)) or str(consumer.get("handles", UNTYPED))
 
 
 def find_mismatch(text: str, expected: Signature) -> Mismatch | None:

@@ -65,13 +65,13 @@ def consumers(spec: shape.Spec, report: Report, message_types: dict[str, Message
         check_batch(report, loc, options)
         _check_combinations(spec, report, loc, options)
         check_routing(spec, report, loc, options, message_types)
-        handles = message_types.get(options.handles) if isinstance(options.handles, str) else None
+        listed = tuple(message_types[message] for message in options.listed_names if message in message_types)
         built.append(
             Consumer(
                 name,
                 python_name,
                 stored_name,
-                handles,
+                listed[0] if len(listed) == 1 else None,
                 options.fast_path,
                 effect=Effect(options.effect or Effect.TRANSACTION),
                 lease=duration(options.lease) if options.lease else None,
@@ -87,6 +87,7 @@ def consumers(spec: shape.Spec, report: Report, message_types: dict[str, Message
                 ignore=tuple(sorted(options.ignore or ())),
                 tombstone_message=message_types.get(options.tombstone_message or ""),
                 ignores_tombstones=options.tombstones == "ignore",
+                listed_messages=listed if len(listed) > 1 else (),
             )
         )
     check_functions(report, built, locations)
@@ -144,6 +145,11 @@ def _check_references(
     references: dict[Loc, str | None] = {("handles", type_): name for type_, name in options.routes.items()}
     if isinstance(options.handles, str):
         references[("handles",)] = options.handles
+    elif isinstance(options.handles, list):
+        check_duplicates(report, *(str(step) for step in loc), "handles")
+        for name in options.listed_names:
+            item = report.item((*loc, "handles"), name)
+            references[item[len(loc) :]] = name
     references[("result",)] = options.result
     references[("tombstones",)] = options.tombstone_message
     for steps, message in references.items():

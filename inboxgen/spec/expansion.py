@@ -31,7 +31,7 @@ def check_expansion(spec: shape.Spec, report: Report) -> None:
     if isinstance(spec.consumers, dict):
         for consumer, options in spec.consumers.items():
             _check_union(report, ("consumers", consumer, "handles"), len(options.message_names))
-            names = (options.handles, *options.routes.values(), options.result, options.tombstone_message)
+            names = (*options.listed_names, *options.routes.values(), options.result, options.tombstone_message)
             uses += [(("consumers", consumer), name) for name in names if isinstance(name, str)]
     total = 0
     for loc, name in uses:

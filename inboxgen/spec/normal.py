@@ -32,6 +32,8 @@ def normal_form(inbox: Inbox) -> tuple[str, ...]:
             consumer[role] = consumer[role]["name"]
         for route in consumer.get("routes", ()):
             route["message"] = route["message"]["name"]
+        if "listed_messages" in consumer:
+            consumer["listed_messages"] = [message["name"] for message in consumer["listed_messages"]]
     for prefix, collection in _COLLECTIONS.items():
         for item in data.pop(collection):
             lines[f"{prefix}.{item.pop('name')}"] = item
@@ -76,6 +78,7 @@ def from_normal_form(lines: tuple[str, ...]) -> Inbox:
             consumer[role] = messages.get(consumer[role])
         for route in consumer.get("routes", ()):
             route["message"] = messages.get(route["message"])
+        consumer["listed_messages"] = [messages.get(name) for name in consumer.get("listed_messages", ())]
     return _adapter().validate_python(data)
 
 

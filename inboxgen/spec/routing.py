@@ -37,15 +37,34 @@ def check_routing(
     _check_ignore(report, loc, options)
 
 
-def _check_type_path(spec: shape.Spec, report: Report, loc: Loc) -> None:
-    if spec.producer_settings.type or (spec.preset and spec.preset.type) or report.is_invalid("producer"):
-        return
+def type_path_fix(spec: shape.Spec) -> str:
+    """Return how to set the path of the message type, or "" if the spec has one."""
+    if spec.producer_settings.type or (spec.preset and spec.preset.type):
+        return ""
     if spec.preset:
-        fix = f"write `producer: {{preset: {spec.preset_name}, type: PATH}}`; this preset has no path for the type"
-    elif spec.key == "cloudevents" and spec.producer is None:
-        fix = "add `producer: cloudevents`"
-    else:
-        fix = "add the path of the type, such as `producer: {type: body.type}`"
+        return f"write `producer: {{preset: {spec.preset_name}, type: PATH}}`; this preset has no path for the type"
+    if spec.key == "cloudevents" and spec.producer is None:
+        return "add `producer: cloudevents`"
+    return "add the path of the type, such as `producer: {type: body.type}`"
+
+
+def list_fix(report: Report, loc: Loc) -> str:
+    """Return how to replace the mapping at `loc` with a list, or "" if the spec asks for generated decoding."""
+    names = dict.fromkeys(str(name) for _, name in report.items(*loc))
+    if not names or report.has("broker", "client"):
+        return ""
+    fix = f"write `handles: [{', '.join(names)}]`"
+    if report.has(*loc[:-1], "ignore"):
+        fix += " and remove `ignore`"
+    return f"{fix} if your application builds the messages"
+
+
+def _check_type_path(spec: shape.Spec, report: Report, loc: Loc) -> None:
+    fix = type_path_fix(spec)
+    if not fix or report.is_invalid("producer"):
+        return
+    if loc[-1] == "handles" and (as_list := list_fix(report, loc)):
+        fix = f"{as_list}. Only for a generated worker or webhook, set `broker.client` and {fix}"
     report.key(loc, "E374", f"`{loc[-1]}` lists message types, but `producer.type` is not set", fix=fix)
 
 

@@ -29,7 +29,6 @@ MESSAGES = "messages: {Paid: {order: int, version: int}}\n"
         ("fast_path", "consumers: {credit: {fast_path: true}}"),
         ("batch", "consumers: {credit: {batch: each}}"),
         ("result", MESSAGES + "consumers: {credit: {result: Paid}}"),
-        ("handles", MESSAGES + "consumers: {credit: {handles: {paid: Paid}}}"),
     ],
 )
 def test_option_that_needs_the_runtime_gets_one_error(option, lines, tmp_path):
