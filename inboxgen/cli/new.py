@@ -100,6 +100,7 @@ def new(
         raise click.UsageError(f"--after applies only to the first revision, and {spec} already has one. Omit --after.")
     from inboxgen.cli.create_all_steps import create_all_warning
     from inboxgen.cli.removed_names import removed_names_warning
+    from inboxgen.cli.spec_notes import overview, unused_messages_note
     from inboxgen.cli.standalone_notes import standalone_note
     from inboxgen.cli.summary import dead_letters_note, format_changed_files, format_warnings, next_steps
     from inboxgen.cli.template_steps import file_template_note
@@ -131,11 +132,14 @@ def new(
         from inboxgen.cli.configure import configure_application
 
         plan = configure_application(inbox, plan, dry_run=dry_run)
+    if not plan.generated_spec:
+        print_message(overview(inbox))
     print_message(format_warnings(plan, has_color(err=True)))
     print_message(plan.env_warnings)
     print_message(create_all_warning(inbox, plan))
     print_message(ignored_files_warning(workspace, plan.after))
     if plan.changes:
+        print_message(unused_messages_note(inbox))
         print_message(dead_letters_note(inbox))
         # The note for a switch to `runtime: none` already lists the removed names.
         print_message(standalone_note(inbox, plan) or removed_names_warning(inbox, plan))

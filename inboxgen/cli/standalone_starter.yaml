@@ -13,6 +13,7 @@ consumers: [orders_consumer]
 # extras: []                      # omit service_session, scoped_session and simulate_commits; default: all three
 # transaction: caller             # claim messages in your own transaction; default: managed, with handlers
 # key: {event_id: string(255)}    # the id that the producer reuses when it retries; default: {message_id: uuid}
+# uniqueness: alternate-key       # enforce the key with a UNIQUE constraint; default: unique-index
 # retention: 30d                  # how long `purge` keeps a marker; default: forever
 # api: async                      # generate asyncio code; default: sync
 # app: {metadata: "shop.db:Base.metadata"}   # declare the table on your metadata

@@ -24,6 +24,7 @@ consumers: [orders_consumer]
 # broker: {kind: kafka, client: confluent-kafka}
 # dead_letters: {max_failures: 9}
 
+# uniqueness: alternate-key       # enforce the key with a UNIQUE constraint; default: unique-index
 # api: async                      # generate asyncio code; default: sync
 # package: src/orders_inbox       # default: orders_inbox next to this file
 # runtime: library                # install the runtime as a dependency; default: copy, into the package's _core/

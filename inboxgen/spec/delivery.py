@@ -23,6 +23,8 @@ _DEFAULT_KAFKA_SEGMENT = "7d"
 _RETENTION_TERMS = ("time_to_live", "dead_letter_replay", "publisher_retry", "margin")
 # SQS keeps a message for at most 14 days: in the queue, in the dead-letter queue, and again after a redrive.
 _MAX_SQS_LIFETIME = "42d"
+_UNIT_NAMES = {"d": "day", "h": "hour", "m": "minute", "s": "second"}
+_DAYS_IN_LONGEST_MONTH = 31
 
 
 class _PresetPeriods(NamedTuple):
@@ -57,6 +59,7 @@ def retention(spec: shape.Spec, report: Report) -> Retention | None:
         return None
     if configured is None:
         return derived
+    _warn_about_minutes(report, configured)
     if broker is None or derived is None:
         return Retention(duration(configured), f"{configured}, as the spec says")
     if preset_periods:
@@ -77,6 +80,30 @@ def retention(spec: shape.Spec, report: Report) -> Retention | None:
             f"use at least {suggested}, or remove `retention` to use the derived value",
         )
     return Retention(duration(configured), f"{configured}, and at least {derived.arithmetic}")
+
+
+def duration_in_words(span: timedelta) -> str:
+    """Spell out a duration, such as `1 day 12 hours`."""
+    return " ".join(_counted(int(part[:-1]), _UNIT_NAMES[part[-1]]) for part in format_duration(span).split())
+
+
+def _counted(count: int, unit: str) -> str:
+    return f"{count} {unit}" if count == 1 else f"{count} {unit}s"
+
+
+def _warn_about_minutes(report: Report, configured: str) -> None:
+    """Warn about a retention such as `6m`, whose author may mean months."""
+    is_written_in_m = configured.endswith("m") and ("retention",) not in report.translated
+    if not is_written_in_m or duration(configured) >= timedelta(hours=1):
+        return
+    count = int(configured.removesuffix("m"))
+    minutes = _counted(count, "minute")
+    report.warn(
+        "E208",
+        f"`retention: {configured}` means {minutes}, so a later duplicate can be processed again after a purge",
+        f"write `retention: {count * _DAYS_IN_LONGEST_MONTH}d` for {_counted(count, 'month')}, "
+        f"or `retention: {minutes}` to keep it",
+    )
 
 
 def _preset_periods(spec: shape.Spec) -> _PresetPeriods | None:

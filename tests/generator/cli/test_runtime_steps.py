@@ -43,7 +43,7 @@ def page_for(inboxgen, tmp_path, monkeypatch):
 
 
 def test_each_switch_has_its_step(steps_for):
-    suggestion, _, steps = steps_for(COPY).partition("\n")
+    _overview, suggestion, steps = steps_for(COPY).split("\n", 2)
     assert suggestion.startswith("note: with `runtime: none`")
     assert "runtime" not in steps
     steps = steps_for(LIBRARY)

@@ -1,0 +1,107 @@
+"""`new` says how it understood a spec, and points out what the author may not have meant."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+
+from inboxgen.cli.spec_notes import overview, unused_messages_note
+from inboxgen.spec import load_tolerating
+from tests.generator.changes.repositories import Repository
+
+HEAD = "inbox: orders\ndialects: [postgresql]\n"
+SPEC = HEAD + "consumers: [credit]\n"
+SMALL = SPEC + "runtime: none\nmigrations: none\n"
+MESSAGES = "messages: {Paid: {id: int}, Sent: {id: int}}\n"
+OUTBOX = "outbox: {broker: own, publishes: {Sent: {to: sent}}}\n"
+
+
+@pytest.fixture
+def load(tmp_path):
+    """Return a function that gives a spec's inbox and warnings."""
+
+    def load(text):
+        path = tmp_path / "orders.yaml"
+        path.write_text(text, encoding="utf-8")
+        return load_tolerating(path, ())
+
+    return load
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ("", "table inbox, unique index on (message_id uuid, consumer string(200)), sync\n"),
+        ("uniqueness: alternate-key", ", alternate key on ("),
+        ("key: {tenant: string(40), number: bigint}", "(tenant string(40), number bigint, consumer "),
+        ("names: {message_id: uid, consumer: reader}", "(uid uuid, reader "),
+        ("table: {name: seen, schema: events}", "table events.seen, "),
+        ("table: {name: seen, schema: per-tenant}", "table seen in each tenant's schema, "),
+        ("api: async", ", async\n"),
+        ("retention: 2w", ", sync, retention 14 days\n"),
+        ("retention: 90m", ", retention 1 hour 30 minutes\n"),
+    ],
+)
+def test_overview(load, settings, expected):
+    inbox, _ = load(SPEC + settings)
+    assert expected in overview(inbox)
+
+
+def test_only_the_first_run_has_the_overview(tmp_path):
+    repository = Repository(tmp_path)
+    assert repository.new(SMALL).output.count("unique index on") == 1
+    changed = repository.new(SMALL + MESSAGES + "retention: 6m\n")
+    assert changed.code == 0
+    assert "unique index on" not in changed.output
+    assert "warning: `retention: 6m` means 6 minutes" in changed.output
+    assert "note: nothing uses Paid, Sent in `messages`" in changed.output
+    assert repository.inboxgen("check").code == 0
+
+
+@pytest.mark.parametrize(("retention", "count"), [("1m", 1), ("59m", 1), ("60m", 0), ("360s", 0), ("6d", 0)])
+def test_few_minutes_cause_a_warning(load, retention, count):
+    _, warnings = load(f"{SPEC}retention: {retention}")
+    assert len(warnings) == count
+
+
+@pytest.mark.parametrize(
+    ("retention", "meanings"), [("6m", ["186 days", "6 minutes"]), ("1m", ["31 days", "1 minute"])]
+)
+def test_each_printed_retention_ends_the_warning(load, retention, meanings):
+    _, (warning,) = load(f"{SPEC}retention: {retention}")
+    for line, meaning in zip(re.findall("`(.+?)`", warning.fix), meanings, strict=True):
+        inbox, warnings = load(SPEC + line)
+        assert overview(inbox).endswith(f"retention {meaning}\n")
+        assert not warnings
+
+
+def test_printed_handles_ends_the_note(load):
+    spec = HEAD + "messages: {Paid: {lines: [Line]}, Line: {id: int}}\n"
+    inbox, _ = load(spec + "consumers: [credit]")
+    note = unused_messages_note(inbox)
+    assert "nothing uses Paid in `messages`, and there is no `handles` for credit." in note
+    (entry,) = re.findall("`(credit: .+?)`", note)
+    inbox, _ = load(f"{spec}consumers:\n  {entry}\n  email: {{}}")
+    assert unused_messages_note(inbox) == ""
+
+
+WITHOUT_NOTE = {
+    "no messages": "consumers: [credit]",
+    "all have handles": MESSAGES + "consumers: {credit: {handles: Paid}}",
+    "list": MESSAGES + "consumers: {credit: {handles: [Paid, Sent]}, email: {}}",
+    "result": MESSAGES + "consumers: {credit: {handles: Paid, result: Sent}, email: {}}",
+    "published": MESSAGES + OUTBOX + "consumers: {credit: {handles: Paid}, email: {}}",
+    "caller": OUTBOX + "messages: {Sent: {id: int}}\ntransaction: caller\nconsumers: [credit]",
+    "tombstone": (
+        "messages: {Paid: {id: int}, Gone: {id: {type: string, from: key}}}\n"
+        "broker: {kind: kafka, client: confluent-kafka}\n"
+        "consumers: {credit: {handles: Paid, tombstones: Gone}, email: {}}"
+    ),
+}
+
+
+@pytest.mark.parametrize("case", WITHOUT_NOTE)
+def test_no_note_without_a_forgotten_handles(load, case):
+    inbox, _ = load(HEAD + WITHOUT_NOTE[case])
+    assert unused_messages_note(inbox) == ""
