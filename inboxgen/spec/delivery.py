@@ -24,7 +24,7 @@ _RETENTION_TERMS = ("time_to_live", "dead_letter_replay", "publisher_retry", "ma
 # SQS keeps a message for at most 14 days: in the queue, in the dead-letter queue, and again after a redrive.
 _MAX_SQS_LIFETIME = "42d"
 _UNIT_NAMES = {"d": "day", "h": "hour", "m": "minute", "s": "second"}
-_DAYS_IN_LONGEST_MONTH = 31
+_DAYS_PER_MONTH = 30
 
 
 class _PresetPeriods(NamedTuple):
@@ -101,7 +101,7 @@ def _warn_about_minutes(report: Report, configured: str) -> None:
     report.warn(
         "E208",
         f"`retention: {configured}` means {minutes}, so a later duplicate can be processed again after a purge",
-        f"write `retention: {count * _DAYS_IN_LONGEST_MONTH}d` for {_counted(count, 'month')}, "
+        f"write `retention: {count * _DAYS_PER_MONTH}d` for {_counted(count, 'month')}, "
         f"or `retention: {minutes}` to keep it",
     )
 

@@ -66,7 +66,7 @@ def test_few_minutes_cause_a_warning(load, retention, count):
 
 
 @pytest.mark.parametrize(
-    ("retention", "meanings"), [("6m", ["186 days", "6 minutes"]), ("1m", ["31 days", "1 minute"])]
+    ("retention", "meanings"), [("6m", ["180 days", "6 minutes"]), ("1m", ["30 days", "1 minute"])]
 )
 def test_each_printed_retention_ends_the_warning(load, retention, meanings):
     _, (warning,) = load(f"{SPEC}retention: {retention}")
