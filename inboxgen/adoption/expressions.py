@@ -9,7 +9,7 @@ from sqlglot.errors import SqlglotError
 from inboxgen.adoption.table import Column, Table
 from inboxgen.dialects import DATABASES
 from inboxgen.model import MYSQL_DIALECTS, Dialect
-from inboxgen.spec.check import closest
+from inboxgen.spec.hints.typos import closest
 
 
 def column_sql(column: Column, dialect: Dialect) -> str:

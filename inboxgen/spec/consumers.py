@@ -6,8 +6,8 @@ from inboxgen.model import Batch, Consumer, Effect, IgnoreOlder, Message, Naming
 from inboxgen.names import snake_case
 from inboxgen.spec import shape
 from inboxgen.spec.batch import check_batch, check_functions
-from inboxgen.spec.check import closest
 from inboxgen.spec.formats import duration
+from inboxgen.spec.hints.typos import closest
 from inboxgen.spec.ignore_older import check_fields, entity_fields
 from inboxgen.spec.keys import CONSUMER_TYPE
 from inboxgen.spec.messages import check_name_collision
@@ -157,12 +157,12 @@ def _check_references(
             names = report.children("messages")
             if steps == ("tombstones",):
                 names = ("ignore", *names)
+            declared = f", or use one of {', '.join(names)}" if names else ""
             report.value(
                 (*loc, *steps),
                 "E322",
                 f"`{steps[0]}` refers to the unknown message `{message}`",
-                fix=closest(message, names)
-                or (f"use one of {', '.join(names)}" if names else "add it under `messages`"),
+                fix=closest(message, names) or f"add it under `messages`{declared}",
             )
     fields = []
     if isinstance(options.fingerprint, list):

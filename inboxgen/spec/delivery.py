@@ -8,7 +8,7 @@ from typing import NamedTuple
 from inboxgen.brokers import CLIENTS
 from inboxgen.model import Retention
 from inboxgen.spec import shape
-from inboxgen.spec.formats import FOREVER, duration, duration_literal, format_duration
+from inboxgen.spec.formats import DAYS_PER_UNIT, FOREVER, duration, duration_literal, format_duration
 from inboxgen.spec.report import Loc, Report
 
 MAX_RETENTION = timedelta(days=36525)
@@ -24,7 +24,6 @@ _RETENTION_TERMS = ("time_to_live", "dead_letter_replay", "publisher_retry", "ma
 # SQS keeps a message for at most 14 days: in the queue, in the dead-letter queue, and again after a redrive.
 _MAX_SQS_LIFETIME = "42d"
 _UNIT_NAMES = {"d": "day", "h": "hour", "m": "minute", "s": "second"}
-_DAYS_PER_MONTH = 30
 
 
 class _PresetPeriods(NamedTuple):
@@ -101,7 +100,7 @@ def _warn_about_minutes(report: Report, configured: str) -> None:
     report.warn(
         "E208",
         f"`retention: {configured}` means {minutes}, so a later duplicate can be processed again after a purge",
-        f"write `retention: {count * _DAYS_PER_MONTH}d` for {_counted(count, 'month')}, "
+        f"write `retention: {count * DAYS_PER_UNIT['month']}d` for {_counted(count, 'month')}, "
         f"or `retention: {minutes}` to keep it",
     )
 

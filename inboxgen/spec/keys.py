@@ -173,7 +173,7 @@ def _check_stability(spec: Spec, report: Report, types: dict[str, KeyType]) -> N
                 "E309",
                 f"key column `{name}` is not unique without {' and '.join(missing)}",
                 "positions are scoped to a partition or stream, and restart when it is recreated",
-                "use `key: kafka` or `key: nats`, or add the missing columns",
+                _position_fix(name, missing, normalized),
             )
     if normalized and normalized <= _PARTITION_COLUMNS | {"epoch"} and normalized & _PARTITION_COLUMNS:
         report.key(
@@ -199,6 +199,15 @@ def _check_stability(spec: Spec, report: Report, types: dict[str, KeyType]) -> N
             "a redrive from the dead-letter queue assigns a new SQS MessageId",
             "use the producer's id: `key: {event_id: uuid}`; `names: {event_id: message_id}` keeps the column name",
         )
+
+
+def _position_fix(position: str, missing: list[str], columns: set[str]) -> str:
+    """Offer a preset only if it has all the author's columns."""
+    preset = "kafka" if _normalize(position) == "offset" else "nats"
+    if columns <= set(map(_normalize, PRESETS[preset])):
+        return f"use `key: {preset}`"
+    types = PRESETS["kafka"] | PRESETS["nats"]
+    return f"add {' and '.join(f'`{name}: {types[name]}`' for name in missing)} to `key`"
 
 
 def _check_size(spec: Spec, report: Report, types: dict[str, KeyType]) -> None:

@@ -8,8 +8,8 @@ from dataclasses import replace
 
 from inboxgen.model import Message, MessageField
 from inboxgen.spec import shape
-from inboxgen.spec.check import closest
 from inboxgen.spec.formats import FIELD_TYPE
+from inboxgen.spec.hints.typos import closest
 from inboxgen.spec.options import required_columns
 from inboxgen.spec.producer import check_path
 from inboxgen.spec.report import Loc, Report

@@ -9,7 +9,7 @@ from inboxgen.model import ENTITY_FIELDS, OUTBOX_TYPES, Message, OutboxBroker, O
 from inboxgen.model.broker_names import NameRule
 from inboxgen.model.message import with_nested
 from inboxgen.spec import shape
-from inboxgen.spec.check import closest
+from inboxgen.spec.hints.typos import closest
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.tables import identifier
 

@@ -8,7 +8,7 @@ from inboxgen.model import KeyColumn, Producer
 from inboxgen.model.presets import CLOUDEVENTS, Preset
 from inboxgen.model.producer import PROPERTIES, leave_each, split_path
 from inboxgen.spec import shape
-from inboxgen.spec.check import closest
+from inboxgen.spec.hints.typos import closest
 from inboxgen.spec.keys import UNSTABLE_COLUMNS
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.tables import identifier

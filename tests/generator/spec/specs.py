@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import yaml
@@ -43,3 +44,10 @@ def codes(folder: Path, **changes: object) -> list[str]:
     except SpecError as error:
         return [finding.code for finding in error.diagnostics]
     return []
+
+
+def with_required_keys(text: str, like: str = "") -> str:
+    """Add each required key that `like`, by default the text itself, lacks."""
+    required = {"inbox": "orders", "dialects": "[postgresql]", "consumers": "[credit]"}
+    missing = [key for key in required if not re.search(rf"^(- )?{key}:", like or text, re.MULTILINE)]
+    return text.removesuffix("\n") + "\n" + "".join(f"{key}: {required[key]}\n" for key in missing)

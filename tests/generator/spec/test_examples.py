@@ -59,7 +59,7 @@ def test_diagnostics_snapshot(golden: Golden, diagnostics: dict[str, str]) -> No
 
 
 def test_every_code_has_a_page_and_an_example(diagnostics: dict[str, str]) -> None:
-    source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "inboxgen" / "spec").glob("*.py"))
+    source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "inboxgen" / "spec").rglob("*.py"))
     used = set(re.findall(r'"(E\d{3})"', source))
     assert used == {code for code in codes() if code.startswith("E")}
     reported = {

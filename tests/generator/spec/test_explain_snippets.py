@@ -5,9 +5,7 @@ import re
 import pytest
 
 from inboxgen.diagnostics.explain import codes, explain
-from tests.generator.spec.specs import findings
-
-REQUIRED_KEYS = {"inbox": "orders", "dialects": "[postgresql]", "consumers": "[credit]"}
+from tests.generator.spec.specs import findings, with_required_keys
 
 
 def snippets(code):
@@ -18,18 +16,10 @@ def snippets(code):
                 yield snippet
 
 
-def complete(snippet):
-    """Add the required keys that a snippet omits."""
-    for key, value in REQUIRED_KEYS.items():
-        if not re.search(rf"^(- )?{key}:", snippet, re.MULTILINE):
-            snippet += f"{key}: {value}\n"
-    return snippet
-
-
 @pytest.mark.parametrize("code", [code for code in codes() if code.startswith("E") and "```" in explain(code)])
 def test_snippets_report_only_the_documented_code(code, tmp_path):
     examples = list(snippets(code))
     assert examples
     for snippet in examples:
         expected = {code} if snippet.startswith("# invalid") else set()
-        assert {finding.code for finding in findings(tmp_path, complete(snippet))} == expected, snippet
+        assert {finding.code for finding in findings(tmp_path, with_required_keys(snippet))} == expected, snippet

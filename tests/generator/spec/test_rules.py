@@ -33,9 +33,9 @@ def test_all_errors_are_reported_in_one_run(tmp_path: Path) -> None:
 def test_invalid_value_causes_no_follow_on_errors(tmp_path: Path) -> None:
     assert codes(tmp_path, api="threads", drivers=["asyncpg", "aiosqlite"]) == ["E205"]
     assert codes(tmp_path, key={"message_id": "strin(40)"}, names={"message_id": "id2"}) == ["E206"]
-    assert codes(tmp_path, dialects=["postgres"], drivers=["psycopg"]) == ["E205"]
+    assert codes(tmp_path, dialects=["postgersql"], drivers=["psycopg"]) == ["E205"]
     assert codes(tmp_path, consumers={"a": {"handles": "M"}}, messages={"M": {"x": "money"}}) == ["E207"]
-    assert codes(tmp_path, key={"topic": "ascii(9)", "offset": "int", "epoch": "ascii(1)", "partition": "bigint"}) == [
+    assert codes(tmp_path, key={"topic": "ascii(9)", "offset": "num", "epoch": "ascii(1)", "partition": "bigint"}) == [
         "E206"
     ]
 
