@@ -85,7 +85,9 @@ class _Builder:
         elif name in self._spec.messages:
             return self.message(name)
         elif not self._report.has("messages", name):
-            fix = closest(name, (*FIELD_TYPE.words, *self._spec.messages)) or "add it under `messages`"
+            fix = closest(name, (*FIELD_TYPE.words, *self._spec.messages)) or (
+                "use a field type such as string or decimal; if it has fields of its own, add it under `messages`"
+            )
             self._report.value(loc, "E207", f"`{name}` is neither a field type nor a message", fix=fix)
         return None
 

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Container
 from typing import Any
 
+from inboxgen.dialects.drivers import DRIVERS
+from inboxgen.model import Api
 from inboxgen.spec.hints.key import has_column_attributes, is_one_column, rewrite_column, rewrite_key
 from inboxgen.spec.hints.rewriting import Rewrite, likely_choice, likely_setting, reshape, rewrite
 from inboxgen.spec.slots import Slot, slot_at, top_level
@@ -22,6 +24,8 @@ def has_wrong_structure(value: Any, slot: Slot) -> bool:
         return is_one_column(value) or _columns_label(value) is not None
     if slot.path == ("key", "*") and isinstance(value, dict):
         return has_column_attributes(value)
+    if slot.path == ("dialects",):
+        return _rewrite_url_schemes(value) is not None
     return reshape(value, slot) is not value
 
 
@@ -31,6 +35,8 @@ def rewrite_value(name: str, value: Any, slot: Slot, messages: Container[str]) -
         return _rewrite_key_section(value, messages)
     if slot.path in (("key", "*"), ("key", "*", "type")):
         return rewrite_column(name, value)
+    if slot.path == ("dialects",) and (schemes := _rewrite_url_schemes(value)):
+        return schemes
     rewritten = rewrite(value, slot, messages)
     if not slot.accepts(rewritten):
         return _flatten(name, value, messages) if len(slot.path) == 1 and not (slot.keys or slot.entries) else None
@@ -77,9 +83,21 @@ def _rewrite_switch(written: str, name: str | None, value: Any) -> Rewrite | Non
     word = str(value).lower()
     if name == "api" and word in _TRUE_WORDS + _FALSE_WORDS:
         return Rewrite({"api": "async" if word in _TRUE_WORDS else "sync"})
+    if fold(written) == "sync" and word in _FALSE_WORDS:
+        return Rewrite({"api": "async"})
     if word not in _TRUE_WORDS:
         return None
     return Rewrite({"runtime": "none"}) if fold(written) == "standalone" else setting_with_choice(written)
+
+
+def _rewrite_url_schemes(value: Any) -> Rewrite | None:
+    """Rewrite dialects such as `postgresql+asyncpg`, whose driver shows that the code must be async."""
+    schemes = [str(item).partition(":")[0].partition("+") for item in (value if isinstance(value, list) else [value])]
+    drivers = [driver for driver in DRIVERS.values() if any(driver.sqlalchemy == name for _, _, name in schemes)]
+    found = setting_with_choice([dialect for dialect, _, _ in schemes]) if drivers else None
+    if found and any(Api.SYNC not in driver.apis for driver in drivers):
+        return found.plus(Rewrite({"api": "async"}))
+    return found
 
 
 def _columns_label(key: dict[str, Any]) -> str | None:
@@ -94,6 +112,8 @@ def _rewrite_key_section(value: Any, messages: Container[str]) -> Rewrite | None
         return rewrite_key(value)
     key = rewrite_key(value[label])
     others = {name: entry for name, entry in value.items() if name != label}
+    if key and isinstance(others.get("name"), str):
+        key = key.plus(Rewrite({"names": {"dedup_key": others.pop("name")}}))
     return key and key.plus(_move_to_top_level("key", others, messages))
 
 
@@ -101,6 +121,8 @@ def _flatten(parent: str, value: Any, messages: Container[str]) -> Rewrite | Non
     """Rewrite a section that the spec format does not have: `database: {dialect: sqlite, table: seen}`."""
     if not isinstance(value, dict):
         return None
+    if any(fold(name) == "messageid" for name in value):
+        return None  # Its siblings may be columns too, and a key without them would drop messages.
     found = _move_to_top_level(parent, value, messages)
     return found if found.settings else None
 

@@ -29,7 +29,7 @@ KEYS: dict[tuple[str, ...], Vocabulary] = {
         "key": Words(
             "key_columns",
             "keys key_column key_fields key_type unique unique_key unique_on unique_columns unique_index "
-            "unique_constraint alternate_key dedup_key dedupe_key deduplication_key dedup_on dedupe_on "
+            "index unique_constraint alternate_key dedup_key dedupe_key deduplication_key dedup_on dedupe_on "
             "idempotency_key message_key message_id message_id_type id_type",
         ),
         "table": Words("table_name", "inbox_table"),
@@ -39,6 +39,7 @@ KEYS: dict[tuple[str, ...], Vocabulary] = {
         "retention": Words(suggested="ttl retention_period retain retain_for keep keep_for expire_after purge_after"),
         "package": Words(suggested="output output_dir output_path out out_dir package_name package_path module"),
         "messages": Words(suggested="events message_types event_types"),
+        "broker": Words(suggested="worker transport"),
         "python": Words(suggested="python_version"),
         "dead_letters": Words(suggested="dlq dead_letter_queue"),
     },
