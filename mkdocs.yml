@@ -34,6 +34,7 @@ nav:
       - Overview: README.md
       - quickstart.md
       - standalone.md
+      - own-loop.md
       - adoption.md
       - typed-messages.md
       - guarantees.md

@@ -58,6 +58,22 @@ def record_payment_task(**event):
     with SessionLocal() as session:
         record_payment(session, **event)
 """,
+    """\
+# shop/consumer.py
+import json
+
+from shop.db import SessionLocal
+from shop.payments import record_payment
+
+def on_message(channel, method, properties, body):
+    try:
+        with SessionLocal() as session:
+            record_payment(session, **json.loads(body))
+    except Exception:
+        channel.basic_nack(method.delivery_tag, requeue=True)
+    else:
+        channel.basic_ack(method.delivery_tag)
+""",
 )
 
 
@@ -65,6 +81,7 @@ def record_payment_task(**event):
 def terminal(tmp_path):
     pytest.importorskip("fastapi")
     pytest.importorskip("celery")
+    pytest.importorskip("pika")
     write_application(tmp_path)
     (tmp_path / "tests/routes").mkdir(parents=True)
     terminal = Terminal(tmp_path)
@@ -80,15 +97,15 @@ def terminal(tmp_path):
 def test_the_guides_tests_pass_and_fail_without_the_claim(terminal, postgresql_url):
     (command,) = (text.strip() for text in snippets("route-test.md", "sh") if "pytest" in text)
     terminal.run(command)
-    assert "3 passed" in terminal.output
+    assert "4 passed" in terminal.output
 
     payments = terminal.directory / "shop/payments.py"
     claim = "claim_credit(session, MessageKey(event_id=event_id))"
     payments.write_text(payments.read_text().replace(claim, "True"))
     terminal.environment["TEST_DATABASE_URL"] = postgresql_url.render_as_string(hide_password=False)
     terminal.run(f"{command} || true")
-    assert "3 failed" in terminal.output
-    assert terminal.output.count("REPEATED [twice]") >= 3
+    assert "4 failed" in terminal.output
+    assert terminal.output.count("REPEATED [twice]") >= 4
 
 
 @pytest.mark.slow
