@@ -38,6 +38,7 @@ nav:
       - adoption.md
       - typed-messages.md
       - guarantees.md
+      - classifier.md
       - route-test.md
       - testing.md
       - migrations.md

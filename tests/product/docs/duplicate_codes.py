@@ -45,5 +45,5 @@ def with_current_table(page):
     """Return the page with new rows under the table's header."""
     table = HEADER + "".join(map(table_row, UNIQUE_VIOLATIONS))
     page, count = re.subn(re.escape(HEADER) + r"(\|.*\n)*", lambda _: table, page)
-    assert count == 1, f"docs/reference/api.md must have exactly one table with this header:\n{HEADER}"
+    assert count == 1, f"docs/classifier.md must have exactly one table with this header:\n{HEADER}"
     return page

@@ -175,7 +175,7 @@ def test_typed_messages_page(tmp_path):
 
 
 def test_the_classifier_example_shows_each_verdict_and_commits_its_retry(terminal):
-    follow(terminal, read_page("guarantees.md"))
+    follow(terminal, read_page("classifier.md"))
     assert re.findall(r"Verdict\.(\w+)", terminal.output) == ["DUPLICATE", "CONFLICT", "TRANSIENT"]
     # The quickstart credited 10. The other writer and the retry each add 1.
     assert query(terminal, "SELECT balance FROM account WHERE id = 7") == [(12,)]
