@@ -1,4 +1,4 @@
-"""Find calls of `MessageKey` that do not fit its fields, as they remain after a change of the key."""
+"""Find calls of `MessageKey` that do not fit its fields, or that pass an id that is unsafe as a key."""
 
 from __future__ import annotations
 
@@ -6,6 +6,7 @@ import ast
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
+from inboxgen.lint.faststream_ids import is_faststream_id
 from inboxgen.lint.rules import Violation, short_name
 from inboxgen.lint.sources import FunctionNode, Source
 from inboxgen.lint.tracer import Tracer
@@ -25,18 +26,20 @@ def check_key_calls(source: Source, tracer: Tracer, packages: Collection[Path]) 
             continue
         if faults := " and ".join(_faults(call, called.node)):
             yield Violation("W119", f"`{KEY_CLASS}` {faults}", Site(call, scope))
+        if any(is_faststream_id(value, scope, tracer) for value in _key_values(call, called.node)):
+            yield Violation("W120", f"`{KEY_CLASS}` gets FastStream's `message_id`", Site(call, scope))
 
 
 def _calls(root: ast.AST, scope: Scope, tracer: Tracer) -> Iterator[tuple[ast.Call, Scope]]:
     """Yield the calls in a module or function, each with a scope that knows the imports of its functions."""
     nodes = list(ast.iter_child_nodes(root))
     for node in nodes:
-        if not isinstance(node, FunctionNode):
+        if not isinstance(node, FunctionNode | ast.Lambda):
             nodes += ast.iter_child_nodes(node)
     if scope.function:
         tracer.execute([node for node in nodes if isinstance(node, ast.Import | ast.ImportFrom)], scope)
     for node in nodes:
-        if isinstance(node, FunctionNode):
+        if isinstance(node, FunctionNode | ast.Lambda):
             yield from _calls(node, Scope(scope.source, scope, node), tracer)
         elif isinstance(node, ast.Call):
             yield node, scope
@@ -47,8 +50,18 @@ def _unpacks(call: ast.Call) -> bool:
     return has_star or any(keyword.arg is None for keyword in call.keywords)
 
 
+def _fields(key_class: ast.ClassDef) -> dict[str, ast.AnnAssign]:
+    return {ast.unparse(node.target): node for node in key_class.body if isinstance(node, ast.AnnAssign)}
+
+
+def _key_values(call: ast.Call, key_class: ast.ClassDef) -> list[ast.expr]:
+    """Return the arguments that identify the message. A field with a default is only an extra column."""
+    required = [name for name, field in _fields(key_class).items() if field.value is None]
+    return [keyword.value for keyword in call.keywords if keyword.arg in required]
+
+
 def _faults(call: ast.Call, key_class: ast.ClassDef) -> Iterator[str]:
-    fields = {ast.unparse(node.target): node for node in key_class.body if isinstance(node, ast.AnnAssign)}
+    fields = _fields(key_class)
     given = [keyword.arg for keyword in call.keywords]
     if missing := [f"`{name}=`" for name, field in fields.items() if field.value is None and name not in given]:
         yield f"needs {', '.join(missing)}"
