@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from inboxgen.brokers import client_of
 from inboxgen.model import Api, Inbox
 from inboxgen.model.extras import service_session_hint
 from inboxgen.repository.plan import Plan
@@ -12,6 +13,14 @@ def caller_steps(inbox: Inbox, plan: Plan) -> list[str]:
     """List the calls that the application must add or replace."""
     previous = _previous(plan)
     return [*_call_steps(inbox, previous), *_purge_steps(inbox, previous)]
+
+
+def own_loop_steps(inbox: Inbox, plan: Plan) -> list[str]:
+    """Name the guide to consumer loops when the application first has to receive the messages itself."""
+    previous = _previous(plan)
+    if client_of(inbox) or not inbox.consumers or (previous and not client_of(previous)):
+        return []
+    return ["if you read from a broker, make it redeliver a failed message: see docs/own-loop.md in the manual"]
 
 
 def route_test_steps(inbox: Inbox, plan: Plan) -> list[str]:
@@ -38,16 +47,25 @@ def _call_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
     added = [consumer.identifier for consumer in inbox.consumers if consumer.identifier not in known]
     if not (inbox.caller_transaction and added):
         return []
+    return [_call_step(inbox, added[0])]
+
+
+def _call_step(inbox: Inbox, consumer: str) -> str:
+    """Show one consumer's call. Claims that are joined with `or` would apply a message once for each."""
     if inbox.standalone:
+        function = "claim"
         prefix = "await " if inbox.api is Api.ASYNC else ""
-        calls = " or ".join(f"{prefix}claim_{name}(session, key)" for name in added)
-        return [
-            f"do each message's work only if {calls} (from {inbox.module}) returns True, commit, then acknowledge. "
-            "If that work commits or rolls back by itself, run it in "
+        step = (
+            f"do each message's work only if {prefix}claim_{consumer}(session, key) (from {inbox.module}) "
+            "returns True, commit, then acknowledge. If that work commits or rolls back by itself, run it in "
             f"service_session(session){service_session_hint(inbox)}"
-        ]
-    blocks = " or ".join(f"deduplicate_{name}" for name in added)
-    return [f"wrap each message's work in {blocks} (from {inbox.module}), commit, then acknowledge"]
+        )
+    else:
+        function = "deduplicate"
+        step = f"wrap each message's work in deduplicate_{consumer} (from {inbox.module}), commit, then acknowledge"
+    if len(inbox.consumers) > 1:
+        step += f". Each consumer uses only its own {function}_... function"
+    return step
 
 
 def _purge_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:

@@ -10,7 +10,7 @@ from inboxgen.brokers import client_of
 from inboxgen.changes.keys import SKIP_BACKFILL_CHECK
 from inboxgen.changes.order import DROP_KEY_COLUMN, DROP_OPTIONAL
 from inboxgen.changes.rejections import with_spec
-from inboxgen.cli.caller_steps import caller_steps, route_test_steps
+from inboxgen.cli.caller_steps import caller_steps, own_loop_steps, route_test_steps
 from inboxgen.cli.create_all_steps import create_all_steps
 from inboxgen.cli.dependency_steps import dependency_steps
 from inboxgen.cli.key_steps import backfill_advice, key_field_steps
@@ -105,6 +105,7 @@ def next_steps(inbox: Inbox, plan: Plan) -> str:
             files = f"the {len(handlers)} new handlers in {folder}"
             functions = "each consume_... function"
         steps += [f"fill in {files}", begin(inbox, functions)]
+    steps += own_loop_steps(inbox, plan)
     steps += outbox_steps(inbox, plan)
     steps += _test_steps(inbox, plan, handlers)
     steps += route_test_steps(inbox, plan)

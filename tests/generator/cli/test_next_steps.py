@@ -87,3 +87,19 @@ def test_printed_upgrade_works_in_a_new_environment_and_with_two_heads(tmp_path,
     spec.write_text(f"{spec.read_text()}uniqueness: alternate-key\n")
     output = repository.inboxgen("new", "my service/orders.yaml").output
     assert "Running upgrade" in run_printed(output, "alembic", cwd=tmp_path, env=variables)
+
+
+TWO_CONSUMERS = "inbox: orders\nmigrations: none\ndialects: [sqlite]\nconsumers: [credit, notify]\n"
+
+
+@pytest.mark.parametrize(("runtime", "prefix"), [("none", "claim"), ("copy", "deduplicate")])
+def test_steps_show_the_call_of_one_consumer(runtime: str, prefix: str, tmp_path: Path) -> None:
+    steps = next_steps(Repository(tmp_path).new(f"{TWO_CONSUMERS}transaction: caller\nruntime: {runtime}\n"))
+    assert re.findall(rf"\b{prefix}_\w+", steps) == [f"{prefix}_credit"]
+    assert f"Each consumer uses only its own {prefix}_... function" in steps
+
+
+@pytest.mark.parametrize("transaction", ["caller", "managed"])
+def test_steps_link_the_guide_to_consumer_loops(transaction: str, tmp_path: Path) -> None:
+    steps = next_steps(Repository(tmp_path).new(f"{TWO_CONSUMERS}transaction: {transaction}\nruntime: none\n"))
+    assert steps.count("docs/own-loop.md") == 1
