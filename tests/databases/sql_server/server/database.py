@@ -28,8 +28,8 @@ class Database:
         return json.loads(path.read_text()) if path.exists() else {}
 
     def configure(self, **settings):
-        """Set `key_name`, `procedures`, `ignore_dup_key`, `instead_of_insert`, `language`, `login_error` or
-        `engine_edition`.
+        """Set `key_name`, `key_is_constraint`, `procedures`, `ignore_dup_key`, `instead_of_insert`, `language`,
+        `login_error` or `engine_edition`.
         """
         draft = self.folder / "draft.json"
         draft.write_text(json.dumps(self.settings() | settings))

@@ -10,6 +10,7 @@ _NEXT_CALL = b"\xff"
 _UNIQUEIDENTIFIER = 0x24
 _INTEGER = 0x26
 _DATETIME2 = 0x2A
+_DATETIMEOFFSET = 0x2B
 _BIT = 0x68
 # The encodings of varbinary, varchar, char and nvarchar, and of image, text and ntext.
 _VARIABLE_TYPES = {0xA5: None, 0xA7: "cp1252", 0xAF: "cp1252", 0xE7: "utf-16-le"}
@@ -58,6 +59,8 @@ class Request(BytesIO):
             return int.from_bytes(data, "little", signed=len(data) > 1)
         if kind == _UNIQUEIDENTIFIER:
             return str(UUID(bytes_le=data))
+        if kind == _DATETIMEOFFSET:  # A datetime2 in UTC, followed by the offset.
+            kind, data = _DATETIME2, data[:-2]
         if kind == _DATETIME2:
             seconds = int.from_bytes(data[:-3], "little") / 10**size_or_scale
             return str(datetime.min + timedelta(int.from_bytes(data[-3:], "little"), seconds))

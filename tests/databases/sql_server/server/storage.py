@@ -85,11 +85,13 @@ class Storage:
                 raise ServerError(334, "The target table of the DML statement cannot have any enabled triggers.")
 
     def _server_error(self, text, sql):
-        if text.startswith("UNIQUE constraint failed: inbox."):
-            key = self._database.settings()["key_name"]
-            return ServerError(
-                2601, f"Cannot insert duplicate key row in object 'dbo.inbox' with unique index '{key}'."
-            )
+        if inbox := re.match(r"UNIQUE constraint failed: ([Ii]nbox)\.", text):
+            settings = self._database.settings()
+            key, table = settings["key_name"], f"dbo.{inbox[1]}"
+            if settings.get("key_is_constraint"):
+                violation = f"Violation of UNIQUE KEY constraint '{key}'."
+                return ServerError(2627, f"{violation} Cannot insert duplicate key in object '{table}'.")
+            return ServerError(2601, f"Cannot insert duplicate key row in object '{table}' with unique index '{key}'.")
         if text.startswith("UNIQUE constraint failed"):
             return ServerError(2627, "Violation of UNIQUE KEY constraint 'other'. Cannot insert duplicate key.")
         if text.startswith("no such savepoint"):
