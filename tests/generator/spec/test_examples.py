@@ -13,6 +13,7 @@ from inboxgen import spec
 from inboxgen.diagnostics import SpecError, report
 from inboxgen.diagnostics.explain import codes, explain
 from tests.generator.spec.specs import EXAMPLES, INVALID, ROOT, load_text
+from tests.support.example_specs import is_service
 from tests.support.golden import Golden
 
 FULL = Path(__file__).with_name("full.yaml")
@@ -33,7 +34,7 @@ def test_every_example_loads_with_pyyaml() -> None:
 
 
 def test_examples_have_distinct_names() -> None:
-    paths = [path for path in (ROOT / "examples").glob("*/*.yaml") if not (path.parent / "run.py").exists()]
+    paths = [path for path in (ROOT / "examples").glob("*/*.yaml") if not is_service(path.parent)]
     assert {*paths, *(ROOT / "examples").glob("*.yaml")} == set(EXAMPLES)
 
 

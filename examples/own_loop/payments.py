@@ -1,0 +1,19 @@
+"""The business code of the sync loops."""
+
+from typing import Any
+
+from sqlalchemy import create_engine, text
+from sqlalchemy.orm import sessionmaker
+
+from orders_inbox import MessageKey, claim_credit
+from settings import DATABASE_URL
+
+sessions = sessionmaker(create_engine(DATABASE_URL))
+
+
+def credit(event: dict[str, Any]) -> None:
+    """Record a payment once. If this returns, the message can be acknowledged."""
+    key = MessageKey(event_id=event["event_id"])
+    with sessions.begin() as session:
+        if claim_credit(session, key):
+            session.execute(text("INSERT INTO payment VALUES (:amount)"), event)

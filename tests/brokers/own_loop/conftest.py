@@ -1,0 +1,54 @@
+import shutil
+import subprocess
+import sys
+from contextlib import ExitStack, closing
+from functools import cache
+
+import psycopg
+import pytest
+
+from tests.brokers.own_loop.harness import EXAMPLE, PAYMENTS, Service
+from tests.support.generated import environment, python_path
+
+
+@pytest.fixture(scope="session")
+def generate(tmp_path_factory):
+    """Provide a function that returns the folder in which a spec's text was generated."""
+
+    @cache
+    def generate(spec):
+        folder = tmp_path_factory.mktemp("own_loop")
+        (folder / "spec.yaml").write_text(spec)
+        command = [sys.executable, "-m", "inboxgen", "new", "spec.yaml"]
+        subprocess.run(command, cwd=folder, env=environment(), check=True, stdout=subprocess.DEVNULL)
+        return folder
+
+    return generate
+
+
+@pytest.fixture
+def own_loop(generate, postgresql_url, tmp_path):
+    """Provide a function that returns the `Service` of a loop such as "on_pika", with no instance started.
+
+    `spec` replaces the example's spec, and `files` maps the names of its files to other contents.
+    """
+
+    def own_loop(loop, broker, *, spec=None, files=None):
+        folder = shutil.copytree(EXAMPLE, tmp_path / "example")
+        for name, text in (files or {}).items():
+            (folder / name).write_text(text)
+        script = folder / f"{loop}.py"
+        spec_name = "orders_async.yaml" if "payments_async" in script.read_text() else "orders.yaml"
+        generated = generate(spec or (folder / spec_name).read_text())
+
+        address = postgresql_url.render_as_string(hide_password=False)
+        database = stack.enter_context(psycopg.connect(address, autocommit=True))
+        (schema,) = generated.rglob("schema.sql")
+        database.execute(schema.read_text())
+        database.execute(PAYMENTS)
+
+        variables = {"DATABASE_URL": address.replace(":", "+psycopg:", 1), "PYTHONPATH": python_path(generated)}
+        return stack.enter_context(closing(Service(script, broker, database, variables)))
+
+    with ExitStack() as stack:
+        yield own_loop

@@ -1,0 +1,166 @@
+"""Run the loops of `examples/own_loop` through duplicates, a failure and two kills, on any broker.
+
+Triggers on the table of payments cause the faults, so the loops run unchanged. A message is identified by its amount.
+"""
+
+import json
+import subprocess
+import sys
+import time
+from collections import Counter
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Protocol
+
+from tests.support.generated import environment
+
+EXAMPLE = Path(__file__).parents[3] / "examples" / "own_loop"
+WAIT_SECONDS = 120
+
+SENT_TWICE = range(1, 21)
+FAILS_ONCE = 101
+KILLED_BEFORE_COMMIT = 102
+KILLED_AFTER_COMMIT = 103
+AFTER_THE_FAILURE = 200
+
+PAYMENTS = f"""
+CREATE TABLE payment (amount int);
+
+CREATE SEQUENCE attempts;  -- A rollback does not reset it.
+CREATE FUNCTION fail_once() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+  IF nextval('attempts') = 1 THEN RAISE 'injected failure'; END IF;
+  RETURN NEW;
+END $$;
+CREATE TRIGGER fail_once AFTER INSERT ON payment
+  FOR EACH ROW WHEN (NEW.amount = {FAILS_ONCE}) EXECUTE FUNCTION fail_once();
+
+CREATE FUNCTION wait_for_test() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS $$ BEGIN
+  PERFORM pg_advisory_xact_lock(NEW.amount);
+  RETURN NEW;
+END $$;
+CREATE TRIGGER before_commit AFTER INSERT ON payment
+  FOR EACH ROW WHEN (NEW.amount = {KILLED_BEFORE_COMMIT}) EXECUTE FUNCTION wait_for_test();
+-- This one runs within COMMIT, which the server completes even if the client has died.
+CREATE CONSTRAINT TRIGGER within_commit AFTER INSERT ON payment INITIALLY DEFERRED
+  FOR EACH ROW WHEN (NEW.amount = {KILLED_AFTER_COMMIT}) EXECUTE FUNCTION wait_for_test();
+"""
+HELD_INSTANCE = "SELECT application_name FROM pg_stat_activity WHERE pg_backend_pid() = ANY(pg_blocking_pids(pid))"
+
+
+class Broker(Protocol):
+    """A topic, queue or stream that belongs to one test."""
+
+    settings: dict[str, str]  # BROKER_URL, SOURCE and any other variables of settings.py
+
+    def publish(self, body: bytes, copy: int = 0) -> None:
+        """Return once the broker has the message. `copy` is 1 for a second send."""
+
+    def is_ready(self, instances: int) -> bool:
+        """Return whether this many instances are subscribed."""
+
+    def is_drained(self) -> bool:
+        """Return whether every message has been delivered and acknowledged."""
+
+
+def event(amount):
+    return json.dumps({"event_id": f"event-{amount}", "amount": amount}).encode()
+
+
+class Service:
+    """The instances of one loop, and their database."""
+
+    def __init__(self, script, broker: Broker, database, variables):
+        self.broker = broker
+        self.database = database
+        self._script = script
+        self._log = script.with_suffix(".log")
+        self._variables = environment() | {"RETRY_SECONDS": "0.1"} | variables | broker.settings
+        self._instances = {}
+        self._starts = 0
+
+    def start(self, instances=1):
+        for _ in range(instances):
+            self._starts += 1
+            name = f"instance-{self._starts}"
+            variables = self._variables | {"PGAPPNAME": name}
+            command = [sys.executable, "-u", self._script]
+            with self._log.open("ab") as log:
+                self._instances[name] = subprocess.Popen(command, env=variables, stdout=log, stderr=log)
+
+    def kill(self, name):
+        process = self._instances.pop(name)
+        process.kill()
+        process.wait()
+
+    def close(self):
+        for name in list(self._instances):
+            self.kill(name)
+
+    def log(self):
+        return self._log.read_text(errors="replace")
+
+    def payments(self):
+        """Return how often each amount was applied."""
+        return Counter(amount for (amount,) in self.database.execute("SELECT amount FROM payment"))
+
+    def wait(self, condition, what):
+        """Return the condition's first true result. Fail at once if an instance exits."""
+        deadline = time.monotonic() + WAIT_SECONDS
+        while not (result := condition()):
+            for name, process in self._instances.items():
+                assert process.poll() is None, f"{name} exited:\n{self.log()[-4000:]}"
+            assert time.monotonic() < deadline, f"timed out waiting for {what}:\n{self.log()[-4000:]}"
+            time.sleep(0.1)
+        return result
+
+    def wait_until_ready(self):
+        self.wait(lambda: self.broker.is_ready(len(self._instances)), "the instances to subscribe")
+
+    def drain(self):
+        self.wait(self.broker.is_drained, "the acknowledgements")
+
+    @contextmanager
+    def holding(self, amount):
+        """Publish one of the `KILLED_*` messages, pause its transaction, and yield the name of its instance."""
+        self.database.execute("SELECT pg_advisory_lock(%s)", [amount])
+        try:
+            self.broker.publish(event(amount))
+            (name,) = self.wait(lambda: self.database.execute(HELD_INSTANCE).fetchone(), f"message {amount}")
+            yield name
+        finally:
+            self.database.execute("SELECT pg_advisory_unlock(%s)", [amount])
+
+    def expect_once(self, amounts):
+        """Check that exactly these messages take effect, each once."""
+        self.drain()
+        assert self.payments() == Counter(amounts)
+
+
+def trial(service):
+    """Check that every message takes effect once. Leave one instance running."""
+    broker = service.broker
+    service.start(2)
+    service.wait_until_ready()
+    for amount in SENT_TWICE:
+        broker.publish(event(amount))
+        broker.publish(event(amount), copy=1)
+
+    # The failed message must come back without the help of a restart or a second send.
+    faulty = [FAILS_ONCE]
+    broker.publish(event(FAILS_ONCE))
+    broker.publish(event(AFTER_THE_FAILURE))
+    service.expect_once([*SENT_TWICE, AFTER_THE_FAILURE, *faulty])
+    assert "injected failure" in service.log()
+
+    for amount in (KILLED_BEFORE_COMMIT, KILLED_AFTER_COMMIT):
+        with service.holding(amount) as instance:
+            service.kill(instance)
+        if amount == KILLED_BEFORE_COMMIT:
+            service.start()
+        faulty.append(amount)
+        service.expect_once([*SENT_TWICE, AFTER_THE_FAILURE, *faulty])
+        service.wait_until_ready()
+
+    for amount in (AFTER_THE_FAILURE, *faulty):
+        broker.publish(event(amount), copy=1)
+    service.expect_once([*SENT_TWICE, AFTER_THE_FAILURE, *faulty])
