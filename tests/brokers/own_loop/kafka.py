@@ -1,0 +1,55 @@
+"""A Kafka topic for the trial."""
+
+from uuid import uuid4
+
+import pytest
+
+from tests.brokers.own_loop.harness import WAIT_SECONDS
+from tests.brokers.transport.servers import kafka_settings
+
+client = pytest.importorskip("confluent_kafka")
+admin = pytest.importorskip("confluent_kafka.admin")
+
+PARTITIONS = 2
+
+
+class Topic:
+    """A second send goes to the second partition, so that two instances race for the message."""
+
+    def __init__(self):
+        server = kafka_settings()
+        self._name = f"own_loop_{uuid4().hex}"
+        self._group = f"{self._name}_credit"
+        self._admin = admin.AdminClient(server)
+        self._admin.create_topics([admin.NewTopic(self._name, PARTITIONS, 1)])[self._name].result(WAIT_SECONDS)
+        self._producer = client.Producer(server)
+        self._observer = client.Consumer(server | {"group.id": self._group, "enable.auto.commit": False})
+        self._end_offsets = [0] * PARTITIONS
+        # The timeout is twice the clients' heartbeat interval.
+        self.settings = {"BROKER_URL": server["bootstrap.servers"], "SOURCE": self._name, "TIMEOUT_SECONDS": "6"}
+
+    def publish(self, body, copy=0):
+        self._producer.produce(self._name, body, partition=copy)
+        assert self._producer.flush(WAIT_SECONDS) == 0
+        self._end_offsets[copy] += 1
+
+    def is_ready(self, instances):
+        try:
+            members = self._admin.describe_consumer_groups([self._group])[self._group].result().members
+        except client.KafkaException:  # The group does not exist yet.
+            return False
+        return len(members) == instances and all(member.assignment.topic_partitions for member in members)
+
+    def committed_offsets(self):
+        partitions = [client.TopicPartition(self._name, number) for number in range(PARTITIONS)]
+        return [max(partition.offset, 0) for partition in self._observer.committed(partitions, WAIT_SECONDS)]
+
+    def is_drained(self):
+        try:
+            return self.committed_offsets() == self._end_offsets
+        except client.KafkaException:  # A new node has no group coordinator yet.
+            return False
+
+    def close(self):
+        self._observer.close()
+        self._admin.delete_topics([self._name])[self._name].result(WAIT_SECONDS)
