@@ -19,6 +19,8 @@ def main() -> None:
         # Only check that the queue exists. Declaring it with other arguments fails.
         channel.queue_declare(settings.SOURCE, passive=True)
         for method, _properties, body in channel.consume(settings.SOURCE):
+            # For the type checker: these are None only with `inactivity_timeout`.
+            assert method and method.delivery_tag and body is not None
             try:
                 credit(json.loads(body))
             except Exception:
