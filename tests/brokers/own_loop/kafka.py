@@ -29,7 +29,8 @@ class Topic:
         self.settings = {"BROKER_URL": server["bootstrap.servers"], "SOURCE": self._name, "TIMEOUT_SECONDS": "6"}
 
     def publish(self, body, copy=0):
-        self._producer.produce(self._name, body, partition=copy)
+        # With this header, the default decoder of FastStream raises for a body that is not JSON.
+        self._producer.produce(self._name, body, partition=copy, headers={"content-type": "application/json"})
         assert self._producer.flush(WAIT_SECONDS) == 0
         self._end_offsets[copy] += 1
 
