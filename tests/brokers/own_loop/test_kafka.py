@@ -65,7 +65,7 @@ def test_every_message_takes_effect_once(topic, own_loop, loop):
 
 @pytest.mark.parametrize("loop", LOOPS)
 def test_a_backlog_is_read_past_a_tombstone_and_invalid_json_is_retried_slowly(topic, own_loop, loop):
-    pause = 0.5
+    pause = 1.5  # Without any pause, a retry can still wait half a second for a fetch.
     topic.settings["RETRY_SECONDS"] = str(pause)
     service = own_loop(loop, topic)
     for body in (event(1), None, event(2)):
