@@ -1,4 +1,4 @@
-"""Produce each cell of the README's table of mistakes on PostgreSQL.
+"""Produce each cell of the comparison's table of mistakes on PostgreSQL.
 
 A faulty handler should write rows A and B. If its delivery raises, a correct handler gets the redelivery.
 """
@@ -16,8 +16,7 @@ from tests.product.docs.pages import read_page, snippets
 from tests.support.generated import consume, generated
 from tests.support.servers import POSTGRESQL_DRIVER
 
-README = "../README.md"
-MANAGED_SPEC = snippets(README, "yaml")[0]
+MANAGED_SPEC = snippets("../README.md", "yaml")[0]
 CALLER_SPEC = MANAGED_SPEC.partition("messages:")[0] + "consumers: [credit]\ntransaction: caller\n"
 EFFECT = Table("effect", MetaData(), Column("name", String))
 CLAIM = text(
@@ -155,7 +154,7 @@ def test_the_table_shows_what_happens(engine):
     rows = [["The handler", *COLUMNS]]
     for title, mistake in MISTAKES.items():
         rows.append([title, *(result_of(deliver, *mistake, engine) for deliver in COLUMNS.values())])
-    (table,) = re.findall(r"^\| The handler \|.*\n(?:\|.*\n)+", read_page(README), re.MULTILINE)
+    (table,) = re.findall(r"^\| The handler \|.*\n(?:\|.*\n)+", read_page("comparison.md"), re.MULTILINE)
     assert [line.strip("| ").split(" | ") for line in table.splitlines() if "---" not in line] == rows
 
 

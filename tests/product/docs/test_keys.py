@@ -1,0 +1,51 @@
+"""Check the examples in the guide to keys and the table."""
+
+import re
+from uuid import UUID, uuid4
+
+import pytest
+from sqlalchemy import create_engine
+from sqlalchemy.orm import Session
+
+from tests.product.docs.pages import read_page, snippets
+from tests.support.generated import generated
+from tests.support.trees import generate
+
+PAGE = read_page("keys.md")
+SPEC = "inbox: orders\nruntime: none\ndialects: [sqlite]\nconsumers: [credit, email]\ntransaction: caller\n"
+KEY_EXAMPLES = re.findall(r"\| (?:`(key: .+)`|Nothing.*) \| `(MessageKey.+)` \|", PAGE)
+
+
+def test_every_example_of_a_key_is_found():
+    assert len(KEY_EXAMPLES) == PAGE.count("MessageKey(") > 0
+
+
+@pytest.mark.parametrize(("setting", "expression"), KEY_EXAMPLES)
+def test_each_consumer_claims_the_key_once(setting, expression):
+    package = generated(SPEC + setting)
+    key = eval(expression, {"MessageKey": package.MessageKey, "UUID": UUID, "text": str(uuid4())})
+    engine = create_engine("sqlite://")
+    package.Marker.metadata.create_all(engine)
+    claimed = []
+    for claim in [package.claim_credit, package.claim_email] * 2:
+        with Session(engine) as session, session.begin():
+            claimed.append(claim(session, key))
+    engine.dispose()
+    assert claimed == [True, True, False, False]
+
+
+def test_every_column_is_explained():
+    columns = generated(SPEC).Marker.__table__.columns
+    assert re.findall(r"^\| `(\w+)` \|", PAGE, re.MULTILINE) == [column.name for column in columns]
+
+
+def test_the_ef_core_table_has_the_stated_names_and_an_alternate_key(tmp_path):
+    (spec,) = snippets("keys.md", "yaml")
+    (uniqueness,) = re.findall("`(uniqueness: .+?)`", PAGE)
+    generate((spec + uniqueness).encode(), "orders.yaml", tmp_path)
+    schema = (tmp_path / "golden/orders/mssql/schema.sql").read_text(encoding="utf-8")
+    (sentence,) = re.findall(r"the table is `[^.]+", PAGE)
+    table, *columns = re.findall(r"`(\w+)`", sentence)
+    assert f"[{table}] (" in schema
+    assert re.findall(r"^ +\[(\w+)\] ", schema, re.MULTILINE) == columns
+    assert re.search(r"CONSTRAINT \S+ UNIQUE .*\(\[MessageId\], \[Consumer\]\)", schema)
