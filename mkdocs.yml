@@ -3,6 +3,7 @@ site_description: Generates an idempotent inbox for SQLAlchemy and Alembic
 site_dir: build/site
 strict: true
 hooks: [docs/site_hooks.py]
+extra_css: [site.css]
 watch: [CHANGELOG.md, CONTRIBUTING.md]
 exclude_docs: |
   *.py
@@ -30,22 +31,45 @@ markdown_extensions:
       slugify: !!python/object/apply:pymdownx.slugs.slugify {kwds: {case: lower}}
 
 nav:
-  - Every inbox:
+  - Start:
       - Overview: README.md
       - quickstart.md
+      - comparison.md
+      - keys.md
       - standalone.md
       - own-loop.md
-      - adoption.md
-      - typed-messages.md
       - guarantees.md
+  - How-to:
+      - typed-messages.md
+      - services.md
+      - adoption.md
       - classifier.md
       - route-test.md
       - testing.md
       - migrations.md
+      - key-change.md
       - migration-tools.md
       - databases.md
+      - retention.md
+  - Reference:
+      - Spec: reference/spec.md
+      - Keys and fields: reference/fields.md
+      - Command line: reference/cli.md
+      - Python API and files: reference/api.md
+      - Error codes: reference/errors.md
+      - Standalone packages: reference/standalone.md
+      - Project setup: reference/applications.md
+      - Sessions: reference/sessions.md
+      - Linter: reference/linter.md
+      - Route test: reference/route-test.md
+      - Migrations: reference/migrations.md
+      - Adoption: reference/adoption.md
+      - Databases: reference/databases.md
+      - Limits and known issues: reference/limits.md
+      - Performance: reference/performance.md
+      - What is tested: reference/tested.md
       - glossary.md
-  - With the runtime:
+  - The runtime:
       - runtime.md
       - library.md
       - Write:
@@ -72,31 +96,25 @@ nav:
           - dead-letters.md
           - incident.md
           - scaling.md
-  - Reference:
-      - Spec: reference/spec.md
-      - Command line: reference/cli.md
-      - Python API and files: reference/api.md
-      - Error codes: reference/errors.md
-      - Standalone packages: reference/standalone.md
-      - Guards: reference/guards.md
-      - Limits and known issues: reference/limits.md
-      - Consumers: reference/consumers.md
-      - Messages: reference/messages.md
-      - Outbox: reference/outbox.md
-      - Applications: reference/applications.md
-      - Adoption: reference/adoption.md
-      - Migrations: reference/migrations.md
-      - Workers: reference/workers.md
-      - Brokers: reference/brokers.md
-      - Webhooks: reference/webhooks.md
-      - Databases: reference/databases.md
-      - Operations: reference/operations.md
-      - Dead letters: reference/dead-letters.md
-      - Performance: reference/performance.md
-      - What is tested: reference/tested.md
-      - Releases: reference/releases.md
+      - Reference:
+          - Guards: reference/guards.md
+          - Sessions: reference/runtime-sessions.md
+          - Blocks and claims: reference/caller-transaction.md
+          - Consumers: reference/consumers.md
+          - Messages: reference/messages.md
+          - Outbox: reference/outbox.md
+          - Library: reference/library.md
+          - Migrations: reference/runtime-migrations.md
+          - Seeding: reference/seeding.md
+          - Workers: reference/workers.md
+          - Brokers: reference/brokers.md
+          - Webhooks: reference/webhooks.md
+          - Operations: reference/operations.md
+          - Dead letters: reference/dead-letters.md
+  - Project:
+      - Compatibility: reference/releases.md
+      - upgrading.md
       - CHANGELOG.md
-  - Contribute:
       - CONTRIBUTING.md
       - architecture.md
       - reference/development.md

@@ -37,7 +37,7 @@ class Limit(NamedTuple):
     quotation: str
 
 
-SERVICES = "reference/applications.md"
+SERVICES = "reference/sessions.md"
 LIMITS = (
     Limit(r"gather_hides_errors", SERVICES, "Never run the services of one delivery concurrently"),
     Limit(r"outer_commit_before_any_write \w+\.claim", SERVICES, "misses writes that begin only after that commit"),

@@ -62,7 +62,7 @@ def test_an_accepted_change_never_loses():
 @pytest.mark.parametrize(
     ("page", "quotation"),
     [
-        *(("reference/releases.md", note) for note in sorted({*ACCEPTED.values(), *WAIVED.values()})),
+        *(("upgrading.md", note) for note in sorted({*ACCEPTED.values(), *WAIVED.values()})),
         *((limit.page, limit.quotation) for limit in LIMITS),
     ],
 )

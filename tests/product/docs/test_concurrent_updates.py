@@ -16,15 +16,15 @@ from tests.support.servers import MYSQL_DRIVER, POSTGRESQL_DRIVER
 SPEC = "inbox: orders\ndialects: [postgresql, mysql]\ntransaction: caller\nconsumers: [credit]\n"
 RUNTIME_SPEC = SPEC + "key: {message_id: string(255)}\n"
 STANDALONE_SPEC = SPEC + "key: {event_id: string(255)}\nruntime: none\n"
-PAGES = ("standalone.md", "caller-transaction.md", "reference/guards.md", "reference/errors.md")
+PAGES = ("standalone.md", "caller-transaction.md", "reference/sessions.md", "reference/errors.md")
 ADVICE = re.compile(r"with_for_update|\.values\(paid=")
 EXAMPLES = [
     pytest.param(code, id=f"{page}-{number}")
     for page in PAGES
     for number, code in enumerate(filter(ADVICE.search, snippets(page, "python")))
 ]
-(LOCKING_READ,) = (code for code in snippets("reference/guards.md", "python") if "with_for_update" in code)
-(LOCKING_QUERY,) = re.findall(r"`(select\(Order\)\.with_for_update.*?)`", prose("reference/guards.md"))
+(LOCKING_READ,) = (code for code in snippets("reference/sessions.md", "python") if "with_for_update" in code)
+(LOCKING_QUERY,) = re.findall(r"`(select\(Order\)\.with_for_update.*?)`", prose("reference/sessions.md"))
 EXAMPLES.append(pytest.param(f"session.flush()\nsession.scalar({LOCKING_QUERY}).paid += amount", id="query"))
 
 
@@ -155,7 +155,7 @@ def test_all_advice_to_lock_a_row_flushes_first_and_reloads():
         ROOT / "inboxgen/testing.py",
         *ROOT.glob("templates/package/handlers/*.j2"),
         *ROOT.glob("examples/**/*.py"),
-        *(page for page in DOCS.rglob("*.md") if page.name != "releases.md"),  # The upgrade notes quote old advice.
+        *(page for page in DOCS.rglob("*.md") if page.name != "upgrading.md"),  # The upgrade notes quote old advice.
     ]
     complete = re.compile(r"session\.flush\(\).*with_for_update.*populate_existing=True", re.DOTALL)
     advice = [

@@ -115,14 +115,14 @@ def test_testing_page(postgresql_url, terminal, runtime):
         connection.exec_driver_sql("CREATE TABLE account (id INTEGER PRIMARY KEY, balance INTEGER)")
     documented_url = "postgresql+psycopg://postgres@localhost/test"
     actual_url = url.render_as_string(hide_password=False)
-    commands, _ = read_page("testing.md").split("## Routes and callbacks")
+    commands, fixture = read_page("testing.md").split("## Routes and callbacks")
     follow(terminal, substitute(commands, documented_url, actual_url))
     assert " passed" in terminal.output
     assert "skipped" not in terminal.output
 
     if runtime == "none":
         terminal.add_extras(extras_of_section("testing.md", "Routes and callbacks under a rollback fixture"))
-    terminal.write(ENGINE_FIXTURE + "".join(snippets("testing.md", "python")))
+    terminal.write(ENGINE_FIXTURE + "".join(block.text for block in blocks(fixture)))
     terminal.run("python -m pytest -q tests/test_credit.py")
     assert "1 passed" in terminal.output
     with create_engine(url, poolclass=NullPool).connect() as connection:
@@ -132,8 +132,8 @@ def test_testing_page(postgresql_url, terminal, runtime):
 @pytest.mark.slow
 def test_migration_guide(terminal):
     markers = query(terminal, "SELECT message_id, 'shop', consumer FROM inbox ORDER BY id")
-    key_change, rename = read_page("migrations.md").split("## Rename a consumer")
-    for block in blocks(key_change):
+    widening, rename = read_page("migrations.md").split("## Rename a consumer")
+    for block in blocks(widening + read_page("key-change.md")):
         if block.language == "python":
             terminal.write(REDELIVER.format(message_id=markers[0][0], build_key=block.text))
         else:
@@ -167,9 +167,29 @@ def test_alembic_commands_of_the_migration_tools_page(terminal):
 
 
 @pytest.mark.slow
-def test_typed_messages_page(tmp_path):
+def test_retention_page(terminal):
+    follow(terminal, read_page("retention.md"))
+    expired, recent, unprocessed, *others = query(terminal, "SELECT id FROM inbox ORDER BY id")
+    with closing(sqlite3.connect(terminal.directory / "shop.db")) as connection, connection:
+        connection.execute("UPDATE inbox SET received_at = datetime('now', '-40 days')")
+        connection.execute("UPDATE inbox SET processed_at = datetime('now', '-31 days') WHERE id = ?", expired)
+        connection.execute("UPDATE inbox SET processed_at = datetime('now', '-29 days') WHERE id = ?", recent)
+        connection.execute("UPDATE inbox SET processed_at = NULL WHERE id = ?", unprocessed)
+    terminal.run("python cleanup.py")
+    assert terminal.output == "1 markers deleted\n"
+    assert query(terminal, "SELECT id FROM inbox ORDER BY id") == [recent, unprocessed, *others]
+    assert re.search("GRANT .*DELETE", (terminal.directory / "golden/orders/postgresql/schema.sql").read_text())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("message_class", ["generated", "pydantic"])
+def test_typed_messages_page(tmp_path, message_class):
     terminal = Terminal(tmp_path)
-    follow(terminal, read_page("typed-messages.md"))
+    first_example, own_model = read_page("typed-messages.md").split("## Your own Pydantic model")
+    spec, *steps = blocks(first_example)
+    setup = blocks(own_model) if message_class == "pydantic" else [spec]
+    for block in setup + steps:
+        terminal.follow(block)
     terminal.run("python deliver.py\npython deliver.py")
     assert terminal.output == "crediting 10.00\n"
 

@@ -121,16 +121,15 @@ def test_the_copied_module_works_without_inboxgen(terminal):
 
 
 @pytest.mark.slow
-def test_the_pages_show_the_examples_real_failure():
+def test_the_guide_shows_the_examples_real_failure():
     output = subprocess.check_output([sys.executable, ROOT / "examples/route_test/run.py"], text=True)
-    for page in ("route-test.md", "../README.md"):
-        (failure,) = snippets(page, "text")
-        assert f"by hand:\n{failure}" in output
+    (failure,) = snippets("route-test.md", "text")
+    assert f"by hand:\n{failure}" in output
     assert output.endswith("with the inbox:\nall 17 schedules passed\n")
 
 
-def test_the_guide_lists_every_name_for_skip():
-    table = read_page("route-test.md").partition("\n## Faults\n")[2].partition("\n#")[0]
+def test_the_reference_lists_every_name_for_skip():
+    table = read_page("reference/route-test.md").partition("\n## Faults\n")[2].partition("\n#")[0]
     assert re.findall(r"^\| `(.+?)` \|", table, re.MULTILINE) == inboxgen.testing._SKIP_NAMES
 
 
