@@ -254,8 +254,10 @@ class InboxDefinition:
     def check_engine(self, dialect: sa.Dialect, dbapi_connection: object) -> Driver:
         """Return the driver. Raise AtomicityError if it is unknown or autocommits."""
         if dialect.driver not in self.drivers:
+            self.backend(dialect)  # Raises if the spec lacks the database too.
+            # `dialect.driver` is left out, because the spec may spell it differently.
             raise AtomicityError(
-                f"the inbox was not generated for the driver {dialect.driver}. Add it "
+                "the inbox was not generated for the engine's driver. Add it "
                 "to `drivers` in the spec, and regenerate.",
                 misconfigured=True,
             )

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import partial
 from pathlib import PurePosixPath
 
 from inboxgen.changes import (
@@ -328,6 +329,7 @@ def _render_files(
     path = PurePosixPath(destination.folder) / revision_name(inbox, revision, migration.slug)
     begins_branch = inbox.migrations.branch and number == 1 and parent is None
     branch = inbox.migrations.branch if begins_branch else ""
-    module_text = plain_revision_file if inbox.standalone and migration.slug == _CREATE_INBOX else revision_file
+    is_plain = inbox.standalone and migration.slug == _CREATE_INBOX
+    module_text = plain_revision_file if is_plain else partial(revision_file, is_first=number == 1)
     text = module_text(inbox, migration, destination, revision=revision, parent=parent, branch=branch)
     return (*files, RenderedFile(path.as_posix(), text, FileKind.IMMUTABLE))

@@ -361,7 +361,7 @@ def test_revision_starts_its_branch_in_the_named_database(tmp_path: Path, sqlite
 
 def test_revision_for_one_database_is_short(tmp_path: Path) -> None:
     generate(tmp_path, "postgresql")
-    assert len(first_revision_path(tmp_path).read_text().splitlines()) <= 50
+    assert len(first_revision_path(tmp_path).read_text().splitlines()) <= 54
 
 
 @pytest.mark.slow

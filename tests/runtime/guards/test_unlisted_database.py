@@ -1,0 +1,71 @@
+"""A delivery through an engine that the spec lacks says which key of the spec to change."""
+
+import asyncio
+from uuid import uuid4
+
+import pytest
+from sqlalchemy import create_engine
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.orm import sessionmaker
+from sqlalchemy.pool import NullPool
+
+from tests.support.generated import generated
+
+ENTRY_POINTS = [("none", "consume"), ("none", "claim"), ("copy", "consume"), ("copy", "claim"), ("copy", "deduplicate")]
+
+
+def package_for(dialect, runtime, function, api):
+    mode = "" if function == "consume" else "transaction: caller\n"
+    spec = f"inbox: orders\ndialects: [{dialect}]\nconsumers: [credit]\nruntime: {runtime}\napi: {api}\n{mode}"
+    return generated(spec)
+
+
+def deliver(package, function, engine):
+    sessions = sessionmaker(engine)
+    key = package.MessageKey(message_id=uuid4())
+    if function == "consume":
+        package.consume_credit(sessions, key, {})
+        return
+    with sessions.begin() as session:
+        if function == "claim":
+            package.claim_credit(session, key)
+        else:
+            with package.deduplicate_credit(session, key):
+                pass
+
+
+async def deliver_async(package, function, engine):
+    sessions = async_sessionmaker(engine)
+    key = package.MessageKey(message_id=uuid4())
+    if function == "consume":
+        await package.consume_credit(sessions, key, {})
+        return
+    async with sessions.begin() as session:
+        if function == "claim":
+            await package.claim_credit(session, key)
+        else:
+            async with package.deduplicate_credit(session, key):
+                pass
+
+
+@pytest.mark.parametrize("api", ["sync", "async"])
+@pytest.mark.parametrize(("runtime", "function"), ENTRY_POINTS)
+def test_unlisted_database_is_blamed_on_dialects(runtime, function, api):
+    package = package_for("postgresql", runtime, function, api)
+    with pytest.raises(package.AtomicityError, match=r" sqlite\b.* to `dialects`") as raised:
+        if api == "sync":
+            deliver(package, function, create_engine("sqlite://", poolclass=NullPool))
+        else:
+            engine = create_async_engine("sqlite+aiosqlite://", poolclass=NullPool)
+            asyncio.run(deliver_async(package, function, engine))
+    assert "driver" not in str(raised.value)
+
+
+@pytest.mark.parametrize(("runtime", "function"), ENTRY_POINTS)
+def test_unlisted_driver_is_not_called_by_a_name_that_the_spec_rejects(runtime, function):
+    package = package_for("sqlite", runtime, function, "sync")
+    engine = create_engine("sqlite://", poolclass=NullPool)
+    engine.dialect.driver = "pysqlcipher"
+    with pytest.raises(package.AtomicityError, match="to `drivers`") as raised:
+        deliver(package, function, engine)
+    assert "pysqlcipher" not in str(raised.value)
