@@ -1,10 +1,12 @@
 """The options that `runtime: none` accepts and rejects."""
 
+import re
+
 import pytest
 import yaml
 
 from inboxgen.spec import could_be_standalone
-from tests.generator.spec.specs import EXAMPLES, SMALLEST, codes, findings, load_text
+from tests.generator.spec.specs import EXAMPLES, ROOT, SMALLEST, codes, findings, load_text
 
 MESSAGES = "messages: {Paid: {order: int, version: int}}\n"
 
@@ -59,3 +61,9 @@ def test_option_is_suggested_for_exactly_the_examples_that_accept_it(tmp_path):
             assert findings(tmp_path, text), path.name
     assert {"smallest", "caller", "existing_table", "alternate_key"} <= suggested
     assert suggested.isdisjoint({"seeded", "per_tenant", "library", "standalone"})
+
+
+def test_index_lists_exactly_the_examples_that_accept_the_option():
+    index = (ROOT / "examples" / "README.md").read_text(encoding="utf-8")
+    bullets = index.partition("also accept `runtime: none`")[2].split("\n\n")[1]
+    assert set(re.findall(r"`(\w+)`", bullets)) == {path.stem for path in EXAMPLES if could_be_standalone(path)}
