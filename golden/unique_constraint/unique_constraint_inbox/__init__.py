@@ -46,7 +46,7 @@ def consume_credit(
     """Run the credit handler and commit, unless the message is a duplicate.
 
     Acknowledge the message on PROCESSED or DUPLICATE. IN_PROGRESS or an exception means
-    that it must be redelivered.
+    that you must ask for a redelivery.
     """
     # A late import lets the handler import this package.
     from .handlers import credit as handler
@@ -62,7 +62,7 @@ def consume_email(
     """Run the email handler and commit, unless the message is a duplicate.
 
     Acknowledge the message on PROCESSED or DUPLICATE. IN_PROGRESS or an exception means
-    that it must be redelivered.
+    that you must ask for a redelivery.
     """
     # A late import lets the handler import this package.
     from .handlers import email as handler

@@ -179,7 +179,10 @@ def reject_autocommit(connection: sa.Connection) -> None:
     elif connection.dialect.driver == "pymssql":
         autocommits = driver.autocommit_state
     else:
-        raise AtomicityError(f"the spec lacks the driver {connection.dialect.driver}")
+        name = connection.dialect.name
+        if name in ["postgresql", "sqlite", "mssql", "mysql", "mariadb"]:
+            raise AtomicityError("add this driver to `drivers`, and regenerate")
+        raise AtomicityError(f"add {name} to `dialects` in the spec, and regenerate")
     if autocommits:
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")
 

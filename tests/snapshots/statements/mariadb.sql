@@ -11,7 +11,7 @@ VALUES (:id, UNHEX(:aggregatetype), UNHEX(:aggregateid), UNHEX(:type), :payload,
 --   changes/external_to_transaction/2, changes/external_to_transaction/settled, changes/remove_key_column/2,
 --   changes/remove_options/2, changes/rename_column/settled, changes/replace_extra_column/2, changes/three_consumers/2,
 --   changes/transaction_to_external/2, cloudevents, dead_letters, digest_key, drivers, external, fingerprint,
---   ignore_older, kafka, kafka_fallback, mariadb_mysql, natural, outbox, result, seeded, sql_files_only, string_key,
+--   ignore_older, kafka, kafka_fallback, mariadb_mysql, natural, outbox, result, seeded, sql_files_only,
 --   three_consumers
 -- Check once per engine that the tables use InnoDB. Other storage engines do not roll back.
 SHOW CREATE TABLE `inbox`;
@@ -57,6 +57,11 @@ END;
 INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
 VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
+-- Used by: string_key
+-- Claim a message.
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+
 -- Used by: alternate_key, async_api, batch, bytes_key, digest_key, drivers, external, ignore_older, mariadb_mysql,
 --   natural, outbox, result, seeded, sql_files_only, three_consumers
 -- Claim a message. A duplicate is detected by the row count or by the error.
@@ -68,7 +73,7 @@ END;
 
 -- Used by: ascii_key, changes/add_dialect/2, changes/external_to_transaction/2,
 --   changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
---   changes/transaction_to_external/2, kafka_fallback, string_key
+--   changes/transaction_to_external/2, kafka_fallback
 -- Claim a message. A duplicate is detected by the row count or by the error.
 BEGIN NOT ATOMIC
 INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
@@ -281,7 +286,7 @@ FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 
 -- Used by: ascii_key, changes/add_dialect/2, changes/external_to_transaction/settled, changes/remove_key_column/2,
---   changes/remove_options/2, changes/replace_extra_column/2, kafka_fallback, string_key
+--   changes/remove_options/2, changes/replace_extra_column/2, kafka_fallback
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`
 FROM `inbox`
@@ -407,6 +412,12 @@ SELECT `inbox`.`id`
 FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 
+-- Used by: string_key
+-- Read the marker after a rejected claim.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+
 -- Used by: caller
 -- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.
 SELECT `inbox`.`id`
@@ -496,7 +507,7 @@ UPDATE `<INBOX>_outbox` FORCE INDEX (PRIMARY) SET `retry_at`=UTC_TIMESTAMP(6) + 
 --   changes/rename_table/2, changes/rename_table_with_alternate_key/2, changes/replace_extra_column/2,
 --   changes/three_consumers/2, changes/transaction_to_external/2, cloudevents, custom_names, dead_letters, digest_key,
 --   drivers, existing_table, external, fingerprint, ignore_older, kafka, kafka_fallback, mariadb_mysql, natural,
---   outbox, result, schema, seeded, sql_files_only, string_key, three_consumers
+--   outbox, result, schema, seeded, sql_files_only, three_consumers
 -- Release the savepoint before COMMIT. Fails if the transaction ended early.
 RELEASE SAVEPOINT inbox_marker;
 

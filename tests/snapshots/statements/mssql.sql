@@ -6,7 +6,7 @@
 INSERT INTO [<INBOX>_outbox] ([id], [aggregatetype], [aggregateid], [type], [payload], [headers], [created_at])
 VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, SYSUTCDATETIME());
 
--- Used by: extra_columns, standalone_managed
+-- Used by: extra_columns, standalone_managed, string_key
 -- After a unique violation: has XACT_ABORT ended the transaction?
 SELECT @@OPTIONS & 16384;
 
@@ -16,7 +16,7 @@ SELECT @@TRANCOUNT
 FROM [inbox]
 WHERE [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer AND [inbox].[id] = :id;
 
--- Used by: standalone_managed
+-- Used by: standalone_managed, string_key
 -- Before COMMIT. Must return 1.
 SELECT @@TRANCOUNT
 FROM [inbox]
@@ -48,14 +48,14 @@ WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
 -- Claim a message.
 INSERT INTO [inbox] ([event_id], [consumer], [received_at], [processed_at], [event_type]) OUTPUT inserted.[id] VALUES (:event_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME(), :event_type);
 
--- Used by: standalone_managed
+-- Used by: standalone_managed, string_key
 -- Claim a message.
 INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at]) OUTPUT inserted.[id] VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 
 -- Used by: alternate_key, ascii_key, async_api, batch, bytes_key, caller, changes/external_to_transaction/2,
 --   changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
 --   changes/transaction_to_external/2, digest_key, drivers, external, ignore_older, kafka_fallback, natural, outbox,
---   per_tenant, result, seeded, sql_files_only, string_key, three_consumers
+--   per_tenant, result, seeded, sql_files_only, three_consumers
 -- Claim a message. A duplicate is detected by the row or by the error.
 IF @@TRANCOUNT = 0 AND @@OPTIONS & 2 = 0 THROW 50001, 'inbox claim needs an open transaction', 1;
 DECLARE @last decimal(38) = SCOPE_IDENTITY();
@@ -288,7 +288,7 @@ WHERE [<INBOX>_dead_letters].[identity] = :identity;
 
 -- Used by: alternate_key, ascii_key, async_api, batch, bytes_key, changes/external_to_transaction/settled,
 --   changes/remove_key_column/2, changes/remove_options/2, changes/replace_extra_column/2, digest_key, drivers,
---   ignore_older, kafka_fallback, natural, outbox, per_tenant, seeded, sql_files_only, string_key, three_consumers
+--   ignore_older, kafka_fallback, natural, outbox, per_tenant, seeded, sql_files_only, three_consumers
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
@@ -414,7 +414,7 @@ SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
 WHERE [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer;
 
--- Used by: standalone_managed
+-- Used by: standalone_managed, string_key
 -- Read the marker before the claim, and after a rejected one.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
@@ -556,7 +556,7 @@ UPDATE [<INBOX>_dead_letters] SET [state]=:state, [reason]=:reason, [attempts]=:
 --   changes/external_to_transaction/2, changes/external_to_transaction/settled, changes/remove_key_column/2,
 --   changes/remove_options/2, changes/replace_extra_column/2, changes/transaction_to_external/2, dead_letters,
 --   digest_key, drivers, external, fingerprint, ignore_older, kafka_fallback, natural, outbox, per_tenant, result,
---   seeded, sql_files_only, string_key, three_consumers
+--   seeded, sql_files_only, three_consumers
 -- Verify before COMMIT that the marker will be durable. Must return one row with the value 1.
 SELECT @@TRANCOUNT
 FROM [inbox]

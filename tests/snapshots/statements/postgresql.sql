@@ -30,7 +30,7 @@ INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "eve
 VALUES (:event_id, :consumer, statement_timestamp(), statement_timestamp(), :event_type)
 ON CONFLICT ("event_id", "consumer") DO NOTHING;
 
--- Used by: no_extras, standalone, standalone_managed
+-- Used by: no_extras, standalone, standalone_managed, string_key
 -- Claim a message.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
 VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
@@ -47,7 +47,7 @@ ON CONFLICT ("message_id", "consumer") DO NOTHING;
 --   changes/remove_options/2, changes/transaction_to_external/2, digest_key, dramatiq, drivers, external, fast_path,
 --   ignore_older, kafka_async, kafka_fallback, kafka_worker, library, nats, natural, outbox, outbox_async,
 --   package_path, per_tenant, rabbitmq_async, redis, result, seeded, service_bus, service_bus_async,
---   service_bus_sessions, smallest, sql_files_only, stored_as, string_key, telemetry, three_consumers
+--   service_bus_sessions, smallest, sql_files_only, stored_as, telemetry, three_consumers
 -- Claim a message. A duplicate is detected by the row count or by the error. On psycopg, SET LOCAL of
 -- default_transaction_read_only and inboxgen.in_delivery marks the transaction first.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
@@ -236,7 +236,7 @@ DELETE FROM "<INBOX>_dead_letters" WHERE "<INBOX>_dead_letters"."identity" = :id
 -- Detect an aborted transaction before COMMIT (asyncpg only).
 SELECT 1;
 
--- Used by: extra_columns, no_extras, standalone
+-- Used by: extra_columns, no_extras, standalone, string_key
 -- Detect an aborted transaction before COMMIT (pg8000 only).
 SELECT 1;
 
@@ -312,7 +312,7 @@ UPDATE "<INBOX>_dead_letters" SET "last_at"=statement_timestamp() WHERE "<INBOX>
 --   changes/replace_extra_column/2, digest_key, dramatiq, drivers, fast_path, ignore_older, kafka_async,
 --   kafka_fallback, kafka_worker, library, nats, natural, outbox, outbox_async, package_path, per_tenant,
 --   rabbitmq_async, redis, seeded, service_bus, service_bus_async, service_bus_sessions, smallest, sql_files_only,
---   stored_as, string_key, telemetry, three_consumers
+--   stored_as, telemetry, three_consumers
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
@@ -477,7 +477,7 @@ SELECT current_setting('server_encoding') = 'UTF8' AND current_setting('client_e
 --   ignore_older, kafka, kafka_async, kafka_fallback, kafka_worker, library, nats, natural, nested_lists, outbox,
 --   outbox_async, outbox_caller, package_path, per_tenant, rabbitmq_async, redis, reference, result, schema, seeded,
 --   service_bus, service_bus_async, service_bus_sessions, smallest, sql_files_only, sqs, sqs_async, sqs_lambda,
---   sqs_lambda_async, stored_as, string_key, telemetry, three_consumers, webhook
+--   sqs_lambda_async, stored_as, telemetry, three_consumers, webhook
 -- Only for a duplicate with a synchronous standby: make COMMIT wait until the standby has the marker.
 SELECT pg_logical_emit_message(true, 'inboxgen', '');
 
@@ -494,7 +494,7 @@ WHERE "<INBOX>_dead_letters"."identity" = :identity FOR UPDATE;
 --   changes/replace_extra_column/2, digest_key, dramatiq, drivers, fast_path, ignore_older, kafka_async,
 --   kafka_fallback, kafka_worker, library, nats, natural, outbox, outbox_async, package_path, per_tenant,
 --   rabbitmq_async, redis, seeded, service_bus, service_bus_async, service_bus_sessions, smallest, sql_files_only,
---   stored_as, string_key, telemetry, three_consumers
+--   stored_as, telemetry, three_consumers
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
@@ -645,7 +645,7 @@ FROM ONLY "inbox"
 WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer) AS is_proven
 FROM (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults;
 
--- Used by: no_extras, standalone, standalone_managed
+-- Used by: no_extras, standalone, standalone_managed, string_key
 -- Read the marker after a rejected claim.
 SELECT (SELECT age(xmin) > 0 OR tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7) AS anon_1
 FROM ONLY "inbox"
@@ -755,7 +755,7 @@ RELEASE SAVEPOINT inbox_marker;
 --   existing_table, external, extra_columns_worker, fast_path, fields, fingerprint, github_flask, ignore_older, kafka,
 --   kafka_fallback, kafka_worker, library, natural, nested_lists, outbox, package_path, per_tenant, reference, result,
 --   schema, seeded, service_bus, service_bus_sessions, smallest, sql_files_only, sqs, sqs_lambda, stored_as,
---   string_key, three_consumers
+--   three_consumers
 -- Release the savepoint before COMMIT (pg8000 only). Fails if the transaction ended early.
 RELEASE SAVEPOINT inbox_marker;
 
@@ -775,7 +775,7 @@ SAVEPOINT inbox_marker;
 --   existing_table, external, extra_columns_worker, fast_path, fields, fingerprint, github_flask, ignore_older, kafka,
 --   kafka_fallback, kafka_worker, library, natural, nested_lists, outbox, package_path, per_tenant, reference, result,
 --   schema, seeded, service_bus, service_bus_sessions, smallest, sql_files_only, sqs, sqs_lambda, stored_as,
---   string_key, three_consumers
+--   three_consumers
 -- Set a savepoint after the claim (pg8000 only). It is lost if the transaction ends early.
 SAVEPOINT inbox_marker;
 

@@ -18,7 +18,7 @@ INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "s
 VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), NULL, 'in progress', :token, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds'), 1, :claim_idempotency_key)
 ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
--- Used by: standalone_managed
+-- Used by: standalone_managed, string_key
 -- Claim a message.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
 VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
@@ -29,8 +29,7 @@ ON CONFLICT ("message_id", "consumer") DO NOTHING;
 --   changes/remove_key_column/2, changes/remove_options/2, changes/transaction_to_external/2, digest_key, dramatiq,
 --   drivers, external, fast_path, ignore_older, kafka_async, kafka_fallback, kafka_worker, library, nats, natural,
 --   outbox, outbox_async, outbox_caller, own_decoder, package_path, rabbitmq_async, redis, result, seeded, service_bus,
---   service_bus_async, service_bus_sessions, smallest, sql_files_only, stored_as, string_key, telemetry,
---   three_consumers
+--   service_bus_async, service_bus_sessions, smallest, sql_files_only, stored_as, telemetry, three_consumers
 -- Claim a message. A duplicate is detected by the row count or by the error.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
 VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
@@ -209,7 +208,7 @@ VALUES (:consumer, :message_key, :state, :reason, :attempts, strftime('%Y-%m-%d 
 --   dramatiq, drivers, existing_table, external, fast_path, fields, fingerprint, github_flask, ignore_older, kafka,
 --   kafka_async, kafka_fallback, kafka_worker, library, nats, natural, outbox, outbox_async, own_decoder, package_path,
 --   rabbitmq_async, redis, reference, result, routing, seeded, service_bus, service_bus_async, service_bus_sessions,
---   smallest, sql_files_only, sqs, sqs_async, stored_as, string_key, telemetry, three_consumers, webhook
+--   smallest, sql_files_only, sqs, sqs_async, stored_as, telemetry, three_consumers, webhook
 -- List the database files. If there are several, WAL mode is rejected: a crash could break atomicity.
 PRAGMA database_list;
 
@@ -230,7 +229,7 @@ WHERE "<INBOX>_dead_letters"."identity" = :identity;
 --   changes/replace_extra_column/2, digest_key, dramatiq, drivers, fast_path, ignore_older, kafka_async,
 --   kafka_fallback, kafka_worker, library, nats, natural, outbox, outbox_async, own_decoder, package_path,
 --   rabbitmq_async, redis, seeded, service_bus, service_bus_async, service_bus_sessions, smallest, sql_files_only,
---   stored_as, string_key, telemetry, three_consumers
+--   stored_as, telemetry, three_consumers
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
 FROM "inbox"
@@ -350,7 +349,7 @@ SELECT "inbox"."id"
 FROM "inbox"
 WHERE "inbox"."<INBOX>_id" = :<INBOX>_id AND "inbox"."consumer" = :consumer;
 
--- Used by: standalone_managed
+-- Used by: standalone_managed, string_key
 -- Read the marker after a rejected claim.
 SELECT "inbox"."id"
 FROM "inbox"
@@ -445,7 +444,7 @@ UPDATE "<INBOX>_outbox" SET "retry_at"=strftime('%Y-%m-%d %H:%M:%f000', 'now', :
 --   dramatiq, drivers, existing_table, external, fast_path, fields, fingerprint, github_flask, ignore_older, kafka,
 --   kafka_async, kafka_fallback, kafka_worker, library, nats, natural, outbox, outbox_async, own_decoder, package_path,
 --   rabbitmq_async, redis, reference, result, routing, seeded, service_bus, service_bus_async, service_bus_sessions,
---   smallest, sql_files_only, sqs, sqs_async, stored_as, string_key, telemetry, three_consumers, webhook
+--   smallest, sql_files_only, sqs, sqs_async, stored_as, telemetry, three_consumers, webhook
 -- Release the savepoint before COMMIT. Fails if the transaction ended early.
 RELEASE SAVEPOINT inbox_marker;
 
@@ -458,7 +457,7 @@ RELEASE SAVEPOINT inbox_marker;
 --   dramatiq, drivers, existing_table, external, fast_path, fields, fingerprint, github_flask, ignore_older, kafka,
 --   kafka_async, kafka_fallback, kafka_worker, library, nats, natural, outbox, outbox_async, own_decoder, package_path,
 --   rabbitmq_async, redis, reference, result, routing, seeded, service_bus, service_bus_async, service_bus_sessions,
---   smallest, sql_files_only, sqs, sqs_async, stored_as, string_key, telemetry, three_consumers, webhook
+--   smallest, sql_files_only, sqs, sqs_async, stored_as, telemetry, three_consumers, webhook
 -- Set a savepoint after the claim. It is lost if the transaction ends early.
 SAVEPOINT inbox_marker;
 

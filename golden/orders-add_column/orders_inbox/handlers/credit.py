@@ -11,7 +11,7 @@ def handle(session: Session, message: OrderPaid) -> None:
     Only writes through `session` happen exactly once. An email could be sent twice.
 
     Do not commit: the caller does. An exception rolls back the whole transaction, and
-    the message is retried. To recover from a failed statement, wrap it in
+    the message can be retried. To recover from a failed statement, wrap it in
     `with session.begin_nested():`.
 
     Other messages may be processed concurrently. Update totals in SQL

@@ -19,7 +19,7 @@ POLICIES = {
 
 
 class NotApplied(Exception):
-    """Raise this if the effect certainly did not happen. The message is retried."""
+    """Raise this if the effect certainly did not happen. That allows a retry."""
 
 
 EFFECTS = ExternalEffects(

@@ -104,7 +104,10 @@ def reject_autocommit(connection: sa.Connection) -> None:
     if connection.dialect.driver in ("psycopg", "psycopg2", "pg8000"):
         autocommits = pooled.autocommit
     else:
-        raise AtomicityError(f"the spec lacks the driver {connection.dialect.driver}")
+        name = connection.dialect.name
+        if name == "postgresql":
+            raise AtomicityError("add this driver to `drivers`, and regenerate")
+        raise AtomicityError(f"add {name} to `dialects` in the spec, and regenerate")
     if autocommits:
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")
 

@@ -51,7 +51,7 @@ async def consume_credit(
     """Run the credit handler and commit, unless the message is a duplicate.
 
     Acknowledge the message on PROCESSED or DUPLICATE. IN_PROGRESS or an exception means
-    that it must be redelivered. If the handler uses a scoped session, pass that one.
+    that you must ask for a redelivery. If the handler uses a scoped session, pass it.
     """
     # A late import lets the handler import this package.
     from .handlers import credit as handler

@@ -170,7 +170,10 @@ def reject_autocommit(connection: sa.Connection) -> None:
     elif connection.dialect.driver in ("aiomysql", "asyncmy"):
         autocommits = driver.get_autocommit()
     else:
-        raise AtomicityError(f"the spec lacks the driver {connection.dialect.driver}")
+        name = connection.dialect.name
+        if name in ["postgresql", "sqlite", "mssql", "mysql", "mariadb"]:
+            raise AtomicityError("add this driver to `drivers`, and regenerate")
+        raise AtomicityError(f"add {name} to `dialects` in the spec, and regenerate")
     if autocommits:
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")
 

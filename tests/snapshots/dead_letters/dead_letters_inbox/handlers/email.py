@@ -10,7 +10,7 @@ def handle(message: CreditRequested, claim: Claim) -> None:
     Pass `claim.idempotency_key` to the service that you call, and use
     `claim.remaining()` as the timeout.
 
-    Raise NotApplied if the effect certainly did not happen, and the message is retried.
+    Raise NotApplied if the effect certainly did not happen, which allows a retry.
     After any other exception, the result is unknown.
     The message is then parked for manual review (`on_unknown: park`).
     """

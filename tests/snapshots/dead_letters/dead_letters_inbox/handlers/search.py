@@ -13,7 +13,7 @@ def handle(session: Session, message: Mapping[str, object]) -> None:
     a value or insert a row with a new id. See `inboxgen explain natural`.
 
     Do not commit: the caller does. An exception rolls back the whole transaction, and
-    the message is retried. To recover from a failed statement, wrap it in
+    the message can be retried. To recover from a failed statement, wrap it in
     `with session.begin_nested():`.
 
     On SQLite, every other writer waits until this returns.

@@ -11,8 +11,8 @@ def handle(message: Mapping[str, object], claim: Claim) -> None:
     Pass `claim.idempotency_key` to the service that you call, and use
     `claim.remaining()` as the timeout.
 
-    Raise NotApplied if the effect certainly did not happen, and the message is retried.
+    Raise NotApplied if the effect certainly did not happen, which allows a retry.
     After any other exception, the result is unknown.
-    The message is then retried too (`on_unknown: retry`).
+    The message can then be retried too (`on_unknown: retry`).
     """
     raise NotApplied("email does not handle its messages yet")
