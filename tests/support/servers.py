@@ -54,7 +54,7 @@ def postgresql_database() -> Iterator[URL]:
     try:
         yield server.set(database=name)
     finally:
-        _execute(server.set(drivername=POSTGRESQL_DRIVER), f'DROP DATABASE "{name}" WITH (FORCE)')
+        _drop_postgresql_database(server.set(drivername=POSTGRESQL_DRIVER), name)
 
 
 @contextmanager
@@ -227,6 +227,16 @@ def _unreachable(url: URL) -> str:
 def _execute(url: URL, statement: str) -> None:
     with autocommit_engine(url).connect() as connection:
         connection.execute(text(statement))
+
+
+def _drop_postgresql_database(url: URL, name: str) -> None:
+    with autocommit_engine(url).connect() as connection:
+        if (connection.dialect.server_version_info or ()) >= (13,):
+            connection.execute(text(f'DROP DATABASE "{name}" WITH (FORCE)'))
+        else:
+            disconnect = text("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = :name")
+            connection.execute(disconnect, {"name": name})
+            connection.execute(text(f'DROP DATABASE "{name}"'))
 
 
 def _drop_mysql_compatible_database(url: URL, name: str) -> None:
