@@ -94,7 +94,9 @@ def test_both_keys_must_agree(tmp_path, extras, agrees, disagrees):
     assert found.fix.startswith("delete `app.scoped_sessions`")
 
 
-@pytest.mark.parametrize("extras", ["[scoped_sessions]", "[service_session, service_session]", "service_session, scoped_session"])
+@pytest.mark.parametrize(
+    "extras", ["[scoped_sessions]", "[service_session, service_session]", "service_session, scoped_session"]
+)
 def test_a_mistake_is_reported_once(tmp_path, extras):
     assert len(findings(tmp_path, f"{STANDALONE}extras: {extras}\napp: {{scoped_sessions: false}}\n")) == 1
 
@@ -113,7 +115,7 @@ def test_changing_the_key_changes_only_the_package(tmp_path):
     assert full.files() == before
 
 
-@pytest.mark.parametrize("extras", ["scoped_session", "service_session, scoped_session"])
+@pytest.mark.parametrize("extras", ["scoped_session", "service_session"])
 def test_steps_and_lint_say_how_to_get_service_session(tmp_path, extras):
     tree = Tree(tmp_path)
     steps = tree.generate("--init-alembic", spec=f"{STANDALONE}{CALLER}extras: [{extras}]\n")
