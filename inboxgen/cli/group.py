@@ -10,7 +10,7 @@ import click
 
 
 class LazyGroup(click.Group):
-    """Loads subcommand `x` from the module `inboxgen.cli.x`. `summaries` has the help line of each subcommand."""
+    """Loads subcommand `x` from the module `commands/x.py`. `summaries` has the help line of each subcommand."""
 
     def __init__(self, *args: Any, summaries: Mapping[str, str], **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
@@ -24,7 +24,7 @@ class LazyGroup(click.Group):
         """Import and return a subcommand."""
         if cmd_name not in self.summaries:
             return None
-        command: click.Command = getattr(import_module(f"inboxgen.cli.{cmd_name}"), cmd_name)
+        command: click.Command = getattr(import_module(f"inboxgen.cli.commands.{cmd_name}"), cmd_name)
         return command
 
     def resolve_command(

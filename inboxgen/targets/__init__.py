@@ -9,9 +9,10 @@ from inboxgen.model import FileKind, Inbox, RenderedFile
 from inboxgen.model.deployed import Deployed
 from inboxgen.model.upgrades import BEHAVIOR_CHANGES, SCHEMA_UPGRADES
 from inboxgen.names import CORE_FOLDER
-from inboxgen.repository.lock import NO_FEATURES, NOTHING_EARLIER, Earlier, Features, Lock, PendingRevision
-from inboxgen.repository.revisions import AlembicEnvironment, new_environment
-from inboxgen.repository.scripts import is_migration_script
+from inboxgen.repository.lock.file import NO_FEATURES, NOTHING_EARLIER, Earlier, Features, Lock, PendingRevision
+from inboxgen.repository.lock.scripts import is_migration_script
+from inboxgen.repository.revisions.environment import new_environment
+from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.spec import normal_form
 from inboxgen.spec.normal import format_history
 from inboxgen.targets import alembic

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from inboxgen.changes.broker_names import changed_name_notes, task_order_notes
 from inboxgen.model import Inbox
-from inboxgen.repository.lock import Lock
+from inboxgen.repository.lock.file import Lock
 from inboxgen.spec import from_normal_form
 from inboxgen.spec.formats import format_duration
 

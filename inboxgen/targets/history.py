@@ -9,7 +9,7 @@ from inboxgen.changes.broker_names import legacy_names
 from inboxgen.changes.history import extend_history
 from inboxgen.model import Inbox
 from inboxgen.model.history import NO_HISTORY, History, KeptName
-from inboxgen.repository.lock import Lock
+from inboxgen.repository.lock.file import Lock
 from inboxgen.spec import from_normal_form
 from inboxgen.spec.normal import parse_history
 from inboxgen.targets.revision.recorded import recorded_schema

@@ -8,7 +8,7 @@ from inboxgen.changes.columns import kept
 from inboxgen.changes.staging import moved
 from inboxgen.model import DedupKey, Inbox
 from inboxgen.model.history import History, ReplacedKey, RetypedColumn
-from inboxgen.repository.lock import Lock
+from inboxgen.repository.lock.file import Lock
 from inboxgen.spec.normal import parse_history
 from inboxgen.targets.revision import RenderedRevision
 from inboxgen.targets.revision.recorded import earlier_schema, recorded_schema

@@ -7,7 +7,7 @@ from dataclasses import replace
 from inboxgen.changes.rejections import rejection
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.model import Inbox
-from inboxgen.repository.lock import Lock
+from inboxgen.repository.lock.file import Lock
 from inboxgen.spec import from_normal_form
 from inboxgen.targets.package.decoding import DecodingContext
 

@@ -8,10 +8,10 @@ from dataclasses import replace
 from pathlib import Path
 
 from inboxgen.diagnostics import RepositoryError
-from inboxgen.repository.env_script import ENV
-from inboxgen.repository.flask_alembic import extension_module
 from inboxgen.repository.project import project_folders, source_files
 from inboxgen.repository.revisions.config import INI, TEMPLATE, TOML, AlembicConfig, ConfigReader, config_error
+from inboxgen.repository.revisions.env_script import ENV
+from inboxgen.repository.revisions.flask_alembic import extension_module
 from inboxgen.repository.tree import read_file
 from inboxgen.spec.paths import absolute, folders_up_to_root, relative
 

@@ -40,9 +40,9 @@ from inboxgen.diagnostics.fixes import format_fix
 from inboxgen.dialects.mssql.online import with_online_builds
 from inboxgen.model import Dialect, FileKind, Inbox, RenderedFile
 from inboxgen.model.upgrades import SCHEMA_UPGRADES
-from inboxgen.repository.lock import NOTHING_EARLIER, Earlier, Lock, PendingRevision
-from inboxgen.repository.revisions import AlembicEnvironment
-from inboxgen.repository.scripts import revision_count, scripted_revisions
+from inboxgen.repository.lock.file import NOTHING_EARLIER, Earlier, Lock, PendingRevision
+from inboxgen.repository.lock.scripts import revision_count, scripted_revisions
+from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.spec import from_normal_form, normal_form, schema_of
 from inboxgen.targets.behaviors import awaits_settling
 from inboxgen.targets.revision.module import Destination, revision_file, revision_id, revision_name

@@ -10,8 +10,8 @@ from inboxgen.changes import Change, detect
 from inboxgen.changes.added_names import avoiding_names_of, taken_names
 from inboxgen.model import Dialect, Inbox
 from inboxgen.model.upgrades import SCHEMA_UPGRADES
-from inboxgen.repository.fingerprint import sha256
-from inboxgen.repository.lock import Earlier, Features, Lock
+from inboxgen.repository.lock.file import Earlier, Features, Lock
+from inboxgen.repository.lock.fingerprint import sha256
 from inboxgen.schema import LEGACY_COMMENT, create_statements
 from inboxgen.spec import from_normal_form, normal_form, schema_of, with_schema_of
 

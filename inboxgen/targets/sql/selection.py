@@ -5,8 +5,13 @@ from __future__ import annotations
 from dataclasses import replace
 
 from inboxgen.model import FileKind, Inbox, RenderedFile
-from inboxgen.repository.lock import Lock
-from inboxgen.repository.scripts import is_maintenance_script, is_migration_script, revision_count, scripted_revisions
+from inboxgen.repository.lock.file import Lock
+from inboxgen.repository.lock.scripts import (
+    is_maintenance_script,
+    is_migration_script,
+    revision_count,
+    scripted_revisions,
+)
 from inboxgen.spec import from_normal_form
 from inboxgen.targets.sql.purge import purge_scripts
 from inboxgen.targets.sql.scripts import golden_files

@@ -33,7 +33,8 @@ from inboxgen.model import (
     Table,
     Uniqueness,
 )
-from inboxgen.repository.revisions import AlembicEnvironment, find_environment
+from inboxgen.repository.revisions.environment import find_environment
+from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.schema import create_statements
 from inboxgen.targets.alembic import init_files
 from inboxgen.targets.package import package_files

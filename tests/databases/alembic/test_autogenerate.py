@@ -10,8 +10,8 @@ import pytest
 from sqlalchemy import URL
 
 from inboxgen.diagnostics import Diagnostic
-from inboxgen.repository.configure import add_metadata
-from inboxgen.repository.metadata import missing_metadata
+from inboxgen.repository.configure.edits import add_metadata
+from inboxgen.repository.configure.env_metadata import missing_metadata
 from inboxgen.repository.tree import Repository as Tree
 from tests.databases.alembic.projects import write, write_stock_environment
 from tests.generator.changes.repositories import Repository

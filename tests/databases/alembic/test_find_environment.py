@@ -10,7 +10,8 @@ from alembic.script import ScriptDirectory
 
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.model import Migrations
-from inboxgen.repository.revisions import AlembicEnvironment, find_environment, new_environment
+from inboxgen.repository.revisions.environment import find_environment, new_environment
+from inboxgen.repository.revisions.graph import AlembicEnvironment
 from tests.databases.alembic.projects import write
 
 INI = "[alembic]\nscript_location = %(here)s/migrations\n"

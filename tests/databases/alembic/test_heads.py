@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from inboxgen.diagnostics import RepositoryError
-from inboxgen.repository.revisions import AlembicEnvironment, Revision
+from inboxgen.repository.revisions.graph import AlembicEnvironment, Revision
 
 
 def environment(lines: dict[str, str], labels: dict[str, str] | None = None) -> AlembicEnvironment:

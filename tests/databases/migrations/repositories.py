@@ -12,7 +12,7 @@ from pathlib import Path
 
 from inboxgen.cli import run
 from inboxgen.repository.handlers import signatures
-from inboxgen.repository.lock import parse_lock
+from inboxgen.repository.lock.file import parse_lock
 from tests.databases.migrations.cases import CASES, DEAD_LETTER_CASES, OUTBOX_CASES, Case
 from tests.support.shared_folders import shared_folder
 

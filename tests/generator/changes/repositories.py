@@ -15,7 +15,7 @@ from sqlalchemy import URL, create_engine, text
 from inboxgen.cli import run
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox, Kind
 from inboxgen.repository.handlers import find_mismatch, signatures
-from inboxgen.repository.lock import parse_lock
+from inboxgen.repository.lock.file import parse_lock
 from inboxgen.schema import build_table
 from inboxgen.spec import load
 from tests.databases.alembic.projects import ProcessResult, alembic

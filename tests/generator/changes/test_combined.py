@@ -15,9 +15,9 @@ from sqlalchemy import Connection, Engine
 
 from inboxgen.changes import split
 from inboxgen.model import Dialect, Inbox, Migrations
-from inboxgen.repository import apply as writer
-from inboxgen.repository.lock import format_lock, parse_lock
-from inboxgen.repository.revisions import find_environment
+from inboxgen.repository.lock.file import format_lock, parse_lock
+from inboxgen.repository.plan import apply as writer
+from inboxgen.repository.revisions.environment import find_environment
 from inboxgen.schema import create_statements
 from inboxgen.spec import load
 from tests.conftest import missing

@@ -10,7 +10,7 @@ from sqlalchemy import make_url
 
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.model.upgrades import SCHEMA_UPGRADES
-from inboxgen.repository.lock import Features, Lock
+from inboxgen.repository.lock.file import Features, Lock
 from inboxgen.spec import load, normal_form
 from inboxgen.targets.revision import render_revision
 from tests.generator.changes.cases import CASES

@@ -2,7 +2,7 @@
 
 import pytest
 
-from inboxgen.repository.lock import parse_lock
+from inboxgen.repository.lock.file import parse_lock
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.repositories import Repository
 from tests.support.printed import run_printed

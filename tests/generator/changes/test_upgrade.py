@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from inboxgen.model import Dialect
-from inboxgen.repository.lock import Lock, parse_lock
+from inboxgen.repository.lock.file import Lock, parse_lock
 from inboxgen.spec import from_normal_form
 from inboxgen.targets.alembic import init_files
 from tests.generator.changes.cases import CASES

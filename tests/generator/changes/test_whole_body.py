@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from inboxgen.repository.lock import Lock, PendingRevision, format_lock
+from inboxgen.repository.lock.file import Lock, PendingRevision, format_lock
 from tests.generator.changes.repositories import Repository
 
 

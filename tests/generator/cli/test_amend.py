@@ -8,9 +8,10 @@ from pathlib import Path
 import pytest
 
 from inboxgen.model import Migrations
-from inboxgen.repository import apply as writer
-from inboxgen.repository.lock import Lock, parse_lock
-from inboxgen.repository.revisions import AlembicEnvironment, find_environment
+from inboxgen.repository.lock.file import Lock, parse_lock
+from inboxgen.repository.plan import apply as writer
+from inboxgen.repository.revisions.environment import find_environment
+from inboxgen.repository.revisions.graph import AlembicEnvironment
 from tests.generator.changes.repositories import Repository
 from tests.support.printed import run_printed
 

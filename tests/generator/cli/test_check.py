@@ -18,13 +18,12 @@ from tests.support.fake_product import rewrite
 # standard library and these modules. Import anything else in the function that needs it.
 OWN_MODULES = {
     "inboxgen": "cli diagnostics names pipeline repository spec",
-    "inboxgen.cli": "check group output recorded survey",
+    "inboxgen.cli": "commands commands.check group output recorded survey",
     "inboxgen.diagnostics": "report",
     "inboxgen.pipeline": "workspace",
-    "inboxgen.repository": (
-        "comments core_folder env_script env_warnings fingerprint generated_revisions generator handlers lock "
-        "syntax tree up_to_date"
-    ),
+    "inboxgen.repository": "configure configure.env_warnings generator handlers lock revisions syntax tree",
+    "inboxgen.repository.lock": "comments core_folder file fingerprint up_to_date",
+    "inboxgen.repository.revisions": "env_script generated_revisions",
     "inboxgen.spec": "paths",
 }
 # These are listed by exclusion, because the standard library's own imports vary with the version and the system.

@@ -22,7 +22,7 @@ def test_help_lists_every_subcommand_and_imports_nothing_heavy(inboxgen: Run) ->
     program = (
         "import sys; from inboxgen.cli import run; run(['--help']); "
         "print([each for each in ('sqlalchemy', 'jinja2', 'black', 'sqlglot', 'pydantic', 'yaml', 'alembic', "
-        "'inboxgen.repository.plan', 'inboxgen.spec', 'inboxgen.cli.new') if each in sys.modules])"
+        "'inboxgen.repository.plan.planner', 'inboxgen.spec', 'inboxgen.cli.commands.new') if each in sys.modules])"
     )
     answer = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert answer.stdout.splitlines()[-1] == "[]"

@@ -3,7 +3,7 @@
 import runpy
 from dataclasses import replace
 
-from inboxgen.repository.lock import format_lock
+from inboxgen.repository.lock.file import format_lock
 from tests.product.upgrades.trees import Tree
 
 SPEC = """\

@@ -55,7 +55,7 @@ def test_color_needs_a_terminal_and_can_be_disabled(
 
 
 def test_missing_final_newline_is_marked() -> None:
-    from inboxgen.repository.diff import _lines, _with_end_marks
+    from inboxgen.repository.plan.diff import _lines, _with_end_marks
 
     assert _lines("a\nb") == ["a\n", "b"]
     assert list(_with_end_marks(iter(["+a\n", "+b"]))) == ["+a", "+b", "\\ No newline at end of file"]

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from inboxgen.model import Migrations
-from inboxgen.repository.revisions import find_environment
+from inboxgen.repository.revisions.environment import find_environment
 from tests.generator.cli.conftest import Run
 from tests.support import fake_product
 from tests.support.fake_product import rewrite

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from inboxgen.cli.removed_names import MODULES_WITH_PUBLIC_CLASSES, PUBLIC_NAMES
+from inboxgen.cli.notes.removed_names import MODULES_WITH_PUBLIC_CLASSES, PUBLIC_NAMES
 from tests.product.docs.pages import read_page
 from tests.product.upgrades.trees import Tree
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from inboxgen.cli import runtime_steps
+from inboxgen.cli.steps import runtime as runtime_steps
 from tests.support.printed import QUOTE, by_system
 
 COPY = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nmigrations: none\n"

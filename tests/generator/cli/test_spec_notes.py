@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from inboxgen.cli.spec_notes import overview, unused_messages_note
+from inboxgen.cli.notes.spec import overview, unused_messages_note
 from inboxgen.spec import load_tolerating
 from tests.generator.changes.repositories import Repository
 

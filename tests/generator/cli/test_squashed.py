@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from sqlalchemy import URL
 
-from inboxgen.repository import apply as writer
-from inboxgen.repository.lock import parse_lock
+from inboxgen.repository.lock.file import parse_lock
+from inboxgen.repository.plan import apply as writer
 from tests.generator.changes.repositories import Repository
 from tests.support.printed import commit_all, run_command, run_printed
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from inboxgen.cli import runtime_steps
+from inboxgen.cli.steps import runtime as runtime_steps
 from inboxgen.diagnostics.fixes import change_commands
 from inboxgen.repository.diagnostics import rejection
 from inboxgen.repository.revisions.command import command_for_file

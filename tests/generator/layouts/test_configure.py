@@ -11,7 +11,7 @@ from alembic.migration import MigrationContext
 from alembic.operations import Operations
 from ruff.__main__ import find_ruff_bin
 
-from inboxgen.repository.configure import add_metadata
+from inboxgen.repository.configure.edits import add_metadata
 from tests.generator.layouts.applications import ENV, SPEC, repository
 from tests.support.generated import generated
 

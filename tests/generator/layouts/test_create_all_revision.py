@@ -8,7 +8,7 @@ from contextlib import closing
 
 import pytest
 
-from inboxgen.repository.create_all_revisions import create_all_calls
+from inboxgen.repository.application.create_all_revisions import create_all_calls
 from inboxgen.spec import load
 from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import REVISION, SPEC, repository

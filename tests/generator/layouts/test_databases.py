@@ -2,8 +2,8 @@
 
 import pytest
 
-from inboxgen.repository.configure import add_metadata
-from inboxgen.repository.wrapper import SECTION_NAME, wrapped
+from inboxgen.repository.configure.edits import add_metadata
+from inboxgen.repository.configure.env_wrapper import SECTION_NAME, wrapped
 from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import ENV, MULTIDB_ENV, MULTIDB_MAKO, SPEC, repository
 from tests.product.upgrades.trees import ALL_TABLES, Tree

@@ -4,7 +4,7 @@ import pytest
 from alembic.script import ScriptDirectory
 
 from inboxgen.model import Migrations
-from inboxgen.repository.revisions import find_environment
+from inboxgen.repository.revisions.environment import find_environment
 from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import ENV, LAYOUTS, REVISION, SECTIONS, SPEC, repository
 

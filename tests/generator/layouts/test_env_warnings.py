@@ -5,8 +5,8 @@ import re
 import pytest
 
 from inboxgen.diagnostics.explain import explain
-from inboxgen.repository.env_warnings import env_warnings
-from inboxgen.repository.lock import Lock
+from inboxgen.repository.configure.env_warnings import env_warnings
+from inboxgen.repository.lock.file import Lock
 from inboxgen.repository.tree import Repository
 from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import SPEC, repository

@@ -11,7 +11,7 @@ import pytest
 import yaml
 
 from inboxgen.pipeline.workspace import open_workspace
-from inboxgen.repository import apply
+from inboxgen.repository.plan import apply
 from tests.product.upgrades import trees
 from tests.support.printed import commit_all, run_command, run_printed
 from tests.support.shared_folders import shared_folder

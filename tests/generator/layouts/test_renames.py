@@ -3,9 +3,9 @@
 import pytest
 
 from inboxgen.model import Migrations
-from inboxgen.repository import apply as writer
-from inboxgen.repository.generated_revisions import generated_change
-from inboxgen.repository.revisions import find_environment
+from inboxgen.repository.plan import apply as writer
+from inboxgen.repository.revisions.environment import find_environment
+from inboxgen.repository.revisions.generated_revisions import generated_change
 from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import SPEC, repository
 from tests.product.upgrades.trees import KEY_CHANGE, RELEASED, Tree

@@ -7,7 +7,7 @@ import pytest
 
 from inboxgen.pipeline.planning import prepare
 from inboxgen.pipeline.workspace import open_workspace
-from inboxgen.repository.plan import DEFAULT_OPTIONS, Options, Plan
+from inboxgen.repository.plan.planner import DEFAULT_OPTIONS, Options, Plan
 from tests.support import fake_product
 
 Planner = Callable[..., Plan]

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from inboxgen.diagnostics import RepositoryError
-from inboxgen.repository.apply import apply
+from inboxgen.repository.plan.apply import apply
 from tests.generator.plan.conftest import Planner
 from tests.support.fake_product import rewrite
 from tests.support.privileges import unprivileged

@@ -4,7 +4,7 @@ from itertools import product
 
 import pytest
 
-from inboxgen.repository.decisions import TABLE, Action, Disk, Recorded, Wanted, decide
+from inboxgen.repository.plan.decisions import TABLE, Action, Disk, Recorded, Wanted, decide
 
 NOBODY = {(Wanted.NOTHING, Recorded.NOTHING, disk) for disk in Disk}
 # A file cannot equal the rendered output when nothing is rendered.

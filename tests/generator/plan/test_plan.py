@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from inboxgen.diagnostics import RepositoryError
-from inboxgen.repository.apply import apply
-from inboxgen.repository.lock import parse_lock
-from inboxgen.repository.plan import Options
+from inboxgen.repository.lock.file import parse_lock
+from inboxgen.repository.plan.apply import apply
+from inboxgen.repository.plan.planner import Options
 from tests.generator.plan.conftest import Planner
 from tests.support.fake_product import rewrite
 from tests.support.printed import by_system

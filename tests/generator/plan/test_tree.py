@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
-from inboxgen.repository.apply import apply
-from inboxgen.repository.lock import HEADER
+from inboxgen.repository.lock.file import HEADER
+from inboxgen.repository.plan.apply import apply
 from inboxgen.repository.tree import MISSING, Presence, Repository, find_locks
 from tests.generator.plan.conftest import Planner
 from tests.support.fake_product import rewrite

@@ -85,7 +85,7 @@ def test_unknown_code_raises_lookup_error() -> None:
         explain("E999")
 
 
-STARTER = (ROOT / "inboxgen" / "cli" / "starter.yaml").read_text(encoding="utf-8")
+STARTER = (ROOT / "inboxgen" / "cli" / "starter" / "starter.yaml").read_text(encoding="utf-8")
 # A commented-out key and its nested lines.
 COMMENTED = re.findall(r"^# [a-z_]+:.*\n(?:#   .*\n)*", STARTER, re.MULTILINE)
 # `transaction: caller` and `runtime: none` exclude several other keys.

@@ -76,7 +76,7 @@ def test_waiting_letters_follow_a_key_change(request, tree, release, monkeypatch
 
 
 def test_tenants_get_their_own_idempotency_keys_only_for_claims_after_settling(request, release, monkeypatch, tmp_path):
-    monkeypatch.setattr("inboxgen.repository.up_to_date.generator_hash", lambda: "f" * 64)
+    monkeypatch.setattr("inboxgen.repository.lock.up_to_date.generator_hash", lambda: "f" * 64)
     with monkeypatch.context() as patch:  # Write a lock file from before the change.
         patch.setattr("inboxgen.targets.BEHAVIOR_CHANGES", {})
         release("--init-alembic", spec=PER_TENANT)

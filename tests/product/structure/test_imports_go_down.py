@@ -75,11 +75,13 @@ def test_imports_go_down() -> None:
 def test_repository_has_no_import_cycle() -> None:
     """Imports that only type checkers follow count too."""
     imports = {
-        module.stem: re.findall(r"from inboxgen\.repository\.(\w+)", module.read_text(encoding="utf-8"))
-        for module in (PACKAGE / "repository").glob("*.py")
+        name_of(module)
+        .removesuffix(".py")
+        .replace("/", "."): re.findall(r"from inboxgen\.(repository[\w.]+)", module.read_text(encoding="utf-8"))
+        for module in (PACKAGE / "repository").rglob("*.py")
     }
     order = list(TopologicalSorter(imports).static_order())  # raises CycleError
-    assert order.index("core_changes") < order.index("plan")
+    assert order.index("repository.plan.core_changes") < order.index("repository.plan.planner")
 
 
 def test_every_component_has_its_layer() -> None:

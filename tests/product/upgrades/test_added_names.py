@@ -22,7 +22,7 @@ FREED = SPEC + "table: {name: markers, was: inbox}\n"
 
 
 def generate_before_the_upgrade(tree, monkeypatch, *specs):
-    monkeypatch.setattr("inboxgen.repository.up_to_date.generator_hash", lambda: "f" * 64)
+    monkeypatch.setattr("inboxgen.repository.lock.up_to_date.generator_hash", lambda: "f" * 64)
     with monkeypatch.context() as patch:
         patch.delitem(SCHEMA_UPGRADES, "claim_keys")
         patch.setattr("inboxgen.targets.package_files", lambda inbox: ())

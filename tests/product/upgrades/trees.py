@@ -3,7 +3,7 @@
 import shutil
 from pathlib import Path
 
-from inboxgen.repository.lock import parse_lock
+from inboxgen.repository.lock.file import parse_lock
 from tests.generator.changes.repositories import SPEC, Repository
 from tests.product.upgrades.archives import unpack_all
 from tests.support.shared_folders import shared_folder

@@ -16,7 +16,7 @@ from alembic.migration import MigrationContext
 from flask import Flask
 from flask_sqlalchemy import SQLAlchemy
 
-from inboxgen.repository.metadata import missing_metadata
+from inboxgen.repository.configure.env_metadata import missing_metadata
 from inboxgen.repository.tree import Repository as Tree
 from inboxgen.runtime.sync.webhook.tables import _log_missing_table
 from inboxgen.runtime.tables.adopted import keep_existing_objects

@@ -1,0 +1,1 @@
+"""The summary, notes and warnings of a run."""

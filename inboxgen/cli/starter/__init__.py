@@ -1,0 +1,1 @@
+"""The spec that `init` and `adopt` write."""

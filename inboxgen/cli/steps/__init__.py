@@ -1,0 +1,1 @@
+"""The manual steps that `new` and `regenerate` print."""

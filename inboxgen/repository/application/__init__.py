@@ -1,0 +1,1 @@
+"""Read the application's code without importing it."""

@@ -1,0 +1,1 @@
+"""Check and edit the user's env.py and tool settings."""

@@ -1,0 +1,1 @@
+"""Reconcile the lock file with amended, squashed, renamed or moved files."""

@@ -1,0 +1,76 @@
+"""Pair a spec that has moved to another directory with the lock file that it left behind."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from inboxgen.diagnostics import RepositoryError
+from inboxgen.repository.lock.file import HEADER, Lock, parse_lock
+from inboxgen.repository.tree import read_file, walk_repository
+from inboxgen.spec import normal_form
+from inboxgen.spec.paths import absolute, repository_root
+
+if TYPE_CHECKING:
+    from inboxgen.model import Inbox
+
+_SPEC_SUFFIXES = (".yaml", ".yml")
+
+
+def valid_locks(folder: Path) -> Iterator[tuple[Path, Lock]]:
+    """Yield each valid lock file in the repository around `folder`, with its absolute path."""
+    for path in _files(folder, (".lock",)):
+        if lock := _read_lock(path):
+            yield path, lock
+
+
+def lock_left_behind(inbox: Inbox, folder: Path) -> tuple[Path, Lock] | None:
+    """Return a lock file of this inbox whose own spec is missing. Of several, the most similar."""
+    orphans = [
+        (path, lock)
+        for path, lock in valid_locks(folder)
+        if _setting(lock.spec, "name") == inbox.name and not _has_spec(path, lock)
+    ]
+    return min(orphans, key=lambda orphan: len(set(normal_form(inbox)) ^ set(orphan[1].spec)), default=None)
+
+
+def moved_spec(lock_path: Path) -> Path | None:
+    """Return the only spec of this lock file's inbox that lacks a lock file, if it is in another directory."""
+    lock = _read_lock(lock_path)
+    if lock is None or not lock.spec or _has_spec(lock_path, lock):
+        return None
+    folder = absolute(lock_path.parent)
+    name = re.escape(_setting(lock.spec, "name"))
+    names_inbox = re.compile(rf"""^\ufeff?inbox: +["']?{name}["']? *(#.*)?$""", re.MULTILINE)
+    unlocked = (path for path in _files(folder, _SPEC_SUFFIXES) if not path.with_suffix(".lock").exists())
+    match [path for path in unlocked if names_inbox.search(read_file(path).text or "")]:
+        case [spec] if spec.parent != folder and repository_root(spec.parent) == repository_root(folder):
+            return spec
+        case _:
+            return None
+
+
+def _files(folder: Path, suffixes: tuple[str, ...]) -> Iterator[Path]:
+    for parent, _, names in walk_repository(repository_root(folder)):
+        paths = (parent / name for name in names if name.endswith(suffixes))
+        yield from filter(os.path.isfile, paths)  # Reading a named pipe would block.
+
+
+def _read_lock(path: Path) -> Lock | None:
+    text = read_file(path).text or ""
+    try:
+        return parse_lock(text, path.name) if text.startswith(HEADER) else None
+    except RepositoryError:  # This is reported when its own spec is processed.
+        return None
+
+
+def _has_spec(lock_path: Path, lock: Lock) -> bool:
+    suffixes = (*_SPEC_SUFFIXES, Path(_setting(lock.spec, "spec_path")).suffix)
+    return any(lock_path.with_suffix(suffix).is_file() for suffix in suffixes)
+
+
+def _setting(spec: tuple[str, ...], key: str) -> str:
+    return next((line.partition("=")[2].strip('"') for line in spec if line.startswith(f"{key}=")), "")

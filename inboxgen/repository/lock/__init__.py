@@ -1,0 +1,1 @@
+"""The lock file, and its comparison with the files on disk."""

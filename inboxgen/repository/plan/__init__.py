@@ -1,0 +1,1 @@
+"""Decide what to write, and show or apply that plan."""
