@@ -1,4 +1,4 @@
-"""The regular expressions with which `package/standalone/managed.j2` finds SQL that ends a transaction."""
+"""The regular expressions with which `package/standalone/guard/managed.j2` finds SQL that ends a transaction."""
 
 from __future__ import annotations
 
