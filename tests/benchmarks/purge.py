@@ -21,8 +21,8 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.external.harness import ExternalInbox, Ledger
 from tests.runtime.operations.markers import OLD, mark
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
+from tests.support import shop
+from tests.support.databases import database
 from tests.support.generated import generated
 
 SPEC = """

@@ -13,7 +13,7 @@ import sqlalchemy as sa
 
 from tests.benchmarks.figures import print_header, print_row
 from tests.runtime.dead_letters.harness import BODY, SPEC
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import environment, generated
 
 # Times the command without its imports. The peak in getrusage() would include that of the parent process.

@@ -20,8 +20,8 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.claim_counts import DRIVERS
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
+from tests.support import shop
+from tests.support.databases import database
 from tests.support.generated import ASYNC, SYNC, generated
 from tests.support.sequences import cache_sequences
 from tests.support.servers import NoServer

@@ -12,8 +12,8 @@ from tempfile import TemporaryDirectory
 from sqlalchemy import URL
 
 from tests.generator.adoption.inboxes import install, url_text
-from tests.generator.changes.repositories import count, execute
 from tests.support.generated import environment
+from tests.support.repositories import count, execute
 from tests.support.servers import postgresql_database
 
 SPEC = """

@@ -15,7 +15,7 @@ from time import perf_counter
 from sqlalchemy import update
 from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.features import claim_and_work
 from tests.support.generated import generated
 

@@ -15,7 +15,7 @@ from pathlib import Path
 
 from inboxgen.cli import run
 from tests.conftest import missing
-from tests.databases.migrations.processes import call, command_lines
+from tests.support.forks import call, command_lines
 
 # The developer's own hooks, signing keys and identity must not affect a test.
 _GIT_VARIABLES = {"GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_NOSYSTEM": "1"}

@@ -8,8 +8,8 @@ import yaml
 
 from tests.brokers.contract.adapter import Message
 from tests.brokers.contract.handlers import FOLDER_VARIABLE
-from tests.product.docs.pages import blocks, read_page
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
+from tests.support.pages import blocks, read_page
 from tests.support.trees import SPEC_PATHS
 
 pytestmark = pytest.mark.adapters("kafka")

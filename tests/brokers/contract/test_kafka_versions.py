@@ -13,7 +13,7 @@ from tests.brokers.contract.kafka_offsets import an_hour_ago
 from tests.brokers.contract.packages import package_for
 from tests.brokers.contract.service import message
 from tests.brokers.transport.servers import kafka_settings
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 
 pytestmark = pytest.mark.adapters("kafka")
 FIELDS = {

@@ -16,8 +16,8 @@ from sqlalchemy import Engine, create_engine
 from tests.brokers.transport import work
 from tests.brokers.transport.blocking import handle_of, serve_of
 from tests.conftest import missing
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
+from tests.support import shop
+from tests.support.databases import database
 
 if TYPE_CHECKING:
     from tests.brokers.transport.rabbitmq import Queue

@@ -25,8 +25,8 @@ from tests.brokers.transport.fault_proxy import fault_proxy
 from tests.brokers.transport.rabbitmq import queue
 from tests.brokers.transport.work import package
 from tests.brokers.transport.workers import Worker, WorkerLauncher, wait_until
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database, fragile_database
+from tests.support import shop
+from tests.support.databases import database, fragile_database
 
 POISON: tuple[tuple[object, str | None], ...] = ((b"{", "no JSON"), ({}, None), (b"[]", "no object"))
 

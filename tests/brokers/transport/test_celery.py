@@ -27,8 +27,8 @@ from tests.brokers.transport.rabbitmq import URL as RABBITMQ
 from tests.brokers.transport.work import package
 from tests.brokers.transport.workers import WorkerLauncher, wait_until
 from tests.conftest import missing
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
+from tests.support import shop
+from tests.support.databases import database
 from tests.support.generated import Change
 from tests.support.other_versions import installed
 from tests.support.spans import headers_of, record_spans

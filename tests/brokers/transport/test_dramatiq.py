@@ -28,8 +28,8 @@ from tests.brokers.transport.rabbitmq import URL
 from tests.brokers.transport.work import package
 from tests.brokers.transport.workers import wait_until
 from tests.conftest import missing
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
+from tests.support import shop
+from tests.support.databases import database
 from tests.support.generated import Change, environment
 
 pytestmark = pytest.mark.filterwarnings("ignore:BlockingConnection is deprecated")

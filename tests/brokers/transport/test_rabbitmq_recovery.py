@@ -7,7 +7,7 @@ import pytest
 from tests.brokers.transport.stress import POISON, run_stress
 from tests.brokers.transport.work import BATCHED, package
 from tests.brokers.transport.workers import WorkerLauncher
-from tests.runtime.races.databases import fragile_database
+from tests.support.databases import fragile_database
 from tests.support.generated import Change
 
 

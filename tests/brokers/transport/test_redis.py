@@ -17,7 +17,7 @@ from tests.brokers.transport.redis import QUICK, SPEC, URL, place
 from tests.brokers.transport.scenarios import end
 from tests.brokers.transport.work import package
 from tests.brokers.transport.workers import wait_until
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 
 
 def test_configuration_errors_are_reported_in_one_line() -> None:

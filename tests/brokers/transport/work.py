@@ -13,7 +13,7 @@ from typing import Any
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import Change, generated
 
 SPEC = """

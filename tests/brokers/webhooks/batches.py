@@ -9,7 +9,7 @@ from sqlalchemy.orm import Session
 
 from tests.runtime.dead_letters.harness import ASYNC_DRIVERS, Harness
 from tests.runtime.decoding.support import Package
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import generated
 
 BASE = """

@@ -5,8 +5,8 @@ from sqlalchemy import create_engine
 from sqlalchemy.pool import NullPool
 
 from tests.brokers.webhooks.batches import Server
-from tests.runtime.operations.command_line import caller
-from tests.runtime.races.databases import database
+from tests.support.command_line import caller
+from tests.support.databases import database
 from tests.support.generated import generated
 
 

@@ -16,7 +16,7 @@ import pytest
 from inboxgen.runtime.letters.headers import stored_headers
 from tests.brokers.webhooks.verification import import_verify
 from tests.runtime.decoding.support import KAFKA, Package
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 
 httpx = pytest.importorskip("httpx")
 

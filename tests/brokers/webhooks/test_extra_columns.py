@@ -4,7 +4,7 @@ from importlib import import_module
 
 import pytest
 
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 
 LETTERS = "dead_letters: {max_failures: 2}\n"
 PLAIN = "key: {event_id: string(50)}\n" + LETTERS

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.product.docs.pages import snippets
 from tests.runtime.decoding.support import Package
+from tests.support.pages import snippets
 
 fastapi = pytest.importorskip("fastapi")
 httpx = pytest.importorskip("httpx")

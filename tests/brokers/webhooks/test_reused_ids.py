@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 from sqlalchemy import make_url
 
-from tests.product.docs.pages import snippets
 from tests.runtime.decoding.support import Package
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 from tests.support.generated import generated
+from tests.support.pages import snippets
 
 sites = pytest.importorskip("tests.brokers.webhooks.sites")
 

@@ -15,8 +15,8 @@ from sqlalchemy.util import greenlet_spawn
 from tests.brokers.transport.fault_proxy import FaultProxy
 from tests.runtime.dead_letters.harness import Harness
 from tests.runtime.decoding.support import Package
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
+from tests.support import shop
+from tests.support.databases import database
 from tests.support.generated import generated
 
 PLAIN = """

@@ -7,8 +7,8 @@ import pytest
 
 from tests.brokers.worker.harness import QUICK, Harness
 from tests.brokers.worker.specs import LOOP_SPEC, POSTGRESQL_SPEC
-from tests.runtime.operations.command_line import caller, command_line_of
-from tests.runtime.races.databases import database
+from tests.support.command_line import caller, command_line_of
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.servers import autocommit_engine
 

@@ -11,7 +11,7 @@ from threading import Event, Thread
 from sqlalchemy.orm import sessionmaker
 
 from tests.brokers.transport.workers import wait_until
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import Change
 
 BROKER = ("--broker", "http://127.0.0.1")  # The receivers read a list, and never connect.

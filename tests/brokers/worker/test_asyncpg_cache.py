@@ -12,7 +12,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker
 
 from tests.benchmarks.round_trips import counting
 from tests.brokers.worker.specs import POSTGRESQL_SPEC
-from tests.runtime.operations.command_line import command_engine
+from tests.support.command_line import command_engine
 from tests.support.generated import generated
 
 CONNECTIONS = 2

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy.exc import DBAPIError
 
 from inboxgen.runtime.worker.engine import WorkerEngineSetup
-from tests.runtime.operations.command_line import command_engine
+from tests.support.command_line import command_engine
 from tests.support.generated import Change, generated
 
 SPEC = """

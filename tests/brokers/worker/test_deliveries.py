@@ -10,9 +10,9 @@ from sqlalchemy import make_url, select
 from sqlalchemy.orm import sessionmaker
 
 from tests.brokers.worker.specs import DELIVERIES_SPEC
-from tests.runtime.operations.command_line import command_engine
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
+from tests.support import shop
+from tests.support.command_line import command_engine
+from tests.support.databases import database
 from tests.support.generated import generated
 
 

@@ -15,7 +15,7 @@ from sqlalchemy.orm import sessionmaker
 
 from inboxgen.runtime import repeats
 from inboxgen.runtime.outages import Outage
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 SPEC = """

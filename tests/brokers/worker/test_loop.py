@@ -14,7 +14,7 @@ from inboxgen.runtime.sync.worker import flavor as tasks
 from tests.brokers.transport.workers import wait_until
 from tests.brokers.worker.harness import QUICK, Harness
 from tests.brokers.worker.specs import LOOP_SPEC
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 

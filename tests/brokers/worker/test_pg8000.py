@@ -5,9 +5,9 @@ import pytest
 from tests.brokers.worker.harness import QUICK, Harness
 from tests.brokers.worker.specs import LOOP_SPEC
 from tests.runtime.guards.pg8000_errors import HALF_AN_EMOJI
-from tests.runtime.operations.command_line import command_engine
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
+from tests.support import shop
+from tests.support.command_line import command_engine
+from tests.support.databases import database
 from tests.support.generated import generated
 
 

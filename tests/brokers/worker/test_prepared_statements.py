@@ -11,7 +11,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker
 from sqlalchemy.orm import sessionmaker
 
 from tests.brokers.worker.specs import POSTGRESQL_SPEC
-from tests.runtime.operations.command_line import command_engine
+from tests.support.command_line import command_engine
 from tests.support.generated import generated
 
 

@@ -13,7 +13,7 @@ import yaml
 
 from tests.brokers.transport.workers import wait_until
 from tests.brokers.worker.harness import BROKER
-from tests.product.docs.pages import snippets
+from tests.support.pages import snippets
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from inboxgen.runtime import repeats
 from inboxgen.runtime.deliveries import stalls
 from inboxgen.runtime.deliveries.rules import Rules
 from tests.runtime.decoding.support import Package
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 SPEC = """

@@ -8,7 +8,7 @@ from sqlalchemy import URL, text
 
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect, Inbox
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 from tests.support.servers import autocommit_engine
 
 ALL_DIALECTS = "postgresql, mssql, sqlite, mysql, mariadb"

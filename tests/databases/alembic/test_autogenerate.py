@@ -13,8 +13,8 @@ from inboxgen.diagnostics import Diagnostic
 from inboxgen.repository.configure.edits import add_metadata
 from inboxgen.repository.configure.env_metadata import missing_metadata
 from inboxgen.repository.tree import Repository as Tree
-from tests.databases.alembic.projects import write, write_stock_environment
-from tests.generator.changes.repositories import Repository
+from tests.support.alembic_projects import write, write_stock_environment
+from tests.support.repositories import Repository
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 SHOP = """

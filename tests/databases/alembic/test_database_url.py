@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy import URL, create_engine, text
 
 from inboxgen.model import Api
-from tests.databases.alembic.projects import (
+from tests.support.alembic_projects import (
     add_first_revision,
     alembic,
     make_inbox,

@@ -10,7 +10,7 @@ from sqlalchemy import URL, create_engine, inspect, text
 
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect, Retention
-from tests.databases.alembic.projects import (
+from tests.support.alembic_projects import (
     ProcessResult,
     add_first_revision,
     alembic,

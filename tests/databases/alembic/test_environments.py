@@ -11,7 +11,7 @@ from alembic.config import Config
 from sqlalchemy import URL, create_engine, inspect
 
 from inboxgen.model import Api
-from tests.databases.alembic.projects import (
+from tests.support.alembic_projects import (
     add_first_revision,
     alembic,
     first_revision,
@@ -20,7 +20,7 @@ from tests.databases.alembic.projects import (
     write_package,
     write_stock_environment,
 )
-from tests.generator.changes.repositories import Repository, fill
+from tests.support.repositories import Repository, fill
 
 TEMPLATES = Path(Config().get_template_directory())
 ASYNC_DRIVERS = {"sqlite": "aiosqlite", "postgresql": "asyncpg", "mariadb": "aiomysql", "mysql": "asyncmy"}

@@ -12,7 +12,7 @@ from inboxgen.diagnostics import RepositoryError
 from inboxgen.model import Migrations
 from inboxgen.repository.revisions.environment import find_environment, new_environment
 from inboxgen.repository.revisions.graph import AlembicEnvironment
-from tests.databases.alembic.projects import write
+from tests.support.alembic_projects import write
 
 INI = "[alembic]\nscript_location = %(here)s/migrations\n"
 TOML = "[tool.alembic]\nscript_location = '%(here)s/migrations'\n"

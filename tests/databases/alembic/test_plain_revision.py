@@ -19,7 +19,6 @@ from sqlalchemy import URL, inspect
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect
 from inboxgen.targets.rendering.formatting import LINE_LENGTH
-from tests.databases.alembic.projects import write_stock_environment
 from tests.databases.alembic.standalone import (
     ALL_DIALECTS,
     OPTIONS,
@@ -30,8 +29,9 @@ from tests.databases.alembic.standalone import (
     spec_for,
 )
 from tests.generator.changes.adoption_clients import run_in_client
-from tests.generator.changes.repositories import Repository, count, execute, fill
 from tests.generator.changes.upgrading import up
+from tests.support.alembic_projects import write_stock_environment
+from tests.support.repositories import Repository, count, execute, fill
 from tests.support.servers import autocommit_engine
 
 STRING_KEY = "key: {message_id: string(100)}\n"

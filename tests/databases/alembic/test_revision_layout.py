@@ -7,7 +7,7 @@ import pytest
 from inboxgen.changes import order
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect
-from tests.databases.alembic.projects import first_revision, make_inbox
+from tests.support.alembic_projects import first_revision, make_inbox
 
 
 def test_sections_are_in_review_order():

@@ -29,7 +29,7 @@ from inboxgen.targets.alembic import init_files
 from inboxgen.targets.rendering.formatting import LINE_LENGTH
 from inboxgen.targets.revision.literals import with_literal
 from inboxgen.targets.revision.module import Destination, revision_file, revision_id
-from tests.databases.alembic.projects import (
+from tests.support.alembic_projects import (
     FIRST,
     ORDER,
     alembic,
@@ -38,7 +38,7 @@ from tests.databases.alembic.projects import (
     write_init_environment,
     write_package,
 )
-from tests.generator.changes.repositories import Repository, count
+from tests.support.repositories import Repository, count
 
 
 def load(source: str) -> ModuleType:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.databases.alembic.projects import FIRST, add_first_revision, alembic, make_inbox, run_python, write
+from tests.support.alembic_projects import FIRST, add_first_revision, alembic, make_inbox, run_python, write
 from tests.support.crash import CRASH, CRASH_EXIT_CODE
 
 ENGINES = {

@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from tests.generator.changes.repositories import Repository
 from tests.support.generated import generated
 from tests.support.printed import run_printed
+from tests.support.repositories import Repository
 from tests.support.servers import MARIADB_DRIVER, MYSQL_DRIVER, POSTGRESQL_DRIVER
 
 DRIVERS = {"sqlite": "sqlite", "postgresql": POSTGRESQL_DRIVER, "mysql": MYSQL_DRIVER, "mariadb": MARIADB_DRIVER}

@@ -4,7 +4,7 @@ import pytest
 from sqlalchemy import create_engine, inspect
 from sqlalchemy.pool import NullPool
 
-from tests.databases.alembic.projects import alembic
+from tests.support.alembic_projects import alembic
 from tests.support.trees import generate, tree
 
 WARNING = "This revision creates no inbox: the spec's `dialects` lacked sqlite."

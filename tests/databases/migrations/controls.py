@@ -10,10 +10,10 @@ from pathlib import Path
 from inboxgen.model import MYSQL_DIALECTS
 from tests.databases.migrations.cases import CASES, Case
 from tests.databases.migrations.databases import Database
-from tests.databases.migrations.processes import alembic
 from tests.databases.migrations.replica_group import HANDOVER, ReplicaGroup
 from tests.databases.migrations.repositories import Release, release, repository
 from tests.databases.migrations.upgrade import PAUSE, Result, count, prepare
+from tests.support.forks import alembic
 
 # Simulated seconds to build an index on millions of markers. The small table here would be indexed between two
 # messages.

@@ -12,9 +12,9 @@ from sqlalchemy.pool import NullPool
 
 from tests.databases.migrations.cases import OWN_COLUMNS, Case
 from tests.databases.migrations.databases import Database
-from tests.databases.migrations.processes import alembic
 from tests.databases.migrations.repositories import Release, Repository
 from tests.databases.migrations.upgrade import prepare, run_alembic
+from tests.support.forks import alembic
 
 MARKERS = 20  # per consumer
 KILLED = -9

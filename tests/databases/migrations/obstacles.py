@@ -9,10 +9,10 @@ from inboxgen.model import Dialect
 from tests.databases.migrations.clients import run_script
 from tests.databases.migrations.databases import Database
 from tests.databases.migrations.offline import printed
-from tests.databases.migrations.processes import alembic
 from tests.databases.migrations.repositories import Release, repository
 from tests.databases.migrations.states import add_markers
 from tests.databases.migrations.upgrade import run_alembic
+from tests.support.forks import alembic
 from tests.support.stop_reason import stop_reason
 
 METHODS = ("online", "offline", "file")

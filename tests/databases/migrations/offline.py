@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 
-from tests.databases.migrations.processes import alembic
 from tests.databases.migrations.repositories import Release, Repository
+from tests.support.forks import alembic
 
 DIALECTS = ("postgresql", "mssql", "sqlite", "mysql", "mariadb")
 # Matches the statements that only manage the transaction or the session.

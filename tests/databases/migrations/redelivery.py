@@ -15,7 +15,7 @@ from sqlalchemy.exc import DBAPIError
 from tests.databases.migrations.cases import Case
 from tests.databases.migrations.databases import Database
 from tests.databases.migrations.killed import Shape, shapes
-from tests.databases.migrations.processes import TIMEOUT_SECONDS
+from tests.support.forks import TIMEOUT_SECONDS
 
 MARKERS = 100  # the number that are redelivered
 PAUSE = 0.002  # seconds between inserts, which leaves the CPU to the migration

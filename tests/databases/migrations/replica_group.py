@@ -10,9 +10,9 @@ from typing import Any
 
 from tests.databases.migrations.cases import Case
 from tests.databases.migrations.databases import Database
-from tests.databases.migrations.processes import Child
 from tests.databases.migrations.repositories import Release
 from tests.databases.migrations.writer import WINDOW, Delivery, Report, run
+from tests.support.forks import Child
 
 TIMEOUT_SECONDS = 300
 HANDOVER = 1  # seconds before an old replica's failing deliveries go to another replica

@@ -10,7 +10,7 @@ from sqlalchemy import inspect
 from inboxgen.spec import load
 from tests.databases.migrations.databases import Database
 from tests.databases.migrations.repositories import SPEC, Release
-from tests.generator.changes.repositories import fill
+from tests.support.repositories import fill
 from tests.support.servers import autocommit_engine
 
 MARKERS = 20

@@ -18,11 +18,11 @@ from inboxgen.model import MYSQL_DIALECTS
 from tests.databases.migrations.cases import CASES, CHANGED, Case
 from tests.databases.migrations.databases import Database
 from tests.databases.migrations.offline import statements
-from tests.databases.migrations.processes import alembic
 from tests.databases.migrations.redelivery import DUPLICATE, redelivered
 from tests.databases.migrations.repositories import Release, repository
 from tests.databases.migrations.upgrade import prepare, run_alembic
 from tests.generator.changes.trees import ALL_TREES, named_tree
+from tests.support.forks import alembic
 from tests.support.matrix import FULL_MATRIX
 
 COLUMNS = ("add_key_column", "remove_key_column")

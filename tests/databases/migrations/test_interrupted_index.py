@@ -14,9 +14,9 @@ from sqlalchemy.pool import NullPool
 from tests.conftest import missing
 from tests.databases.migrations.cases import CASES, OWN_COLUMNS
 from tests.databases.migrations.databases import Database, database
-from tests.databases.migrations.processes import TIMEOUT_SECONDS, start_alembic
 from tests.databases.migrations.repositories import Repository, repository
 from tests.databases.migrations.upgrade import prepare, run_alembic
+from tests.support.forks import TIMEOUT_SECONDS, start_alembic
 from tests.support.servers import NoServer
 
 BUILDING = (

@@ -18,8 +18,8 @@ from inboxgen.model import MYSQL_DIALECTS
 from tests.databases.migrations.databases import Database
 from tests.databases.migrations.obstacles import LOCKED, METHODS, OBSTACLES, Obstacle
 from tests.databases.migrations.offline import SESSION_STATEMENT
-from tests.databases.migrations.processes import SteppedAlembic
 from tests.databases.migrations.states import state_of, version_of
+from tests.support.forks import SteppedAlembic
 from tests.support.stop_reason import stop_reason
 
 # Returns a row while a session of this database waits for a table lock.

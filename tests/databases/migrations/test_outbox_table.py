@@ -19,12 +19,12 @@ from inboxgen.verification.drift import find_drift
 from tests.databases.migrations.cases import ENGINES, OUTBOX_CASES
 from tests.databases.migrations.clients import run_script
 from tests.databases.migrations.obstacles import OBSTACLES
-from tests.databases.migrations.processes import alembic
 from tests.databases.migrations.repositories import SPEC, repository
 from tests.databases.migrations.upgrade import run_alembic
 from tests.generator.spec.specs import load_text
-from tests.product.upgrades.trees import Tree
+from tests.support.forks import alembic
 from tests.support.generated import generated
+from tests.support.releases import Tree
 from tests.support.stop_reason import stop_reason
 
 WITHOUT_OUTBOX = OUTBOX_CASES["add_outbox"].before

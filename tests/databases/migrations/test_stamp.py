@@ -8,12 +8,12 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import missing
-from tests.databases.alembic.projects import alembic
 from tests.databases.migrations import repositories
 from tests.databases.migrations.clients import run_script
 from tests.databases.migrations.databases import Database, database
 from tests.databases.migrations.states import add_markers, state_of, version_of
 from tests.product.examples.concurrency_test_runner import repository
+from tests.support.alembic_projects import alembic
 from tests.support.servers import NoServer
 
 ENGINES = ("sqlite", "postgresql", "mariadb", "mysql")

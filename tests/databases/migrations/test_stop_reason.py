@@ -7,8 +7,8 @@ from inboxgen.dialects.ownership import NAME_IS_TAKEN
 from inboxgen.model import MYSQL_DIALECTS, Dialect
 from tests.generator.changes.adopted_table import INSTANT, SPEC, create, generate
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import execute, fill
 from tests.generator.changes.upgrading import up
+from tests.support.repositories import execute, fill
 
 # With these names, the refusals are longer than MySQL's errors.
 TABLE = "messages_that_the_order_service_has_processed_already"

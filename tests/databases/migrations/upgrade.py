@@ -9,10 +9,10 @@ from itertools import pairwise
 
 from tests.databases.migrations.cases import Case
 from tests.databases.migrations.databases import Database
-from tests.databases.migrations.processes import alembic, call
 from tests.databases.migrations.replica_group import HANDOVER, TIMEOUT_SECONDS, ReplicaGroup, Totals
 from tests.databases.migrations.repositories import Release, Repository
 from tests.databases.migrations.seed import seed
+from tests.support.forks import alembic, call
 
 PAUSE = 0.4  # seconds between deployment steps
 EFFECTS = "SELECT message, consumer, COUNT(*) FROM effect GROUP BY message, consumer"

@@ -19,8 +19,8 @@ from tests.conftest import missing
 from tests.runtime.external.harness import SPEC
 from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import give, grants, role
-from tests.runtime.operations.command_line import Call, caller, command_line_of
-from tests.runtime.races.databases import database
+from tests.support.command_line import Call, caller, command_line_of
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.servers import NoServer
 

@@ -12,7 +12,7 @@ from inboxgen.model import Api, Dialect
 from inboxgen.runtime.commands.probe.texts import CONSEQUENCES
 from tests.databases.probe.conftest import is_healthy, probed
 from tests.runtime.content.shop import ASYNC_DRIVERS
-from tests.runtime.operations.command_line import Call
+from tests.support.command_line import Call
 from tests.support.sql_reader import parse
 from tests.support.trees import RUNNABLE, inbox, package
 

@@ -9,7 +9,7 @@ import pytest
 
 from tests.databases.probe.conftest import Probed
 from tests.databases.probe.damage import DROP_FAMILY, EVERY, FAMILY, KEY, NO_CASE, SWALLOW, insert
-from tests.runtime.operations.command_line import Call
+from tests.support.command_line import Call
 from tests.support.printed import printed_command
 
 

@@ -8,7 +8,7 @@ import pytest
 from tests.runtime.content.shop import ASYNC_DRIVERS
 from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import give, role, run
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 SYNC = """

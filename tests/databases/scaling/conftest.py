@@ -3,7 +3,7 @@ import pytest
 from tests.conftest import _or_skip
 from tests.databases.scaling.citus import citus_database, sql
 from tests.databases.scaling.service import DISTRIBUTE, PARTITION, Service
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 from tests.support.servers import POSTGRESQL_DRIVER, postgresql_database
 
 EFFECTS = "CREATE TABLE effects (tenant text, message_id text)"

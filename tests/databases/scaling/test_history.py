@@ -6,7 +6,7 @@ import pytest
 
 from tests.databases.scaling.citus import sql
 from tests.databases.scaling.service import DISTRIBUTE, KEY, PARTITION, WITH_REGION, add_markers, count, spec
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 
 FEWER_OPTIONS = "consumers: [credit]\nbroker: {kind: none}\nretention: 30d\n"
 DEAD_LETTER = """

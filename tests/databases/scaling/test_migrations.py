@@ -26,8 +26,8 @@ from tests.databases.scaling.service import (
     migrate,
     spec,
 )
-from tests.generator.changes.repositories import Repository
 from tests.support.generated import ROOT
+from tests.support.repositories import Repository
 
 SCHEMA = """
 SELECT concat_ws(' ', table_schema, table_name, column_name, data_type, character_maximum_length, collation_name,

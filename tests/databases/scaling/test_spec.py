@@ -7,7 +7,7 @@ from inboxgen.model import Dialect
 from inboxgen.schema import create_statements
 from inboxgen.targets.sql.scripts import golden_files
 from tests.databases.scaling.service import DISTRIBUTE, KEY, PARTITION, change, inbox_of, spec
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 
 
 @pytest.mark.parametrize(

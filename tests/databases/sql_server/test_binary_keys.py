@@ -7,8 +7,8 @@ from sqlalchemy.orm import sessionmaker
 
 from inboxgen.targets.package.samples import samples
 from tests.databases.scaling.service import inbox_of
-from tests.generator.changes.repositories import Repository
 from tests.support.generated import generated
+from tests.support.repositories import Repository
 
 FIXED = "{type: bytes(16), fixed_length: true}"
 

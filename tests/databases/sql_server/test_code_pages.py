@@ -6,7 +6,7 @@ import re
 import pytest
 from sqlalchemy import make_url
 
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 from tests.support.trees import tree
 
 BACKFILL = "münchen \N{MULTIPLICATION SIGN} 東京:a😀"

@@ -17,8 +17,8 @@ from inboxgen.targets.rendering.formatting import LINE_LENGTH
 from tests.databases.migrations.tsql import Server, faults
 from tests.generator.changes.adopted_table import WITH_OPTIONS
 from tests.generator.changes.cases import CASES
-from tests.generator.changes.repositories import Repository
 from tests.generator.changes.trees import change_tree
+from tests.support.repositories import Repository
 from tests.support.stop_reason import stop_reason
 
 BUILD = "WITH (ONLINE = ON)"

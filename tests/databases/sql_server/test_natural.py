@@ -8,8 +8,8 @@ import pytest
 from sqlalchemy.orm import registry
 
 from tests.databases.sql_server.deliveries import SPEC, Bench, Handler, apply, sent
-from tests.runtime.races.shop import credit, credits
 from tests.support.generated import generated
+from tests.support.shop import credit, credits
 
 NATURAL = SPEC.replace("[credit]", "{credit: {}, search: {effect: natural}}")
 

@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy.ext.asyncio import async_sessionmaker
 
 from tests.databases.sql_server.async_deliveries import ASYNC_SPEC, handler
-from tests.runtime.operations.command_line import command_engine
+from tests.support.command_line import command_engine
 from tests.support.generated import consume, generated
 
 SPEC = f"{ASYNC_SPEC}broker: {{kind: kafka, client: confluent-kafka}}\n"

@@ -1,7 +1,7 @@
 import pytest
 
 from tests.databases.topology.workload import SPEC, Workload
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 from tests.support.generated import generated
 
 

@@ -8,7 +8,7 @@ from sqlalchemy import NullPool, create_engine
 
 from tests.databases.topology.private_servers import PgBouncer, postgresql_server
 from tests.databases.topology.workload import CONSUMERS, create_tables, effects
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 
 
 @pytest.fixture(scope="module")

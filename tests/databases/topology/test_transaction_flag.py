@@ -20,8 +20,8 @@ from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.guards.async_delivery import AsyncDeliverer
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, apply, rolled_back
 from tests.runtime.guards.raw_driver import execute_raw
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
+from tests.support import shop
+from tests.support.databases import database
 from tests.support.generated import ASYNC, SYNC, generated
 
 FLAG = "default_transaction_read_only"

@@ -24,8 +24,8 @@ from inboxgen.runtime.commands.engines import EngineSetup
 from inboxgen.runtime.commands.socket_internals import find_socket
 from inboxgen.runtime.worker.engine import WorkerEngineSetup
 from tests.databases.topology.dropping_proxy import DroppingProxy
-from tests.product.docs.pages import snippets
 from tests.support.generated import generated
+from tests.support.pages import snippets
 from tests.support.servers import autocommit_engine
 
 pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="needs Linux's socket options")]

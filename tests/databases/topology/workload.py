@@ -5,7 +5,7 @@ from importlib import import_module
 from sqlalchemy import text
 from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.operations.command_line import command_engine
+from tests.support.command_line import command_engine
 from tests.support.generated import generated
 from tests.support.servers import autocommit_engine
 

@@ -5,7 +5,7 @@ import yaml
 
 from tests.generator.changes.adopted_table import INSTANT, create
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import execute
+from tests.support.repositories import execute
 
 TABLE = "processed_messages"
 FITTING = """CREATE TABLE t (id bigserial PRIMARY KEY, message_id uuid NOT NULL, consumer text NOT NULL,

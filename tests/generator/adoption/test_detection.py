@@ -3,8 +3,8 @@
 import pytest
 import yaml
 
-from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import repository
+from tests.support.alembic_projects import write
 
 HOOKS = "CREATE TABLE hooks (event_id varchar(100) NOT NULL UNIQUE)"
 DB = """\

@@ -12,8 +12,8 @@ import pytest
 from inboxgen.adoption.ddl import read_table
 from inboxgen.model import DedupKey, Dialect, Uniqueness
 from inboxgen.schema import create_statements
-from tests.generator.changes.repositories import Repository
 from tests.generator.spec.specs import load_text
+from tests.support.repositories import Repository
 from tests.support.trees import inbox as example
 
 SSMS = Path(__file__).with_name("ssms_inbox.sql").read_text(encoding="utf-8")

@@ -5,7 +5,7 @@ import pytest
 from inboxgen.adoption.ddl import read_table
 from inboxgen.model import Dialect
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import execute
+from tests.support.repositories import execute
 
 OLD = "CREATE TABLE seen (event_id varchar(40) NOT NULL, shop varchar(20) NOT NULL{})"
 NEW = "(event_id varchar(40) NOT NULL, shop varchar(20) NOT NULL, status varchar(9), UNIQUE (shop, event_id))"

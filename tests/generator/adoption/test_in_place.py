@@ -7,9 +7,9 @@ import pytest
 from tests.generator.adoption.inboxes import sessions_for, url_text
 from tests.generator.changes.adopted_table import SPEC, create, insert, rejected
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import Repository, execute
 from tests.generator.changes.upgrading import SILENT, up
 from tests.support.generated import generated
+from tests.support.repositories import Repository, execute
 
 TABLE = "processed_messages"
 OTHER_COLUMNS = """, body TEXT, tries INT NOT NULL DEFAULT 0, trace VARCHAR(40), parent BIGINT,

@@ -8,7 +8,7 @@ import yaml
 
 from tests.generator.adoption.inboxes import install, is_new
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import execute
+from tests.support.repositories import execute
 
 GENERATED = [
     ("postgresql", "uuid DEFAULT gen_random_uuid()"),

@@ -17,9 +17,9 @@ from tests.generator.adoption.inboxes import install, is_new, sessions_for
 from tests.generator.adoption.seed_table import CREATE, INSERT, SEED, SPEC, WITHOUT_SEED, row, uuid
 from tests.generator.changes.adoption_clients import run_in_client
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import Repository, count, execute
 from tests.generator.spec.specs import load_text
 from tests.support.generated import generated
+from tests.support.repositories import Repository, count, execute
 
 
 def prepare(url, rows, spec=SPEC):

@@ -11,7 +11,7 @@ from inboxgen.runtime.commands.seed.values import to_bytes, to_string, to_uuid
 from tests.generator.adoption.inboxes import install, is_new, sessions_for
 from tests.generator.adoption.seed_table import CREATE, INSERT, SPEC, row, uuid
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import execute
+from tests.support.repositories import execute
 
 
 def test_binary_columns_give_the_keys_that_deliveries_have(sqlite_url):

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import execute
+from tests.support.repositories import execute
 
 SEEN = "CREATE TABLE seen (event_id varchar(36) NOT NULL, CONSTRAINT uq UNIQUE (event_id));\n"
 VERSIONS = "CREATE TABLE alembic_version (version_num varchar(32) NOT NULL, PRIMARY KEY (version_num));\n"

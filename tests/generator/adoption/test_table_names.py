@@ -7,7 +7,7 @@ import yaml
 
 from tests.generator.adoption.inboxes import install, is_new
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import execute
+from tests.support.repositories import execute
 
 COLUMNS = "(event_id int NOT NULL PRIMARY KEY)"
 SPELLINGS = ("bus.received", '"bus.received"', "`bus.received`", "[bus.received]")

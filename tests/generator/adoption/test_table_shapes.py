@@ -11,7 +11,7 @@ import yaml
 from tests.conftest import missing
 from tests.generator.adoption.inboxes import install, is_new, url_text
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import count, execute
+from tests.support.repositories import count, execute
 
 DONE = UUID("6f1c2a9e-41d7-4b0a-9c55-0e8d3b7a12fe")
 OPEN = UUID("b3d0c7aa-92e4-4f61-8a17-5c2e9f04d6b8")

@@ -7,7 +7,7 @@ from inboxgen.adoption.ddl import read_table
 from inboxgen.adoption.live import reflect_table
 from inboxgen.model import Dialect
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import execute
+from tests.support.repositories import execute
 
 # Most of the columns are named like a function, a type, a collation or a keyword.
 COLUMNS = """shop text, event_id text, body jsonb, n int, sent timestamptz, "lower" text, "text" text, "C" text,

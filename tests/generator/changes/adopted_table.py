@@ -8,7 +8,7 @@ from typing import Any
 
 from sqlalchemy import URL, create_engine, inspect
 
-from tests.generator.changes.repositories import Repository, execute
+from tests.support.repositories import Repository, execute
 
 SPEC = """\
 inbox: orders

@@ -9,7 +9,7 @@ import subprocess
 from sqlalchemy import URL
 
 from tests.conftest import missing
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 
 
 def sql_file(repository: Repository, url: URL) -> str:

@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 from sqlalchemy import URL
 
-from tests.databases.migrations.processes import call
 from tests.generator.changes.cases import ENGINES
 from tests.generator.changes.instance import deliver
+from tests.support.forks import call
 from tests.support.matrix import FULL_MATRIX
 
 

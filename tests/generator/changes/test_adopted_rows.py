@@ -14,11 +14,11 @@ from inboxgen.targets.sql.purge import purge_scripts
 from tests.generator.changes.adopted_table import INSTANT, KEY, SPEC, create, generate, insert, rejected, unique_keys
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
 from tests.generator.changes.databases import except_on, url_of
-from tests.generator.changes.repositories import Repository, count, execute
 from tests.generator.changes.upgrading import up
 from tests.runtime.operations.conftest import call
 from tests.support.generated import generated
 from tests.support.printed import printed_command, run_command
+from tests.support.repositories import Repository, count, execute
 
 __all__ = ["call"]
 

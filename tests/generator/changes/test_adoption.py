@@ -22,8 +22,8 @@ from tests.generator.changes.adopted_table import (
 )
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import Repository, count, execute, value
 from tests.generator.changes.upgrading import SILENT, up
+from tests.support.repositories import Repository, count, execute, value
 
 OTHER_KEY = f"Index {KEY} is not the spec's key. Change `names.dedup_key`"
 

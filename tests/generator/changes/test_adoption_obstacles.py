@@ -26,8 +26,8 @@ from tests.generator.changes.adopted_table import (
 )
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
 from tests.generator.changes.databases import DRIVERS, url_of
-from tests.generator.changes.repositories import Repository, execute
 from tests.generator.changes.upgrading import SILENT, up
+from tests.support.repositories import Repository, execute
 
 T = "processed_messages"
 UNIQUE = "The unique key {} would reject valid claims. Drop it"

@@ -10,8 +10,8 @@ from inboxgen.verification.drift import find_drift
 from tests.generator.changes.adopted_table import KEY, ROWS, WITH_OPTIONS, create, generate, insert, unique_keys
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
 from tests.generator.changes.databases import except_on
-from tests.generator.changes.repositories import Repository, count, execute
 from tests.generator.changes.upgrading import up
+from tests.support.repositories import Repository, count, execute
 
 
 @pytest.fixture(scope="module")

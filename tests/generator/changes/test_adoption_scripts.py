@@ -9,7 +9,7 @@ from sqlalchemy import NullPool, create_engine, inspect, text
 from tests.generator.changes.adopted_table import KEY, create, generate, insert, rejected, unique_keys
 from tests.generator.changes.adoption_clients import run_in_client
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import count, execute, value
+from tests.support.repositories import count, execute, value
 
 TABLE = "processed_messages"
 MYSQL = ["mariadb", "mysql"]

@@ -11,8 +11,8 @@ from sqlalchemy.exc import IntegrityError
 
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import except_on, url_of
-from tests.generator.changes.repositories import Repository, count, execute, fill
 from tests.generator.changes.upgrading import up
+from tests.support.repositories import Repository, count, execute, fill
 
 UNKNOWN_OBJECTS = "that are not in the spec. A rebuild would lose them. Drop them first"
 AGE = {"sqlite": "datetime('now')", "postgresql": "now()", "mariadb": "UTC_TIMESTAMP(6)", "mysql": "UTC_TIMESTAMP(6)"}

@@ -29,8 +29,8 @@ from tests.databases.migrations.chains import (
     schema,
     sqlite_connection,
 )
-from tests.generator.changes.repositories import SPEC, Repository
 from tests.support.matrix import FULL_MATRIX
+from tests.support.repositories import SPEC, Repository
 from tests.support.servers import NoServer
 
 EDITS = ("widen", "swap", "dead_letters", "dialect", "partition")

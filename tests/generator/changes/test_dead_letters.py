@@ -8,8 +8,8 @@ import pytest
 
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import Repository, count, execute
 from tests.generator.changes.upgrading import up
+from tests.support.repositories import Repository, count, execute
 
 CASE = CASES["remove_options"]
 LETTER = """

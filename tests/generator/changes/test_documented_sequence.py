@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 
 from tests.generator.changes.databases import DRIVERS, url_of
-from tests.generator.changes.repositories import Repository, count, fill
 from tests.generator.changes.trees import WALKTHROUGH_SPECS
 from tests.generator.changes.upgrading import SILENT, assert_fresh, up
+from tests.support.repositories import Repository, count, fill
 from tests.support.trees import SPEC_PATHS
 
 FIRST, SECOND, THIRD = (SPEC_PATHS[name].read_text() for name in WALKTHROUGH_SPECS)

@@ -4,8 +4,8 @@ import subprocess
 
 from sqlalchemy import make_url
 
-from tests.generator.changes.repositories import count
-from tests.product.upgrades.trees import ALL_TABLES, Tree
+from tests.support.releases import ALL_TABLES, Tree
+from tests.support.repositories import count
 
 SPEC = "inbox: orders\nmigrations: none\ndialects: [sqlite]\nconsumers: [credit]\nkey: {{message_id: string({})}}\n"
 

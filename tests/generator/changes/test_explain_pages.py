@@ -12,8 +12,8 @@ from inboxgen.changes.rejections import CODES
 from inboxgen.diagnostics.explain import explain
 from inboxgen.model import Dialect
 from inboxgen.schema import create_statements
-from tests.generator.changes.repositories import Repository, count, execute, fill
 from tests.support.printed import QUOTE, printed_command
+from tests.support.repositories import Repository, count, execute, fill
 
 
 def snippets(code):

@@ -11,8 +11,8 @@ from tests.generator.changes import adopted_table
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
 from tests.generator.changes.databases import except_on
 from tests.generator.changes.replicas import Replicas, on_both_runtimes
-from tests.generator.changes.repositories import Repository, execute
 from tests.generator.changes.upgrading import ROUND, up
+from tests.support.repositories import Repository, execute
 
 LONG = "Zürich 🚲 " * 7 + "end"
 KIND = "kind: string(8)"

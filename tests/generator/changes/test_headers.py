@@ -5,8 +5,8 @@ import re
 import pytest
 
 from inboxgen.dialects import DATABASES
-from tests.generator.changes.repositories import Repository
 from tests.generator.changes.trees import change_tree
+from tests.support.repositories import Repository
 
 
 def headers(change, dialect):

@@ -6,8 +6,8 @@ from uuid import uuid4
 import pytest
 
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import count, execute, value
-from tests.product.upgrades.trees import Tree
+from tests.support.releases import Tree
+from tests.support.repositories import count, execute, value
 
 SPEC = "inbox: orders\ndialects: [{}]\nconsumers: [credit]\nretention: 30d\n"
 KEY = "key: {message_id: ascii(40)}\n"

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from tests.generator.changes.databases import DRIVERS, url_of
-from tests.generator.changes.repositories import ROWS, Repository, count, execute, fill
 from tests.generator.changes.upgrading import ROUND, SILENT, up
+from tests.support.repositories import ROWS, Repository, count, execute, fill
 
 SPEC = "inbox: orders\ndialects: [postgresql, sqlite, mysql, mariadb]\nkey: {key}\nconsumers: [credit, email]\n"
 TYPES = {"bigint": "string(40)", "string(40)": "uuid", "uuid": "bigint"}

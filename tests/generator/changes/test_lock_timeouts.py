@@ -12,8 +12,8 @@ from sqlalchemy.pool import NullPool
 
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import Repository, execute, fill
 from tests.generator.changes.upgrading import up
+from tests.support.repositories import Repository, execute, fill
 
 CHANGE = "add_key_column"
 MARKER = "INSERT INTO inbox (message_id, consumer, received_at) VALUES ('late', 'credit', '2020-01-01')"

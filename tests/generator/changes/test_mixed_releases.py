@@ -9,8 +9,8 @@ from sqlalchemy import URL
 
 from tests.generator.changes.cases import CASES, Case
 from tests.generator.changes.replicas import Replicas, on_both_runtimes
-from tests.generator.changes.repositories import Repository, count
 from tests.generator.changes.upgrading import up
+from tests.support.repositories import Repository, count
 
 
 class StandaloneCase(Case):

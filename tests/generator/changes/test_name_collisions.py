@@ -15,8 +15,8 @@ from inboxgen.model import MYSQL_DIALECTS, DedupKey, Dialect, Inbox
 from inboxgen.schema import create_statements
 from tests.generator.changes.cases import CASES, ENGINES
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import Repository, fill
 from tests.generator.changes.revision_steps import revision, run
+from tests.support.repositories import Repository, fill
 
 CHANGES = ["index_to_alternate_key", "rename_dedup_key", "add_key_column", "remove_key_column", "rename_table"]
 

@@ -1,7 +1,7 @@
 """SQLite before 3.39 rejects HAVING without GROUP BY."""
 
 from tests.generator.changes.cases import CASES
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 
 
 def test_no_check_uses_having_without_group_by(tmp_path):

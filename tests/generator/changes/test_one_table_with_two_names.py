@@ -5,12 +5,12 @@ import shutil
 import pytest
 from sqlalchemy import create_engine, inspect
 
-from tests.databases.migrations.processes import call
 from tests.databases.topology.private_servers import MariaDB
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.instance import deliver
-from tests.generator.changes.repositories import execute
-from tests.product.upgrades.trees import Tree
+from tests.support.forks import call
+from tests.support.releases import Tree
+from tests.support.repositories import execute
 
 SPEC = "inbox: orders\ndialects: [{}]\nconsumers: [credit]\nkey: {{message_id: ascii(40)}}\n"
 OTHER_CASE = "table: {name: Inbox, was: inbox}\n"

@@ -14,8 +14,8 @@ from inboxgen.repository.lock.file import Features, Lock
 from inboxgen.spec import load, normal_form
 from inboxgen.targets.revision import render_revision
 from tests.generator.changes.cases import CASES
-from tests.generator.changes.repositories import Repository, execute, fill
 from tests.support.printed import commit_all, printed_command, run_command, run_printed
+from tests.support.repositories import Repository, execute, fill
 
 TEMPLATE = """\
 inbox: orders

@@ -11,10 +11,10 @@ from tests.conftest import missing
 from tests.databases.migrations.clients import run_script
 from tests.databases.migrations.databases import Database
 from tests.generator.changes.databases import except_on
-from tests.generator.changes.repositories import count, execute, value
-from tests.product.upgrades.trees import Tree
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 from tests.support.generated import generated
+from tests.support.releases import Tree
+from tests.support.repositories import count, execute, value
 from tests.support.servers import NoServer
 
 ORIGINAL = """\

@@ -7,9 +7,9 @@ from sqlalchemy import NullPool, create_engine, inspect
 
 from inboxgen.model import Dialect
 from tests.generator.changes.adoption_clients import run_in_client
-from tests.generator.changes.repositories import ROWS, Repository, count, execute, fill, value
 from tests.generator.changes.revision_steps import revision, run
 from tests.generator.changes.upgrading import up
+from tests.support.repositories import ROWS, Repository, count, execute, fill, value
 
 EXTRA = "extra_columns: {event_type: string(100)}\n"
 DUPLICATE_COLUMN = re.compile(r'duplicate column name|column "event_type" of relation "inbox" already exists', re.I)

@@ -7,8 +7,8 @@ import pytest
 from tests.databases.migrations.clients import run_script
 from tests.databases.migrations.databases import Database
 from tests.generator.changes.databases import DRIVERS, url_of
-from tests.generator.changes.repositories import count, execute
-from tests.product.upgrades.trees import Tree
+from tests.support.releases import Tree
+from tests.support.repositories import count, execute
 
 SPEC = """\
 inbox: orders_from_the_wholesale_shop

@@ -10,8 +10,8 @@ from sqlalchemy import URL
 from tests.generator.changes import adopted_table
 from tests.generator.changes.adoption_clients import run_in_client
 from tests.generator.changes.cases import CASES
-from tests.generator.changes.repositories import Repository, count, execute, value
 from tests.generator.changes.upgrading import up
+from tests.support.repositories import Repository, count, execute, value
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nkey: {message_id: string(100)}\nconsumers: [credit]\ntests: false\n"
 TOPIC = "extra_columns: {topic: string(50)}\n"

@@ -5,7 +5,7 @@ import pytest
 from inboxgen.repository.lock.file import Lock
 from inboxgen.spec import load, normal_form
 from inboxgen.targets.broker_notes import broker_notes
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 
 CLIENTS = {"celery": "celery", "dramatiq": "dramatiq", "kafka": "confluent-kafka"}
 

@@ -4,8 +4,8 @@ import pytest
 
 from inboxgen.repository.lock.file import parse_lock
 from tests.generator.changes.cases import CASES
-from tests.generator.changes.repositories import Repository
 from tests.support.printed import run_printed
+from tests.support.repositories import Repository
 
 CASE = CASES["widen_key"]
 VERSIONS = "migrations/versions"

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.generator.changes.databases import except_on
-from tests.product.upgrades.trees import Tree
+from tests.support.releases import Tree
 
 SPEC = "inbox: orders\ndialects: [postgresql, sqlite, mysql, mariadb]\nconsumers: [credit]\n"
 ONE_COLUMN = "key: {message_id: uuid}\n"

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from tests.generator.changes.cases import CASES, Case
-from tests.generator.changes.repositories import Repository
 from tests.support.printed import run_printed
+from tests.support.repositories import Repository
 
 PAST = {
     "add_key_column": ", backfill: main",

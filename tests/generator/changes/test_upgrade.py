@@ -13,8 +13,8 @@ from inboxgen.spec import from_normal_form
 from inboxgen.targets.alembic import init_files
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import ROWS, Repository, count, fill
 from tests.generator.changes.upgrading import ROUND, SILENT, assert_fresh, prepare, up
+from tests.support.repositories import ROWS, Repository, count, fill
 
 PAIRS = [(name, engine) for name, case in CASES.items() for engine in case.engines]
 WITH_DDL = [name for name, case in CASES.items() if case.revision or case.settled]

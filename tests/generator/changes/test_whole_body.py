@@ -5,7 +5,7 @@ import re
 import pytest
 
 from inboxgen.repository.lock.file import Lock, PendingRevision, format_lock
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 
 
 def spec(path, producer=""):

@@ -8,7 +8,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 
 from tests.generator.changes.cases import CASES, Case
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 from tests.support.shared_folders import shared_folder
 from tests.support.trees import EXAMPLES, SPEC_PATHS, SPECS, tree
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from sqlalchemy import URL, create_engine, inspect, text
 
 from tests.generator.changes.cases import Case
-from tests.generator.changes.repositories import Repository, execute
+from tests.support.repositories import Repository, execute
 
 ROUND = ("upgrade head", "check", "downgrade -1", "upgrade head", "check")
 SILENT = "No new upgrade operations detected."

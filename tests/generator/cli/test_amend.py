@@ -12,8 +12,8 @@ from inboxgen.repository.lock.file import Lock, parse_lock
 from inboxgen.repository.plan import apply as writer
 from inboxgen.repository.revisions.environment import find_environment
 from inboxgen.repository.revisions.graph import AlembicEnvironment
-from tests.generator.changes.repositories import Repository
 from tests.support.printed import run_printed
+from tests.support.repositories import Repository
 
 FIRST = "inbox: orders\ndialects: [postgresql, sqlite]\nconsumers: [credit, email]\nkey: {message_id: string(100)}\n"
 WIDER = FIRST.replace("100", "200")

@@ -3,9 +3,9 @@
 import pytest
 from sqlalchemy import make_url
 
-from tests.generator.changes.repositories import value
-from tests.product.upgrades.trees import Tree
 from tests.support.printed import commit_all, printed_command, run_command, run_printed
+from tests.support.releases import Tree
+from tests.support.repositories import value
 
 
 def spec(columns="event_type: string(50)", *, consumers="credit", dialect="sqlite"):

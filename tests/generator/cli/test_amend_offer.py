@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 
 SPEC = "inbox: orders\nruntime: none\ndialects: [postgresql]\nconsumers: [credit]\n"
 CONDITION = "If no database has the table inbox yet, whether from Alembic, the SQL files or `create_all()`"

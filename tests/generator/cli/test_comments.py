@@ -7,7 +7,7 @@ import black
 import pytest
 
 from inboxgen import targets
-from tests.product.upgrades.trees import COLUMN_RENAME, TABLE_RENAME, Tree
+from tests.support.releases import COLUMN_RENAME, TABLE_RENAME, Tree
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 CHANGED = SPEC + "api: async\n"

@@ -4,7 +4,7 @@ import runpy
 from dataclasses import replace
 
 from inboxgen.repository.lock.file import format_lock
-from tests.product.upgrades.trees import Tree
+from tests.support.releases import Tree
 
 SPEC = """\
 inbox: orders

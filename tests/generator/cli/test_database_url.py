@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy import text
 
 from inboxgen.cli.database import DatabaseError, dialect_of, with_connection
-from tests.product.docs.pages import ROOT
+from tests.support.pages import ROOT
 from tests.support.printed import printed_command
 
 

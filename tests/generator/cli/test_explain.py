@@ -8,9 +8,9 @@ import sys
 import pytest
 
 from inboxgen.diagnostics.explain import codes, explain
-from tests.product.docs.pages import blocks
 from tests.product.docs.terminal import Terminal
-from tests.product.upgrades.trees import Tree
+from tests.support.pages import blocks
+from tests.support.releases import Tree
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 SNIPPETS = [

@@ -9,9 +9,9 @@ import pytest
 from inboxgen.cli import run
 from inboxgen.model.extras import Extra
 from tests.generator.spec.specs import findings, load_text
-from tests.product.upgrades.trees import Tree
 from tests.runtime.standalone.specs import UNRESERVED
 from tests.support.generated import generated, package_sources
+from tests.support.releases import Tree
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 STANDALONE = SPEC + "runtime: none\n"

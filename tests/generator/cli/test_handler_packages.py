@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.generator.changes.repositories import Repository
 from tests.support.printed import by_system, run_printed
+from tests.support.repositories import Repository
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit, email]\n"
 HANDLERS = "orders_inbox/handlers"

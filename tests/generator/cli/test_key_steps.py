@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from tests.databases.alembic.projects import write
-from tests.generator.changes.repositories import Repository, count, execute, fill
 from tests.generator.layouts.applications import ENV
+from tests.support.alembic_projects import write
 from tests.support.printed import run_command, run_printed
+from tests.support.repositories import Repository, count, execute, fill
 
 RUNTIME = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 STANDALONE = f"{RUNTIME}runtime: none\ntransaction: caller\n"

@@ -7,9 +7,9 @@ import pytest
 
 from inboxgen.spec import load
 from tests.generator.spec.specs import codes
-from tests.product.upgrades.trees import KEY_CHANGE_0_4, Tree
 from tests.support.generated import package_sources
 from tests.support.library import LIBRARY, install_runtime
+from tests.support.releases import KEY_CHANGE_0_4, Tree
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 USERS_CORE = """

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from tests.generator.changes.cases import CASES, Case
-from tests.generator.changes.repositories import Answer, Repository
 from tests.support.printed import QUOTE, run_printed
+from tests.support.repositories import Answer, Repository
 
 CHANGES = [case for case in CASES.values() if case.revision]
 

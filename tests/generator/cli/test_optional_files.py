@@ -9,9 +9,9 @@ import pytest
 
 from inboxgen.pipeline.loading import load_deployed
 from inboxgen.pipeline.workspace import open_workspace
-from tests.generator.changes.repositories import execute
-from tests.product.upgrades.trees import Tree
 from tests.support.printed import run_printed
+from tests.support.releases import Tree
+from tests.support.repositories import execute
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 STANDALONE = "runtime: none\n"

@@ -5,8 +5,8 @@ import re
 import pytest
 
 from inboxgen.cli.notes.removed_names import MODULES_WITH_PUBLIC_CLASSES, PUBLIC_NAMES
-from tests.product.docs.pages import read_page
-from tests.product.upgrades.trees import Tree
+from tests.support.pages import read_page
+from tests.support.releases import Tree
 
 BASE = "inbox: orders\ndialects: [sqlite]\nmigrations: none\n"
 NONE = "runtime: none\n"

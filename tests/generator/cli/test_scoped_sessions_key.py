@@ -4,7 +4,7 @@ import pytest
 
 from inboxgen.spec import normal_form
 from tests.generator.spec.specs import findings, load_text
-from tests.product.upgrades.trees import Tree
+from tests.support.releases import Tree
 
 SPEC = "inbox: orders\ndialects: [postgresql]\nconsumers: [credit]\n"
 STANDALONE = SPEC + "runtime: none\n"

@@ -8,7 +8,7 @@ import pytest
 
 from inboxgen.cli.notes.spec import overview, unused_messages_note
 from inboxgen.spec import load_tolerating
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 
 HEAD = "inbox: orders\ndialects: [postgresql]\n"
 SPEC = HEAD + "consumers: [credit]\n"

@@ -9,8 +9,8 @@ from sqlalchemy import URL
 
 from inboxgen.repository.lock.file import parse_lock
 from inboxgen.repository.plan import apply as writer
-from tests.generator.changes.repositories import Repository
 from tests.support.printed import commit_all, run_command, run_printed
+from tests.support.repositories import Repository
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nkey: {message_id: string(100)}\n"
 WIDER = SPEC.replace("100", "200")

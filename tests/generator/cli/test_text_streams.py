@@ -11,7 +11,7 @@ from inboxgen.cli import SUBCOMMANDS, main, run
 from inboxgen.diagnostics.report import Exit
 from inboxgen.model import Dialect
 from inboxgen.schema import create_statements
-from tests.generator.changes.repositories import SPEC, Repository, execute
+from tests.support.repositories import SPEC, Repository, execute
 from tests.support.shared_folders import shared_folder
 from tests.support.streams import TEXT_STREAMS, ClosedStream
 

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import alembic
 
-from tests.databases.alembic.projects import write
-from tests.product.upgrades.trees import Tree
+from tests.support.alembic_projects import write
 from tests.support.printed import by_system
+from tests.support.releases import Tree
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 NEVER_IMPORTED = "raise SystemExit('imported')\n"

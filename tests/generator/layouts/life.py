@@ -5,9 +5,9 @@ from dataclasses import dataclass, field
 
 import sqlalchemy as sa
 
-from tests.databases.alembic.projects import ProcessResult, alembic
 from tests.generator.layouts.applications import repository
-from tests.product.upgrades.trees import Tree
+from tests.support.alembic_projects import ProcessResult, alembic
+from tests.support.releases import Tree
 from tests.support.servers import autocommit_engine
 
 INI = "[alembic]\nscript_location = db\npath_separator = os\nprepend_sys_path = .\n"

@@ -2,10 +2,10 @@
 
 import subprocess
 
-from tests.databases.alembic.projects import ProcessResult
-from tests.databases.migrations.processes import call
 from tests.generator.layouts import entry_points
 from tests.generator.layouts.life import Application, tables, url_text
+from tests.support.alembic_projects import ProcessResult
+from tests.support.forks import call
 
 
 class _RunsInPython(Application):

@@ -10,8 +10,8 @@ import pytest
 
 from inboxgen.repository.application.create_all_revisions import create_all_calls
 from inboxgen.spec import load
-from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import REVISION, SPEC, repository
+from tests.support.alembic_projects import write
 from tests.support.printed import run_command, run_printed
 
 MODELS = """\

@@ -4,10 +4,10 @@ import pytest
 
 from inboxgen.repository.configure.edits import add_metadata
 from inboxgen.repository.configure.env_wrapper import SECTION_NAME, wrapped
-from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import ENV, MULTIDB_ENV, MULTIDB_MAKO, SPEC, repository
-from tests.product.upgrades.trees import ALL_TABLES, Tree
+from tests.support.alembic_projects import write
 from tests.support.printed import run_printed
+from tests.support.releases import ALL_TABLES, Tree
 
 MULTIDB = {"alembic.ini": "[alembic]\nscript_location = db\ndatabases = accounts, billing\n", "db/env.py": MULTIDB_ENV}
 FLASK_ENV = f"{ENV}current_app.extensions['migrate']\ncontext.run_migrations(engine_name=name)\n"

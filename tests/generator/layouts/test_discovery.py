@@ -5,8 +5,8 @@ from alembic.script import ScriptDirectory
 
 from inboxgen.model import Migrations
 from inboxgen.repository.revisions.environment import find_environment
-from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import ENV, LAYOUTS, REVISION, SECTIONS, SPEC, repository
+from tests.support.alembic_projects import write
 
 
 def assert_attached(root, layout):

@@ -8,8 +8,8 @@ from inboxgen.diagnostics.explain import explain
 from inboxgen.repository.configure.env_warnings import env_warnings
 from inboxgen.repository.lock.file import Lock
 from inboxgen.repository.tree import Repository
-from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import SPEC, repository
+from tests.support.alembic_projects import write
 
 STANDALONE = SPEC + "runtime: none\nextras: []\n"
 INI = "[alembic]\nscript_location = db\npath_separator = os\nprepend_sys_path = {}\n"

@@ -3,8 +3,8 @@
 import pytest
 from alembic.script import ScriptDirectory
 
-from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import NEVER_IMPORTED, REVISION, SPEC, repository
+from tests.support.alembic_projects import write
 
 EXTENSIONS = f"from flask_alembic import Alembic\n{NEVER_IMPORTED}alembic = Alembic()\n"
 FILES = {"shop/extensions.py": EXTENSIONS, "shop/migrations/script.py.mako": "", "shop/migrations/first.py": REVISION}

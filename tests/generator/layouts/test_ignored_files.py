@@ -4,9 +4,9 @@ import subprocess
 
 import pytest
 
-from tests.databases.alembic.projects import write
-from tests.product.upgrades.trees import Tree
+from tests.support.alembic_projects import write
 from tests.support.printed import QUOTE, commit_all, run_command, run_printed
+from tests.support.releases import Tree
 
 SPEC = "inbox: orders\nruntime: none\ntransaction: caller\ndialects: [sqlite]\nconsumers: [credit]\n"
 WARNING = "warning: Git ignores"

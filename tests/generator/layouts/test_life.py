@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import MULTIDB_ENV, MULTIDB_MAKO
 from tests.generator.layouts.life import INI, Application, live, tables, url_text
 from tests.generator.layouts.runners import FlaskAlembic, FlaskMigrate, ScriptRunner, SharedConnection
+from tests.support.alembic_projects import write
 from tests.support.servers import MYSQL_DRIVER, POSTGRESQL_DRIVER, mysql_database, postgresql_database
 
 pytestmark = pytest.mark.slow

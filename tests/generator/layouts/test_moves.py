@@ -12,7 +12,7 @@ import yaml
 
 from inboxgen.pipeline.workspace import open_workspace
 from inboxgen.repository.plan import apply
-from tests.product.upgrades import trees
+from tests.support import releases
 from tests.support.printed import commit_all, run_command, run_printed
 from tests.support.shared_folders import shared_folder
 from tests.support.trees import files, generate
@@ -21,7 +21,7 @@ SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nruntime: library
 MOVED = "specs/orders.yaml"
 OUTPUT_ABOVE = ("package: ../orders_inbox", "golden: ../golden", "tests: ../tests")
 
-inboxgen = trees.Tree(Path()).inboxgen
+inboxgen = releases.Tree(Path()).inboxgen
 
 
 @pytest.fixture(autouse=True)
@@ -237,9 +237,11 @@ def test_path_that_a_spec_cannot_hold_is_not_suggested():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("released", [trees.KEY_CHANGE, trees.TABLE_RENAME, trees.KEY_CHANGE_0_3, trees.KEY_CHANGE_0_4])
+@pytest.mark.parametrize(
+    "released", [releases.KEY_CHANGE, releases.TABLE_RENAME, releases.KEY_CHANGE_0_3, releases.KEY_CHANGE_0_4]
+)
 def test_released_tree_moves_during_an_unsettled_change(released):
-    shutil.copytree(trees.released_tree(released), ".", dirs_exist_ok=True)
+    shutil.copytree(releases.released_tree(released), ".", dirs_exist_ok=True)
     new_revisions = re.compile(r"create migrations/versions/(.+)")
     upgrades = new_revisions.findall(run_command("inboxgen new orders.yaml --dry-run"))
     move("orders.yaml", MOVED)

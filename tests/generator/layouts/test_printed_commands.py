@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.databases.alembic.projects import write, write_stock_environment
 from tests.generator.layouts.applications import ENV, SPEC, repository
-from tests.product.upgrades.trees import Tree
+from tests.support.alembic_projects import write, write_stock_environment
 from tests.support.printed import CHANGE_FOLDER, run_printed
+from tests.support.releases import Tree
 
 TEMPLATE = "revision = ${repr(up_revision)}\ndown_revision = ${repr(down_revision)}\n"
 FLASK = """from flask import Flask

@@ -6,9 +6,9 @@ from inboxgen.model import Migrations
 from inboxgen.repository.plan import apply as writer
 from inboxgen.repository.revisions.environment import find_environment
 from inboxgen.repository.revisions.generated_revisions import generated_change
-from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import SPEC, repository
-from tests.product.upgrades.trees import KEY_CHANGE, RELEASED, Tree
+from tests.support.alembic_projects import write
+from tests.support.releases import KEY_CHANGE, RELEASED, Tree
 
 FILES = {
     "alembic.ini": "[alembic]\nscript_location = db\npath_separator = space\nversion_locations = db/old db/new\n",

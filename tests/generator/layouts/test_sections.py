@@ -5,8 +5,8 @@ import sys
 
 import pytest
 
-from tests.databases.alembic.projects import write
 from tests.generator.layouts.applications import SPEC, repository
+from tests.support.alembic_projects import write
 
 ENV = """import sqlalchemy as sa
 from alembic import context

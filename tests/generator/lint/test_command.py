@@ -7,7 +7,7 @@ import pytest
 import yaml
 
 from tests.generator.lint.conftest import HANDLER, SPEC
-from tests.product.docs.pages import ROOT
+from tests.support.pages import ROOT
 from tests.support.printed import run_printed
 
 COMMITS = "def handle(session, message):\n    name = 'é'; session.commit()\n"

@@ -8,7 +8,7 @@ import pytest
 from inboxgen.diagnostics.explain import explain
 from tests.generator.lint.conftest import SPEC
 from tests.generator.lint.routes import check
-from tests.product.docs.pages import blocks, snippets
+from tests.support.pages import blocks, snippets
 
 HELPERS = """
 from orders_inbox import service_session

@@ -8,7 +8,7 @@ import pytest
 
 from inboxgen.diagnostics.explain import explain
 from tests.generator.lint.conftest import SPEC
-from tests.product.docs.pages import blocks
+from tests.support.pages import blocks
 
 KEY = "key: {event_id: string(255), tenant: ascii(40)}\n"
 MODES = {

@@ -2,7 +2,7 @@
 
 from inboxgen.diagnostics.explain import explain
 from tests.generator.lint.conftest import HANDLER, SPEC
-from tests.product.docs.pages import blocks
+from tests.support.pages import blocks
 
 OUTBOX = SPEC + "messages: {Shipped: {order_id: int}}\noutbox: {broker: own, publishes: {Shipped: {to: shipments}}}\n"
 

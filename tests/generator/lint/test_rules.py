@@ -6,7 +6,7 @@ import pytest
 
 from inboxgen.diagnostics.explain import explain
 from tests.generator.lint.conftest import HANDLER, SPEC
-from tests.product.docs.pages import blocks
+from tests.support.pages import blocks
 
 IMPORTS = """
 import asyncio, smtplib, sqlite3, threading, uuid

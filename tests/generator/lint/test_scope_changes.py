@@ -8,7 +8,7 @@ import pytest
 from inboxgen.diagnostics.explain import explain
 from tests.generator.lint.conftest import HANDLER, SPEC
 from tests.generator.lint.routes import check
-from tests.product.docs.pages import blocks
+from tests.support.pages import blocks
 
 STANDALONE = "runtime: none\n"
 IMPORTS = """

@@ -10,7 +10,7 @@ import pytest
 from jinja2 import Environment
 
 from inboxgen.targets.rendering import compiled, render
-from tests.databases.alembic.projects import make_inbox
+from tests.support.alembic_projects import make_inbox
 
 TEMPLATE = "package/handlers/__init__.py.j2"
 

@@ -12,7 +12,7 @@ from jinja2 import DictLoader, UndefinedError
 
 from inboxgen.model import Api
 from inboxgen.targets.rendering.render import _environment, python_block, python_docstring, python_literal, render
-from tests.databases.alembic.projects import make_inbox
+from tests.support.alembic_projects import make_inbox
 
 TEXTS = st.text(st.characters(codec="utf-8")) | st.text("\"'\\\n ab")
 

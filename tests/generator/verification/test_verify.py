@@ -10,9 +10,9 @@ from sqlalchemy import MetaData
 from inboxgen.model import Dialect
 from inboxgen.schema import create_statements
 from inboxgen.spec import load
-from tests.generator.changes.repositories import Repository
 from tests.support.generated import generated
 from tests.support.printed import run_printed
+from tests.support.repositories import Repository
 from tests.support.servers import autocommit_engine
 from tests.support.trees import SPEC_PATHS
 

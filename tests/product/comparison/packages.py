@@ -14,7 +14,7 @@ import tempfile
 from functools import partial
 from pathlib import Path
 
-from tests.product.upgrades.archives import SUFFIX, pack, unpack
+from tests.support.archives import SUFFIX, pack, unpack
 from tests.support.shared_folders import shared_folder
 
 RELEASES = {"0.7": "83791d3d0", "0.8": "93e8f9b8e", "0.9": "916c5d4c4"}  # The oldest first.

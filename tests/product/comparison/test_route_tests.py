@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from tests.product.comparison.packages import CHECKOUT, RELEASES, import_route_test
 from tests.product.route_test import handlers
 from tests.product.route_test.harness import Shop, new_id
-from tests.runtime.races.shop import credits, metadata
+from tests.support.shop import credits, metadata
 
 
 class Application:

@@ -4,8 +4,8 @@ import re
 from functools import cache
 
 from tests.product.cutover import old_code
-from tests.product.docs.pages import snippets
 from tests.support.generated import generated
+from tests.support.pages import snippets
 
 (SPEC,) = snippets("adoption.md", "yaml")
 (RECIPE,) = snippets("adoption.md", "python")

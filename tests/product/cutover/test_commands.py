@@ -7,9 +7,9 @@ import pytest
 import yaml
 
 from tests.product.cutover.instances import RECIPE, SPEC
-from tests.product.docs.pages import snippets
 from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
+from tests.support.pages import snippets
 
 (OLD_TABLE,) = snippets("adoption.md", "sql")
 ADOPT, GENERATE = snippets("adoption.md", "sh")

@@ -11,7 +11,7 @@ from sqlalchemy import text
 from sqlalchemy.exc import IntegrityError
 
 from inboxgen.testing import assert_applied_once
-from tests.product.docs.pages import snippets
+from tests.support.pages import snippets
 
 SPEC = """
 inbox: orders

@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.product.docs.pages import assert_excerpt
+from tests.support.pages import assert_excerpt
 
 FILE_HEADER = re.compile(r"# (Add to )?(\S+)\n")
 EXPORT = re.compile(r"^export (\w+)=(\S+)$", re.MULTILINE)

@@ -6,9 +6,9 @@ from contextlib import closing
 
 import pytest
 
-from tests.product.docs.pages import blocks, read_page, snippets
 from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
+from tests.support.pages import blocks, read_page, snippets
 
 BEFORE_THE_RELAY, _ = read_page("applications.md").split("### 6. Start the relay")
 

@@ -9,8 +9,8 @@ import pytest
 from sqlalchemy import ForeignKey, create_engine, insert, inspect, select, update
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, relationship, selectinload
 
-from tests.product.docs.pages import DOCS, ROOT, prose, snippets
 from tests.support.generated import generated
+from tests.support.pages import DOCS, ROOT, prose, snippets
 from tests.support.servers import MYSQL_DRIVER, POSTGRESQL_DRIVER
 
 SPEC = "inbox: orders\ndialects: [postgresql, mysql]\ntransaction: caller\nconsumers: [credit]\n"

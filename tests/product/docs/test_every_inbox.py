@@ -7,8 +7,8 @@ from importlib import import_module
 import pytest
 
 from tests.generator.spec.specs import load_text
-from tests.product.docs.pages import example_specs, prose, read_page, snippets, with_defaults
 from tests.support.generated import generated
+from tests.support.pages import example_specs, prose, read_page, snippets, with_defaults
 
 FIRST_PART = read_page("README.md").split("## What every inbox has")[1].split("## What needs the runtime")[0]
 GUIDES = sorted(set(re.findall(r"\]\(([\w-]+\.md)", FIRST_PART)))

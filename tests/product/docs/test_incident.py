@@ -9,9 +9,9 @@ import pytest
 from tests.brokers.transport.conftest import target as target
 from tests.brokers.transport.fault_proxy import fault_proxy
 from tests.brokers.transport.workers import wait_until
-from tests.product.docs.pages import blocks, read_page
 from tests.product.docs.running_worker import worker
 from tests.product.docs.terminal import Terminal
+from tests.support.pages import blocks, read_page
 from tests.support.servers import POSTGRESQL_DRIVER, autocommit_engine
 
 SPEC = """\

@@ -7,8 +7,8 @@ import pytest
 from sqlalchemy import create_engine
 from sqlalchemy.orm import Session
 
-from tests.product.docs.pages import read_page, snippets
 from tests.support.generated import generated
+from tests.support.pages import read_page, snippets
 from tests.support.trees import generate
 
 PAGE = read_page("keys.md")

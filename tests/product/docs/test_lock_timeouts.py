@@ -11,7 +11,7 @@ import pytest
 from sqlalchemy import URL, create_engine, text
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from tests.product.docs.pages import read_page
+from tests.support.pages import read_page
 
 PAGE = read_page("databases.md")
 ROW = re.compile(r"^\| ([a-z0-9, -]+) \| `(\{.*\})` \|$", re.MULTILINE)

@@ -12,8 +12,8 @@ from sqlalchemy import Column, MetaData, String, Table, create_engine, insert, s
 from sqlalchemy.exc import DataError, InvalidRequestError
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.product.docs.pages import read_page, snippets
 from tests.support.generated import consume, generated
+from tests.support.pages import read_page, snippets
 from tests.support.servers import POSTGRESQL_DRIVER
 
 MANAGED_SPEC = snippets("../README.md", "yaml")[0]

@@ -2,7 +2,7 @@
 
 import re
 
-from tests.product.docs.pages import ROOT, read_page, snippets
+from tests.support.pages import ROOT, read_page, snippets
 
 EXAMPLE = ROOT / "examples/own_loop"
 QUOTED_FILES = ("payments.py", "on_confluent_kafka.py", "on_pika.py")

@@ -10,8 +10,8 @@ from importlib import import_module
 from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.product.docs.pages import snippets
 from tests.support.generated import generated
+from tests.support.pages import snippets
 from tests.support.trees import generate
 
 PAGE = "publishing.md"

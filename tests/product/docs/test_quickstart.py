@@ -10,9 +10,9 @@ from sqlalchemy import NullPool, create_engine
 
 from tests.brokers.transport.conftest import target as target
 from tests.brokers.transport.workers import wait_until
-from tests.product.docs.pages import blocks, extras_of_section, read_page, snippets
 from tests.product.docs.running_worker import worker
 from tests.product.docs.terminal import Terminal
+from tests.support.pages import blocks, extras_of_section, read_page, snippets
 
 # The installation needs a package index, so the steps run in the tests' own environment.
 _, STEPS = read_page("quickstart.md").split("## 1. Generate the inbox")

@@ -5,8 +5,8 @@ import shutil
 import pytest
 from sqlalchemy import NullPool, create_engine
 
-from tests.product.docs.pages import blocks, read_page
 from tests.product.docs.terminal import Terminal
+from tests.support.pages import blocks, read_page
 from tests.support.trees import tree
 
 DOCUMENTED_URL = "postgresql+psycopg://postgres@localhost/shop"

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 
 import inboxgen.testing
-from tests.product.docs.pages import ROOT, blocks, read_page, snippets
 from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
+from tests.support.pages import ROOT, blocks, read_page, snippets
 
 MODULE = Path(inboxgen.testing.__file__)
 STANDALONE_ROUTE, _ = read_page("standalone.md").split("### 4. Delete old markers")

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.product.docs.pages import prose, snippets
+from tests.support.pages import prose, snippets
 from tests.support.trees import generate, tree
 
 PAGES = ("../README.md", "runtime.md")

@@ -5,8 +5,8 @@ import re
 import pytest
 
 from inboxgen.spec import json_schema, load
-from tests.product.docs.pages import blocks
 from tests.product.docs.spec_reference import RUNTIME_MARK, spec_sections
+from tests.support.pages import blocks
 
 PAGE = "\n\n".join(spec_sections())
 

@@ -14,7 +14,7 @@ from sqlalchemy import URL
 
 from inboxgen.model import Inbox
 from tests.conftest import ENGINES
-from tests.databases.alembic.projects import alembic
+from tests.support.alembic_projects import alembic
 from tests.support.generated import python_path
 from tests.support.library import runtime_folder
 from tests.support.matrix import FULL_MATRIX

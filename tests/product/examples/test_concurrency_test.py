@@ -10,7 +10,6 @@ from sqlalchemy import URL, create_engine, inspect, text
 
 from inboxgen.model import Api, Dialect
 from inboxgen.spec import load
-from tests.product.docs.pages import snippets
 from tests.product.examples.concurrency_test_runner import (
     migrate,
     on_engines,
@@ -19,6 +18,7 @@ from tests.product.examples.concurrency_test_runner import (
     write_handler,
 )
 from tests.support.matrix import FULL_MATRIX
+from tests.support.pages import snippets
 from tests.support.servers import MARIADB_DRIVER, MYSQL_DRIVER, POSTGRESQL_DRIVER
 from tests.support.trees import RUNNABLE, generate, inbox
 

@@ -10,7 +10,7 @@ import pytest
 
 from inboxgen import testing
 from inboxgen.model.extras import Extra
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 from tests.support.shared_folders import shared_folder
 
 OLDEST_AND_NEWEST = ("py311", "py315")

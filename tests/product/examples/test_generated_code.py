@@ -15,10 +15,10 @@ from pathlib import Path
 import pytest
 
 from inboxgen.cli import run
-from tests.databases.alembic.projects import write
 from tests.generator.changes.trees import ALL_TREES, named_tree
 from tests.product.examples.lint import RULES
 from tests.product.examples.selection import covering_modules, distinct_modules
+from tests.support.alembic_projects import write
 from tests.support.generated import ROOT
 from tests.support.library import runtime_folder
 from tests.support.matrix import FULL_MATRIX

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.databases.alembic.projects import run_python
 from tests.product.examples.concurrency_test_runner import repository
+from tests.support.alembic_projects import run_python
 
 SHOP = """
 from sqlalchemy import ForeignKey

@@ -10,7 +10,7 @@ from tests.product.interleavings.explorer import run, search
 from tests.product.interleavings.explorer.access import PRIVATE
 from tests.product.interleavings.explorer.run import Race, Violation
 from tests.product.interleavings.explorer.search import WITHOUT_FAULTS, Bound
-from tests.runtime.races import shop
+from tests.support import shop
 
 on_each_server = pytest.mark.parametrize(
     "database", [("postgresql", "READ COMMITTED"), ("mysql", "REPEATABLE READ"), ("sqlite", "wal")], indirect=True

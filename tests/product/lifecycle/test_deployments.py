@@ -9,12 +9,12 @@ from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import count
-from tests.product.upgrades.trees import Tree
 from tests.runtime.external.harness import ExternalInbox, Ledger
 from tests.runtime.external.open_claims import failing
 from tests.runtime.external.stored_keys import PER_TENANT, RELEASED_KEY
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
+from tests.support.releases import Tree
+from tests.support.repositories import count
 
 pytestmark = pytest.mark.slow
 

@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 import inboxgen
-from tests.product.docs.pages import prose, snippets
 from tests.product.packaging.tools import COMMIT, PYPROJECT
+from tests.support.pages import prose, snippets
 
 GUIDE_COMMANDS = "".join(snippets("route-test.md", "sh")).splitlines()
 OLDEST_SQLALCHEMY = "sqlalchemy==2.0.0"

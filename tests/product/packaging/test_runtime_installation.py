@@ -8,8 +8,8 @@ from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
 import pytest
 
 from inboxgen.runtime.version import exact_version
-from tests.product.docs.pages import ROOT, snippets
 from tests.product.packaging.tools import COMMIT, PYPROJECT, contents
+from tests.support.pages import ROOT, snippets
 
 (SPEC,) = snippets("library.md", "yaml")
 

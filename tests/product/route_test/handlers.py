@@ -6,7 +6,7 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError, IntegrityError, OperationalError
 
 from tests.product.route_test.harness import new_id
-from tests.runtime.races.shop import credits, orders
+from tests.support.shop import credits, orders
 
 
 def mark(session, message):

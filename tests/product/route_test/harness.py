@@ -8,7 +8,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
 from inboxgen.testing import assert_applied_once, assert_applied_once_async
-from tests.runtime.races.shop import credits
+from tests.support.shop import credits
 
 
 def new_id():
@@ -23,7 +23,7 @@ def registered_listeners():
 
 
 class Shop:
-    """The tables of tests/runtime/races/shop.py. `observer` reads the effects, and the deliveries use `drivername`."""
+    """The tables of tests/support/shop.py. `observer` reads the effects, and the deliveries use `drivername`."""
 
     def __init__(self, observer, drivername, is_async):
         self.observer = observer

@@ -15,7 +15,7 @@ from inboxgen.testing import CannotTest, _describe_frames, _name_differences
 from tests.product.route_test import handlers
 from tests.product.route_test.conftest import on, on_every_driver
 from tests.product.route_test.reports import findings, report_of
-from tests.runtime.races.shop import credits
+from tests.support.shop import credits
 
 
 def line_of(function, text):

@@ -12,7 +12,7 @@ from inboxgen.testing import CannotTest, assert_applied_once
 from tests.product.route_test import handlers
 from tests.product.route_test.conftest import on
 from tests.product.route_test.harness import new_id
-from tests.runtime.races.shop import credits
+from tests.support.shop import credits
 
 fastapi = pytest.importorskip("fastapi")
 httpx = pytest.importorskip("httpx")

@@ -12,7 +12,7 @@ from inboxgen.testing import CannotTest, assert_applied_once, assert_applied_onc
 from tests.product.route_test import handlers
 from tests.product.route_test.conftest import on
 from tests.product.route_test.harness import new_id, registered_listeners
-from tests.runtime.races.shop import credits, metadata
+from tests.support.shop import credits, metadata
 
 pytestmark = on("sqlite3")
 

@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 import sqlalchemy as sa
 from sqlalchemy.orm import sessionmaker
 
-from tests.databases.migrations.processes import call
+from tests.support.forks import call
 
 
 def run(program, folder, url, *arguments):

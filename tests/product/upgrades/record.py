@@ -15,7 +15,7 @@ from pathlib import Path
 import yaml
 
 from tests.product.upgrades import interface
-from tests.product.upgrades.archives import archive_of, pack
+from tests.support.archives import archive_of, pack
 from tests.support.example_specs import spec_paths
 from tests.support.library import install_runtime
 
@@ -137,7 +137,7 @@ def record_tree(source, target):
             skeleton = handler.read_text().partition("\n    raise ")[0]
             handler.write_text(f"{skeleton}\n    {HANDLER_BODIES[handler.stem]}\n\n\nCALLS = []\n")
         shutil.copytree(folder, target, ignore=shutil.ignore_patterns("_core"))
-        # The runtime is the same in each tree, so a release's trees share one copy. See `trees.released_tree`.
+        # The runtime is the same in each tree, so a release's trees share one copy. See `releases.released_tree`.
         for core in folder.glob("orders_inbox/_core"):
             shutil.copytree(core, target.parent / "_core", dirs_exist_ok=True)
 

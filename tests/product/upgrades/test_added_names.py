@@ -5,11 +5,11 @@ from sqlalchemy import select, update
 from sqlalchemy.orm import sessionmaker
 
 from inboxgen.model.upgrades import SCHEMA_UPGRADES
-from tests.generator.changes.repositories import count, execute, fill
-from tests.product.upgrades.trees import Tree
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.features import claim_and_work
 from tests.support.generated import generated
+from tests.support.releases import Tree
+from tests.support.repositories import count, execute, fill
 
 SPEC = """
 inbox: orders

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.product.upgrades.trees import (
+from tests.support.releases import (
     EXTRA_COLUMN_ADDED_0_8,
     STANDALONE_EXTRA_COLUMN_ADDED_0_8,
     STANDALONE_EXTRA_COLUMN_REMOVED_0_8,

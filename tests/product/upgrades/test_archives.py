@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from tests.product.upgrades.archives import archive_of, pack, unpack
+from tests.support.archives import archive_of, pack, unpack
 
 
 def test_packing_an_unpacked_release_gives_the_same_archive(tmp_path):

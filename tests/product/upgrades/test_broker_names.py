@@ -8,7 +8,7 @@ from unittest import mock
 import pytest
 
 from inboxgen import targets
-from tests.product.upgrades.trees import BROKER_TREES, Tree, released_broker_tree
+from tests.support.releases import BROKER_TREES, Tree, released_broker_tree
 
 
 @pytest.fixture(autouse=True)

@@ -6,8 +6,8 @@ import pytest
 import yaml
 
 from tests.product.upgrades.interface import breaks, of_generator, of_package, parameters
-from tests.product.upgrades.trees import RELEASED
 from tests.support.generated import SYNC, generated, package_sources
+from tests.support.releases import RELEASED
 
 LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 RELEASES = {path.parent.name: yaml.load(path.read_text(), LOADER) for path in sorted(RELEASED.glob("*/interface.yaml"))}

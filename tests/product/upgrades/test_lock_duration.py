@@ -7,7 +7,7 @@ from unittest import mock
 import pytest
 
 from inboxgen import targets
-from tests.product.upgrades.trees import Tree
+from tests.support.releases import Tree
 
 BROKER_TREES = Path(__file__).parent / "broker_trees"
 LONG_LEASE = "  email: {effect: external, lease: 10h}\n"

@@ -3,7 +3,7 @@
 import subprocess
 import sys
 
-from tests.product.upgrades.trees import released_broker_tree
+from tests.support.releases import released_broker_tree
 
 DELIVER_TWICE = """
 import logging

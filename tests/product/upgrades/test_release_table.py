@@ -5,8 +5,8 @@ import re
 import pytest
 
 from inboxgen import __version__
-from tests.product.docs.pages import read_page
-from tests.product.upgrades.trees import CALLER, RELEASED, Tree
+from tests.support.pages import read_page
+from tests.support.releases import CALLER, RELEASED, Tree
 
 ROW = r"^\| \d+\.\d+ \| `(\w+)` \| `(generator \w+|version [\d.]+)"
 ROWS = re.findall(ROW, read_page("reference/releases.md"), re.MULTILINE)

@@ -8,8 +8,8 @@ import pytest
 from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.product.upgrades.trees import RELEASED
 from tests.support.generated import Change, generated, package_sources
+from tests.support.releases import RELEASED
 
 SKELETONS = sorted(path.parent for path in RELEASED.glob("*/skeletons/*/orders.yaml"))
 

@@ -20,7 +20,8 @@ from tests.product.upgrades.programs import (
     stored_letters,
     use_rows,
 )
-from tests.product.upgrades.trees import (
+from tests.support.library import install_runtime
+from tests.support.releases import (
     ALL_TABLES,
     ALL_TABLES_0_3,
     ALL_TABLES_0_4,
@@ -83,7 +84,6 @@ from tests.product.upgrades.trees import (
     Tree,
     released_tree,
 )
-from tests.support.library import install_runtime
 
 
 def upgrade(tree, url):

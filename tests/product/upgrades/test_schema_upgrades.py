@@ -5,10 +5,10 @@ from pathlib import Path
 import pytest
 import sqlalchemy as sa
 
-from tests.generator.changes.repositories import execute
 from tests.product.upgrades.programs import deliver, run, store_rows, use_rows
-from tests.product.upgrades.trees import ALL_TABLES, COLUMN_RENAME, KEY_CHANGE, RELEASED, TABLE_RENAME, Tree
 from tests.support.printed import run_printed
+from tests.support.releases import ALL_TABLES, COLUMN_RENAME, KEY_CHANGE, RELEASED, TABLE_RENAME, Tree
+from tests.support.repositories import execute
 
 pytestmark = pytest.mark.usefixtures("sample_upgrade")
 

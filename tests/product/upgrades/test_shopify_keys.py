@@ -6,7 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from tests.product.upgrades.trees import Tree
+from tests.support.releases import Tree
 
 
 def test_released_tree_needs_no_confirmation_and_has_the_same_key_in_both_spellings(tmp_path):

@@ -6,11 +6,11 @@ from collections import Counter
 
 import yaml
 
-from tests.generator.changes.repositories import SPEC
 from tests.product.upgrades.programs import run
 from tests.product.walks.catalogs import catalog, run_script
 from tests.product.walks.edits import TABLE_NAMES, edited
 from tests.product.walks.programs import outcomes
+from tests.support.repositories import SPEC
 
 # Revisions that could lose recent markers need the operator's consent.
 CONSENT = " ".join(f"-x {option}={table}" for option in ("settle_inbox", "drop_inbox") for table in TABLE_NAMES)

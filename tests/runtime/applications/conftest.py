@@ -9,7 +9,7 @@ import sqlalchemy as sa
 from tests.conftest import missing
 from tests.runtime.applications import flask_shop
 from tests.runtime.applications.flask_shop import Post, db
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.servers import NoServer
 

@@ -8,7 +8,6 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.product.docs.pages import snippets
 from tests.runtime.applications import flask_shop
 from tests.runtime.applications.binds import FIX
 from tests.runtime.applications.conftest import module
@@ -17,6 +16,7 @@ from tests.runtime.caller.application import SPEC as CALLER
 from tests.runtime.caller.application import Base, Entry
 from tests.runtime.operations.conftest import caller
 from tests.support.generated import ASYNC, generated
+from tests.support.pages import snippets
 
 
 @pytest.fixture

@@ -20,9 +20,9 @@ from inboxgen.repository.configure.env_metadata import missing_metadata
 from inboxgen.repository.tree import Repository as Tree
 from inboxgen.runtime.sync.webhook.tables import _log_missing_table
 from inboxgen.runtime.tables.adopted import keep_existing_objects
-from tests.databases.alembic.projects import run_python, write, write_stock_environment
-from tests.generator.changes.repositories import Repository
+from tests.support.alembic_projects import run_python, write, write_stock_environment
 from tests.support.generated import package_sources
+from tests.support.repositories import Repository
 
 KEY = "app: {metadata: shop_db:db.metadata}\n"
 PLAIN = "inbox: orders\ndialects: [sqlite]\nkey: {message_id: string(50)}\nconsumers: [credit]\n"

@@ -2,10 +2,10 @@
 
 import pytest
 
-from tests.product.docs.pages import snippets
 from tests.runtime.applications import flask_shop
 from tests.runtime.applications.conftest import module
 from tests.runtime.applications.flask_shop import Post, db
+from tests.support.pages import snippets
 
 
 def publish_post(message):

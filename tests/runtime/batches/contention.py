@@ -11,7 +11,7 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.batches.shop import Shop
 from tests.runtime.guards.handlers import NOW
-from tests.runtime.races.databases import SHORT_LOCK_TIMEOUT
+from tests.support.databases import SHORT_LOCK_TIMEOUT
 
 
 @contextmanager

@@ -15,7 +15,7 @@ from sqlalchemy import URL, Engine, select
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.runtime.races import shop
+from tests.support import shop
 
 SPEC = """
 inbox: orders

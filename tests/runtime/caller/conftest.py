@@ -10,7 +10,7 @@ from tests.conftest import missing
 from tests.runtime.caller.application import SPEC, Application, Base
 from tests.runtime.caller.modes import Caller, Managed
 from tests.runtime.guards.claim_counts import DRIVERS, MODULES
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import NoServer

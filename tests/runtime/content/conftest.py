@@ -11,7 +11,7 @@ from sqlalchemy import Engine
 
 from tests.conftest import missing
 from tests.runtime.content.shop import ASYNC_DRIVERS, SPEC, Shop
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.servers import NoServer
 

@@ -14,7 +14,7 @@ from sqlalchemy import URL, Engine
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.runtime.races import shop
+from tests.support import shop
 
 TYPES = ["uuid", "string", "text", "int", "bigint", "decimal", "bool", "date", "datetime", "bytes", "json"]
 SPEC = f"""

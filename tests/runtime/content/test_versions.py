@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.generator.changes.repositories import Repository
+from tests.support.repositories import Repository
 
 SPEC = """\
 inbox: orders

@@ -13,8 +13,8 @@ from tests.conftest import missing
 from tests.runtime.dead_letters.harness import ASYNC_DRIVERS, SPEC, Harness
 from tests.runtime.dead_letters.item_service import ITEMS_SPEC, Service
 from tests.runtime.dead_letters.letter_table import LetterTable
-from tests.runtime.operations.command_line import Call, caller
-from tests.runtime.races.databases import database
+from tests.support.command_line import Call, caller
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import NoServer

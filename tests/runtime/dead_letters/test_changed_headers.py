@@ -6,7 +6,7 @@ import pytest
 
 from inboxgen.runtime.letters.headers import stored_headers
 from tests.runtime.dead_letters.harness import SPEC, Harness, fail
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import Change, generated
 
 WORKER = SPEC.replace("kind: none", "kind: rabbitmq, client: pika, lock_duration: 5m")

@@ -12,7 +12,7 @@ from sqlalchemy import update
 
 from tests.runtime.dead_letters.harness import Harness
 from tests.runtime.dead_letters.letter_states import kill
-from tests.runtime.operations.command_line import Call, CommandResult
+from tests.support.command_line import Call, CommandResult
 
 Number = namedtuple("Number", "text")
 

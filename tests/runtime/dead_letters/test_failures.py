@@ -13,7 +13,7 @@ from sqlalchemy import insert
 from sqlalchemy.exc import TimeoutError as TimeoutExpired
 
 from tests.runtime.dead_letters.harness import FAIL_LOCATION, Harness, fail
-from tests.runtime.races.shop import orders
+from tests.support.shop import orders
 
 
 def test_message_is_dead_lettered_after_max_failures(harness: Harness) -> None:

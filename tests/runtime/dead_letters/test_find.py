@@ -10,7 +10,7 @@ import pytest
 
 from tests.runtime.dead_letters.harness import SPEC
 from tests.runtime.dead_letters.letter_table import each_database, sqlite_only
-from tests.runtime.operations.command_line import command_line_of
+from tests.support.command_line import command_line_of
 from tests.support.generated import generated
 from tests.support.printed import printed_command
 

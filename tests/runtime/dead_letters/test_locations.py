@@ -7,7 +7,7 @@ import sqlalchemy as sa
 
 from tests.runtime.dead_letters.harness import FAIL_LOCATION, fail
 from tests.runtime.dead_letters.letter_table import each_database, sqlite_only
-from tests.runtime.races.shop import orders
+from tests.support.shop import orders
 
 
 def shown(letter_table):

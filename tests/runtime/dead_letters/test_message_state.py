@@ -15,7 +15,7 @@ from sqlalchemy.exc import TimeoutError as PoolTimeout
 
 from tests.runtime.dead_letters.harness import SPEC, Harness, fail
 from tests.runtime.dead_letters.letter_states import kill, make_old, store_mismatch
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.printed import printed_command
 

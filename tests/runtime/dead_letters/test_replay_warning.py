@@ -8,7 +8,7 @@ from inboxgen.spec import load
 from inboxgen.targets.package.operations.dead_letters import ReplayContext
 from tests.runtime.dead_letters.harness import BODY, Harness
 from tests.runtime.dead_letters.letter_table import sqlite_only
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 SPEC = """

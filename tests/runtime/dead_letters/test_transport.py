@@ -11,7 +11,7 @@ import pytest
 from sqlalchemy import Engine, select
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 SPEC = """

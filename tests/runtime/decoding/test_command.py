@@ -6,7 +6,7 @@ import sys
 
 import pytest
 
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 from tests.support.generated import environment, generated
 from tests.support.trees import SPEC_PATHS
 

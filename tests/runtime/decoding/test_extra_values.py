@@ -14,7 +14,7 @@ from inboxgen.runtime.decoding.extra_values import ExtraValues
 from inboxgen.runtime.decoding.items import Format
 from inboxgen.runtime.decoding.values import Value
 from tests.runtime.decoding.support import KAFKA, Package
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 from tests.support.generated import Change, generated, package_sources
 
 PLAIN = KAFKA + """

@@ -16,7 +16,7 @@ from inboxgen.runtime.decoding.items import Format
 from inboxgen.runtime.decoding.kafka_records import record_headers
 from inboxgen.runtime.decoding.values import Value
 from tests.runtime.decoding.support import KAFKA, Package
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 from tests.support.generated import Change, package_sources
 
 SPEC = KAFKA + """

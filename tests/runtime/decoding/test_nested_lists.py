@@ -9,7 +9,7 @@ import pytest
 
 from tests.runtime.decoding.nested_lists import EVERY, OUTER_FIELDS, TABLE, body_of, change, package_for
 from tests.runtime.decoding.support import KAFKA, Package
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 
 FIRST = "body.entry.0.changes.0.messages"
 SECOND = "body.entry.1.changes.0.messages"

@@ -12,7 +12,7 @@ from inboxgen.runtime.decoding.own_decoder import OwnDecoder, decoder_reads
 from tests.runtime.decoding.nested_lists import EVERY, OUTER_FIELDS, body_of, change, package_for
 from tests.runtime.decoding.specs import CLOUDEVENTS
 from tests.runtime.decoding.support import KAFKA, Package
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 from tests.support.generated import generated
 
 PATHS = KAFKA + """

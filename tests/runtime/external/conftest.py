@@ -13,7 +13,7 @@ from sqlalchemy import Engine
 
 from tests.conftest import missing
 from tests.runtime.external.harness import SPEC, SPECS, ExternalInbox, Ledger
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.servers import NoServer
 

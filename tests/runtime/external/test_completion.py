@@ -11,7 +11,7 @@ from sqlalchemy.pool import NullPool
 
 from tests.runtime.external.harness import ASYNC_SPEC
 from tests.runtime.guards.raw_driver import ROLLBACKS
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.features import claim_and_work
 from tests.support.generated import generated
 

@@ -8,8 +8,8 @@ from unittest.mock import Mock
 import pytest
 from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.operations.command_line import caller
-from tests.runtime.races.databases import database
+from tests.support.command_line import caller
+from tests.support.databases import database
 from tests.support.generated import ROOT, generated
 
 PAGE = ROOT / "inboxgen/diagnostics/explanations/external.md"

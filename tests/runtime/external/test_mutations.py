@@ -12,7 +12,7 @@ import pytest
 from tests.runtime.external import test_claims, test_sweep
 from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.external.harness import SPEC, ExternalInbox, Ledger
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import Change, generated
 
 MUTATIONS: dict[str, tuple[Change, Callable[..., None], str]] = {

@@ -10,7 +10,7 @@ from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.external.harness import ExternalInbox, Ledger
 from tests.runtime.external.open_claims import failing
 from tests.runtime.external.stored_keys import PER_TENANT, RELEASED_KEY, stored_key, update_markers
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.features import claim_and_work
 from tests.support.generated import generated
 

@@ -13,7 +13,7 @@ from sqlalchemy import event, update
 
 from tests.runtime.external.harness import ExternalInbox
 from tests.runtime.external.open_claims import LONG_AGO, failing, leave
-from tests.runtime.operations.command_line import caller
+from tests.support.command_line import caller
 
 CLAIMS = 20
 

@@ -10,10 +10,10 @@ from types import ModuleType
 
 from sqlalchemy.orm import sessionmaker
 
-from tests.generator.changes.repositories import Repository
 from tests.runtime.external.harness import ExternalInbox
 from tests.runtime.external.open_claims import failing
 from tests.support.generated import packages_folder
+from tests.support.repositories import Repository
 
 SPEC = """
 inbox: orders

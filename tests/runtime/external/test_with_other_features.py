@@ -8,7 +8,7 @@ from sqlalchemy.orm import sessionmaker
 from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.external.harness import ExternalInbox, Ledger
 from tests.runtime.external.open_claims import failing
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.features import run_batch
 from tests.support.generated import generated
 

@@ -7,7 +7,7 @@ import pytest
 
 from tests.conftest import missing
 from tests.runtime.extra_columns.harness import EVERY_CONSUMER, SPEC
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.servers import NoServer
 

@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.extra_columns.harness import SPEC, WAYS, Deliverer
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 

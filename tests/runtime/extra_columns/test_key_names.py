@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 NAMES = ("new_state", "new_token", "seconds", "now", "inbox_has_standby", "ticket")

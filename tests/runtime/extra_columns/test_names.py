@@ -3,7 +3,7 @@
 import pytest
 
 from tests.runtime.extra_columns.harness import SPEC, WAYS, Deliverer
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 # Parameters of the statements, and names in the bodies of `MessageKey` and `Marker`.

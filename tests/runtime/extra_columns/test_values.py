@@ -12,7 +12,7 @@ from inboxgen.spec import load
 from tests.runtime.caller.conftest import ALL_DRIVERS, connect
 from tests.runtime.extra_columns.harness import EVERY_CONSUMER, SPEC, WAYS, Deliverer
 from tests.runtime.extra_columns.values import STORED
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 

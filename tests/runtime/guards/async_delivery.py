@@ -13,7 +13,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_asyn
 from sqlalchemy.pool import StaticPool
 
 from tests.runtime.guards.delivery import Counter, DeliveryResult, rolled_back
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import consume
 
 DRIVERS = {

@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session
 
 from tests.runtime.guards import handlers
 from tests.runtime.guards.delivery import Counter, DeliveryResult, apply
-from tests.runtime.races import shop
+from tests.support import shop
 
 
 def _nested(session: Session, message: str) -> None:

@@ -15,7 +15,7 @@ from tests.runtime.guards.async_delivery import DRIVERS as ASYNC_DRIVERS
 from tests.runtime.guards.async_delivery import AsyncDeliverer
 from tests.runtime.guards.claim_counts import DRIVERS, MODULES
 from tests.runtime.guards.delivery import Counter
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import ASYNC, generated
 from tests.support.servers import NoServer
 

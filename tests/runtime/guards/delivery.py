@@ -11,7 +11,7 @@ from uuid import uuid4
 from sqlalchemy import Engine
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import consume
 
 Handler = Callable[[Session, str], None]

@@ -12,7 +12,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
 from tests.runtime.guards.delivery import Counter, Handler, apply
-from tests.runtime.races import shop
+from tests.support import shop
 
 TAKEN = "an order number that is taken"
 NOW = datetime(2026, 1, 1, tzinfo=UTC)

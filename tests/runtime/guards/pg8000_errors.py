@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.guards.delivery import apply, fail
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import consume
 
 HALF_AN_EMOJI = "\ud83d"

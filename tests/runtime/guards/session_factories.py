@@ -14,7 +14,7 @@ from sqlalchemy.schema import CreateTable
 
 from tests.runtime.guards.conftest import DriverCase
 from tests.runtime.guards.delivery import Counter, DeliveryResult
-from tests.runtime.races import shop
+from tests.support import shop
 
 AUTOCOMMIT: dict[str, Callable[[Engine], Engine]] = {
     "of the engine": lambda engine: create_engine(engine.url, isolation_level="AUTOCOMMIT"),

@@ -12,7 +12,7 @@ from sqlalchemy.pool import StaticPool
 
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, Handler, apply
 from tests.runtime.guards.handlers import after_applying
-from tests.runtime.races import shop
+from tests.support import shop
 
 
 def with_one_connection(counter: Counter) -> Counter:

@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from tests.runtime.guards.async_delivery import DRIVERS, AsyncDeliverer, Handler, apply, swallow_unseen
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, DeliveryResult, rolled_back
 from tests.runtime.guards.handlers import TAKEN
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import is_standalone
 from tests.support.library import runtime_module
 

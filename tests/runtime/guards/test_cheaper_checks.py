@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session, sessionmaker
 from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.guards.async_delivery import AsyncDeliverer, swallow_unseen
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, Handler, apply, rolled_back
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import ASYNC, Change, generated
 
 GUARD = "_core/guards/guard"

@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, apply, rolled_back
 from tests.runtime.guards.session_factories import AUTOCOMMIT, bound_to_two, other_database, with_replica
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import consume
 
 

@@ -11,7 +11,7 @@ from sqlalchemy.pool import NullPool
 from tests.runtime.guards.async_delivery import AsyncDeliverer
 from tests.runtime.guards.delivery import apply, rolled_back
 from tests.runtime.guards.failing_commits import KILL
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import ASYNC, generated
 
 

@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session, registry, sessionmaker
 
 from tests.runtime.guards import async_delivery
 from tests.runtime.guards.delivery import PROCESSED, apply, fail, rolled_back
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import ASYNC, SYNC, generated
 
 LEGACY = ("other_sessions",)

@@ -8,10 +8,10 @@ import pytest
 
 from tests.benchmarks.round_trips import COUNTED, Trips, measured
 from tests.conftest import missing
-from tests.product.docs.pages import read_page
 from tests.runtime.guards.claim_counts import DRIVERS, MODULES
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
+from tests.support.pages import read_page
 from tests.support.sequences import cache_sequences
 from tests.support.servers import NoServer
 

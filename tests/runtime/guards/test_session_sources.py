@@ -10,7 +10,7 @@ from sqlalchemy.orm import Session, scoped_session, sessionmaker
 from tests.runtime.batches.shop import Shop, apply, apply_unless_poison
 from tests.runtime.batches.specs import SQLITE_SPEC
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 

@@ -25,7 +25,7 @@ from tests.runtime.guards.shared_connections import (
     session_with_earlier_work,
     with_one_connection,
 )
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.features import find_marker
 from tests.support.generated import SYNC, generated
 

@@ -13,7 +13,7 @@ from sqlalchemy.orm import Session, sessionmaker
 from sqlalchemy.pool import NullPool
 
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, apply, fail, rolled_back
-from tests.runtime.races import shop
+from tests.support import shop
 
 
 @pytest.fixture

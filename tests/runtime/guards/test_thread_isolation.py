@@ -18,7 +18,7 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.delivery import Counter, apply
 from tests.runtime.guards.handlers import COMMITS, after_applying
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import generated
 from tests.support.library import runtime_module
 

@@ -16,7 +16,7 @@ from sqlalchemy.orm import Session, sessionmaker
 from tests.runtime.guards.conftest import ENGINES
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, Handler, apply, rolled_back
 from tests.runtime.guards.roles import SERVERS, give, grants, role, run, run_printed_grants
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import SYNC, generated
 
 IN_SCHEMA = SYNC.replace("sqlite, mysql, mariadb", "mssql") + "table: {schema: messaging}\n"

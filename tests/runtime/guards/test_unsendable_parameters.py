@@ -11,7 +11,7 @@ from sqlalchemy.orm import sessionmaker
 from tests.runtime.guards import async_delivery
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, apply, fail, rolled_back
 from tests.runtime.guards.pg8000_errors import HALF_AN_EMOJI
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import SYNC, environment, generated
 
 ONE_CONNECTION = {"pool_size": 1, "max_overflow": 0}

@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session, sessionmaker
 from tests.runtime.guards.claim_counts import DRIVERS, MODULES
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, apply
 from tests.runtime.guards.handlers import Order
-from tests.runtime.races import shop
+from tests.support import shop
 
 
 def many_objects(session: Session, message: str) -> None:

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.runtime.external.conftest import inbox, inbox_on, shared_engine
-from tests.runtime.operations.command_line import Call, caller
+from tests.support.command_line import Call, caller
 
 __all__ = ["call", "inbox", "inbox_on", "shared_engine"]
 

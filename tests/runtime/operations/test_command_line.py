@@ -13,8 +13,8 @@ from sqlalchemy import URL, create_engine, make_url
 from tests.runtime.external.harness import ASYNC_SPEC, SPEC, ExternalInbox
 from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import SERVERS, give, role, run_printed_grants
-from tests.runtime.operations.command_line import SECRET, Call, command_line_of, one_line
 from tests.runtime.operations.markers import OLD, YOUNG, left, mark
+from tests.support.command_line import SECRET, Call, command_line_of, one_line
 from tests.support.generated import environment, generated
 from tests.support.printed import printed_command
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.runtime.operations.command_line import one_line
 from tests.runtime.operations.specs import RABBITMQ, SMALLEST
+from tests.support.command_line import one_line
 from tests.support.generated import generated
 from tests.support.printed import printed_command, run_command
 

@@ -4,7 +4,7 @@ from argparse import _SubParsersAction
 
 import pytest
 
-from tests.runtime.operations.command_line import command_line_of
+from tests.support.command_line import command_line_of
 from tests.support.generated import generated
 
 EVERY_OPTION = """

@@ -16,11 +16,11 @@ from sqlalchemy.ext.asyncio import async_sessionmaker
 from sqlalchemy.orm import sessionmaker
 
 from tests.conftest import missing
-from tests.generator.changes.repositories import count, execute
-from tests.runtime.operations.command_line import command_engine
-from tests.runtime.races import shop
 from tests.runtime.races.claim_paths import PATHS, Rivals
+from tests.support import shop
+from tests.support.command_line import command_engine
 from tests.support.generated import generated
+from tests.support.repositories import count, execute
 
 SPEC = """
 inbox: orders

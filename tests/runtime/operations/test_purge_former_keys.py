@@ -15,7 +15,7 @@ from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.guards.roles import SERVERS
 from tests.runtime.operations.specs import EXTENDED_KEY_SPEC, extended_inbox
 from tests.runtime.operations.tools import execute
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 pytestmark = pytest.mark.slow

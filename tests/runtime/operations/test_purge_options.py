@@ -5,9 +5,9 @@ from sqlalchemy import NullPool, create_engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.generator.changes.databases import DRIVERS, url_of
-from tests.generator.changes.repositories import execute
 from tests.runtime.operations.markers import OLD, create_with_expired_marker, left, mark
 from tests.support.generated import SYNC, generated
+from tests.support.repositories import execute
 
 WITH_RESULTS = """
 inbox: orders

@@ -18,7 +18,7 @@ from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import SERVERS, give, role, run
 from tests.runtime.operations.markers import OLD, left, mark, purge
 from tests.runtime.operations.tools import execute
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 pytestmark = pytest.mark.slow

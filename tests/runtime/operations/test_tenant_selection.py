@@ -8,9 +8,9 @@ from sqlalchemy import NullPool, create_engine, update
 from sqlalchemy.orm import sessionmaker
 
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.repositories import execute
 from tests.runtime.operations.markers import create_with_expired_marker, left
 from tests.support.generated import generated
+from tests.support.repositories import execute
 
 SPEC = f"""
 inbox: orders

@@ -12,8 +12,8 @@ from sqlalchemy.orm import sessionmaker
 
 from inboxgen.runtime.commands.output import print_result, write_now
 from inboxgen.runtime.commands.results import CommandResult
-from tests.runtime.operations.command_line import command_line_of
-from tests.runtime.races.databases import database
+from tests.support.command_line import command_line_of
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.streams import TEXT_STREAMS, ClosedStream
 

@@ -16,8 +16,8 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.external.harness import ExternalInbox
 from tests.runtime.external.open_claims import LONG_AGO, failing
-from tests.runtime.operations.command_line import Call
 from tests.runtime.operations.markers import OLD, mark
+from tests.support.command_line import Call
 from tests.support.generated import generated
 from tests.support.printed import printed_command
 

@@ -9,7 +9,7 @@ from uuid import uuid4
 import sqlalchemy as sa
 
 from inboxgen.runtime.queries import ago
-from tests.runtime.operations.command_line import Call
+from tests.support.command_line import Call
 
 SECRET = "hunter2"
 

@@ -8,9 +8,9 @@ import subprocess
 import pytest
 from sqlalchemy.orm import Session
 
-from tests.product.docs.pages import DOCS
 from tests.runtime.outbox_commands.harness import SECRET
 from tests.support import trees
+from tests.support.pages import DOCS
 
 HOUR = 3600
 AN_ID = "0b9f3c1e-6f0a-4d55-9a53-2f6c1d7e8a10"

@@ -7,8 +7,8 @@ import pytest
 from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, create_async_engine
 from sqlalchemy.pool import NullPool
 
-from tests.runtime.operations.command_line import caller
 from tests.runtime.publishing.conftest import Rejected
+from tests.support.command_line import caller
 from tests.support.servers import POSTGRESQL_DRIVER
 from tests.support.trees import SPEC_PATHS
 

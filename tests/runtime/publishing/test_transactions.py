@@ -7,8 +7,8 @@ import pytest
 from sqlalchemy import create_engine
 from sqlalchemy.orm import Session, scoped_session
 
-from tests.runtime.operations.command_line import caller
 from tests.runtime.publishing.conftest import Account, Base, Rejected
+from tests.support.command_line import caller
 
 
 def test_a_handler_publishes_once_despite_a_failure_and_a_duplicate(open_shop, engine_url):

@@ -17,7 +17,7 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.databases.topology.waiting import TIMEOUT, wait_until
 from tests.runtime.batches.shop import SPEC, apply
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import generated
 
 BLOCKED = text("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'")

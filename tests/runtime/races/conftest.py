@@ -15,9 +15,9 @@ import pytest
 from sqlalchemy import URL, Connection, Engine, text
 
 from tests.conftest import missing
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
 from tests.runtime.races.instance_pool import TIMEOUT_SECONDS, Instance, InstancePool
+from tests.support import shop
+from tests.support.databases import database
 from tests.support.generated import SYNC, generated
 from tests.support.servers import MYSQL_DIALECTS, NoServer
 

@@ -16,7 +16,7 @@ from sqlalchemy import Engine, create_engine, event, insert, select
 from sqlalchemy.orm import Session, sessionmaker
 
 import tests.support.mysql_tls  # noqa: F401
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.features import if_newer, outcome_after
 from tests.support.generated import consume
 

@@ -6,9 +6,9 @@ from sqlalchemy import create_engine
 from tests.conftest import _or_skip
 from tests.databases.scaling.service import create
 from tests.runtime.batches.shop import SPEC
-from tests.runtime.races import shop
 from tests.runtime.races.claim_paths import PATHS, Rivals
 from tests.runtime.races.conftest import LEVELS
+from tests.support import shop
 from tests.support.servers import POSTGRESQL_DRIVER, postgresql_database
 
 PARTITIONED = SPEC.replace(", sqlite, mysql, mariadb", "") + "table: {partition: {by: message_id, count: 3}}\n"

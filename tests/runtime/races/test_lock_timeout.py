@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.runtime.races.conftest import Race
-from tests.runtime.races.databases import SHORT_LOCK_TIMEOUT
+from tests.support.databases import SHORT_LOCK_TIMEOUT
 
 
 @pytest.mark.parametrize("how", ["commit", "raise"])

@@ -8,8 +8,8 @@ from dataclasses import replace
 import pytest
 
 from tests.runtime.races.conftest import Race
-from tests.runtime.races.databases import SHORT_LOCK_TIMEOUT
 from tests.runtime.races.failing_winners import two_fail
+from tests.support.databases import SHORT_LOCK_TIMEOUT
 from tests.support.generated import Change, generated
 
 

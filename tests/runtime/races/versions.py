@@ -9,9 +9,9 @@ from uuid import uuid4
 
 from sqlalchemy import select
 
-from tests.runtime.races import shop
 from tests.runtime.races.conftest import Race
 from tests.runtime.races.instance_pool import Instance
+from tests.support import shop
 from tests.support.generated import SYNC, Change, generated
 
 SPEC = SYNC.replace(

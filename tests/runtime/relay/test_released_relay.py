@@ -7,8 +7,8 @@ from importlib.util import module_from_spec, spec_from_file_location
 
 import pytest
 
-from tests.product.upgrades.trees import OUTBOX_0_5, released_tree
 from tests.runtime.relay.table import PAST, Broker, Table
+from tests.support.releases import OUTBOX_0_5, released_tree
 
 PACKAGE = "orders_inbox_0_5"
 

@@ -13,7 +13,7 @@ import sqlalchemy as sa
 from tests.runtime.dead_letters.harness import ASYNC_DRIVERS
 from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.operations.markers import left
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.trees import generate, text_files
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("full_shutdown")]

@@ -11,10 +11,10 @@ from alembic.operations import Operations
 from tests.generator.changes.adopted_table import SPEC as ADOPTED
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import DRIVERS, url_of
-from tests.generator.changes.repositories import Repository, execute
 from tests.generator.changes.upgrading import SILENT, up
 from tests.runtime.standalone.specs import ALL_TYPES, SERVERS
 from tests.support.generated import generated, packages_folder
+from tests.support.repositories import Repository, execute
 from tests.support.scripts import without_table_description
 
 STANDALONE = "runtime: none\n"

@@ -12,7 +12,7 @@ from sqlalchemy.orm import scoped_session, sessionmaker
 from tests.runtime.dead_letters.harness import ASYNC_DRIVERS
 from tests.runtime.external.conftest import skip_without_server
 from tests.runtime.operations.markers import OLD, YOUNG, left
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import SYNC, generated
 
 SPEC = SYNC + "retention: 30d\n"

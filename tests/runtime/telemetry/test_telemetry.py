@@ -18,8 +18,8 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.content.shop import ASYNC_DRIVERS
-from tests.runtime.operations.command_line import caller
-from tests.runtime.races import shop
+from tests.support import shop
+from tests.support.command_line import caller
 from tests.support.generated import SYNC, generated
 
 SPEC = SYNC.replace("[credit, email]", "{credit: {stored_as: crediting}, email: {}}") + "telemetry: true\n"

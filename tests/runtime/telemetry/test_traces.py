@@ -10,8 +10,8 @@ from sqlalchemy import NullPool
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.operations.command_line import caller
-from tests.runtime.races.databases import database
+from tests.support.command_line import caller
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.spans import headers_of, record_spans, use_x_ray, x_ray_header
 

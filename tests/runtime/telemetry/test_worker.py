@@ -5,7 +5,7 @@ from importlib import import_module
 
 from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 
 SPEC = """

@@ -14,9 +14,9 @@ from sqlalchemy.orm import Session, sessionmaker
 from tests.conftest import missing
 from tests.runtime.guards import async_delivery
 from tests.runtime.guards.delivery import PROCESSED, Counter, apply, fail, rolled_back
-from tests.runtime.operations.command_line import caller
-from tests.runtime.races import shop
-from tests.runtime.races.databases import database
+from tests.support import shop
+from tests.support.command_line import caller
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.library import LIBRARY, runtime_module
 from tests.support.servers import NoServer

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from tests.brokers.transport import work
 from tests.brokers.transport.servers import server_url
 from tests.brokers.transport.workers import TIMEOUT_SECONDS, wait_until
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.generated import packages_folder
 from tests.support.library import LIBRARY
 from tests.support.servers import POSTGRESQL_DRIVER

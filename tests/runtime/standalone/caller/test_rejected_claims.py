@@ -7,7 +7,7 @@ from sqlalchemy.orm import Session
 from tests.conftest import missing
 from tests.runtime.caller.application import SPEC
 from tests.runtime.guards.table_faults import TABLE_FAULTS
-from tests.runtime.races.databases import database
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.servers import NoServer
 

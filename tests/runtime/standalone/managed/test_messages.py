@@ -8,9 +8,9 @@ from sqlalchemy.orm import sessionmaker
 
 from inboxgen.diagnostics import SpecError
 from inboxgen.spec import load
-from tests.runtime.races.databases import database
 from tests.runtime.standalone.managed.conftest import EVERY_DIALECT
 from tests.runtime.standalone.specs import UNRESERVED
+from tests.support.databases import database
 from tests.support.generated import generated, package_sources
 
 FULL = f"""

@@ -40,7 +40,7 @@ from inboxgen.targets.alembic import init_files
 from inboxgen.targets.package import package_files
 from inboxgen.targets.package.core import core_files
 from inboxgen.targets.revision.module import Destination, revision_file, revision_name
-from tests.databases.migrations.processes import call, command_lines
+from tests.support.forks import call, command_lines
 from tests.support.stop_reason import stop_reason
 
 ORDER = "Migrate first: the generated code needs the table. There is no old replica yet."

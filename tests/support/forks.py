@@ -19,7 +19,7 @@ if sys.platform == "win32":  # which cannot fork, so each child repeats the impo
     CONTEXT = multiprocessing.get_context("spawn")
 else:
     CONTEXT = multiprocessing.get_context("forkserver")
-    CONTEXT.set_forkserver_preload(["tests.databases.migrations.preload"])
+    CONTEXT.set_forkserver_preload(["tests.support.preload"])
 
 
 class Child:

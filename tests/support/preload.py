@@ -23,7 +23,7 @@ MODULES = (
     "sqlalchemy.orm",
     "sqlite3",
     "tests.support.mysql_tls",
-    "tests.databases.migrations.processes",
+    "tests.support.forks",
     "tests.databases.migrations.writer",
 )
 

@@ -4,8 +4,8 @@ import shutil
 from pathlib import Path
 
 from inboxgen.repository.lock.file import parse_lock
-from tests.generator.changes.repositories import SPEC, Repository
-from tests.product.upgrades.archives import unpack_all
+from tests.support.archives import unpack_all
+from tests.support.repositories import SPEC, Repository
 from tests.support.shared_folders import shared_folder
 
 RELEASED = shared_folder(".released", unpack_all)
@@ -92,7 +92,7 @@ STANDALONE_MANAGED_ASYNC_0_9 = "916c5d4c4/standalone_managed_async"
 STANDALONE_MANAGED_NO_EXTRAS_0_9 = "916c5d4c4/standalone_managed_no_extras"
 STANDALONE_EXTRA_COLUMN_REMOVED_0_9 = "916c5d4c4/standalone_extra_column_removed"
 RUNTIME_0_9 = RELEASED / "916c5d4c4/runtime"
-BROKER_TREES = Path(__file__).parent / "broker_trees"
+BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 
 
 def released_tree(name):

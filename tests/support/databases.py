@@ -10,7 +10,7 @@ from uuid import uuid4
 
 from sqlalchemy import URL, Engine, create_engine
 
-from tests.runtime.races import shop
+from tests.support import shop
 from tests.support.servers import (
     MARIADB_DRIVER,
     MYSQL_DRIVER,

@@ -1,11 +1,11 @@
-"""Pack a recorded release into `released/COMMIT.tar.xz`, or unpack it into a folder."""
+"""Pack a recorded release into `tests/product/upgrades/released/COMMIT.tar.xz`, or unpack it into a folder."""
 
 import argparse
 import io
 import tarfile
 from pathlib import Path
 
-ARCHIVES = Path(__file__).parent / "released"
+ARCHIVES = Path(__file__).parents[1] / "product/upgrades/released"
 SUFFIX = ".tar.xz"
 
 
