@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.generator.changes.case_steps import apply_case, begin_case
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import up
@@ -24,10 +25,10 @@ def test_table_is_kept_while_it_holds_a_dead_letter(
 ) -> None:
     url = url_of(request, engine)
     repository = Repository(tmp_path)
-    repository.begin(CASE)
+    begin_case(repository, CASE)
     up(repository, url, "upgrade head")
     execute(url, *(LETTER.format(state=state) for state in ("failing", "dead")))
-    repository.change(CASE)
+    apply_case(repository, CASE)
     assert repository.new(CASE.specs[1], "--settled").code == 0
     rejected = repository.alembic(url, "upgrade head")
     assert "Replay or drop them first" in rejected.error

@@ -10,6 +10,7 @@ import pytest
 from sqlalchemy import URL, create_engine, text
 from sqlalchemy.pool import NullPool
 
+from tests.generator.changes.case_steps import apply_case, begin_case
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import up
@@ -27,10 +28,10 @@ def url(request: pytest.FixtureRequest) -> URL:
 
 def prepared(url: URL, root: Path) -> Repository:
     repository = Repository(root)
-    repository.begin(CASES[CHANGE])
+    begin_case(repository, CASES[CHANGE])
     up(repository, url, "upgrade head")
     fill(url, repository.inbox(), 20)
-    repository.change(CASES[CHANGE])
+    apply_case(repository, CASES[CHANGE])
     return repository
 
 

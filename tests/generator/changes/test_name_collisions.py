@@ -13,6 +13,7 @@ from sqlalchemy.exc import DBAPIError
 from inboxgen.dialects import DATABASES
 from inboxgen.model import MYSQL_DIALECTS, DedupKey, Dialect, Inbox
 from inboxgen.schema import create_statements
+from tests.generator.changes.case_steps import apply_case, begin_case
 from tests.generator.changes.cases import CASES, ENGINES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.revision_steps import revision, run
@@ -35,12 +36,12 @@ def kind_of(engine: Engine) -> Dialect:
 
 def migrated(repository: Repository, engine: Engine, change: str) -> tuple[Inbox, Path]:
     """Create and fill the old inbox, and generate the revision that changes it."""
-    repository.begin(CASES[change])
+    begin_case(repository, CASES[change])
     old, kind = repository.inbox(), kind_of(engine)
     execute(engine, *create_statements(old, kind))
     fill(engine.url, old, 20)
     known = set(repository.root.glob("migrations/versions/*.py"))
-    repository.change(CASES[change])
+    apply_case(repository, CASES[change])
     (path,) = set(repository.root.glob("migrations/versions/*.py")) - known
     return old, path
 

@@ -13,6 +13,7 @@ from inboxgen.model.upgrades import SCHEMA_UPGRADES
 from inboxgen.repository.lock.file import Features, Lock
 from inboxgen.spec import load, normal_form
 from inboxgen.targets.revision import render_revision
+from tests.generator.changes.case_steps import apply_case, begin_case
 from tests.generator.changes.cases import CASES
 from tests.support.printed import commit_all, printed_command, run_command, run_printed
 from tests.support.repositories import Repository, execute, fill
@@ -92,8 +93,8 @@ def test_every_pair_of_options_announces_exactly_what_is_pending(inbox_with):
 
 def changed(folder, name):
     repository = Repository(folder)
-    repository.begin(CASES[name])
-    repository.change(CASES[name])
+    begin_case(repository, CASES[name])
+    apply_case(repository, CASES[name])
     return repository
 
 
@@ -127,9 +128,9 @@ def test_no_downgrade_is_advised_past_a_later_revision(tmp_path):
 def test_a_removed_option_has_no_revision_to_revert(tmp_path):
     case = CASES["remove_options"]
     repository = Repository(tmp_path)
-    repository.begin(case)
+    begin_case(repository, case)
     commit_all(tmp_path)
-    repository.change(case)
+    apply_case(repository, case)
     commit_all(tmp_path)
 
     answer = repository.new(case.specs[0])
@@ -143,7 +144,7 @@ def test_a_removed_option_has_no_revision_to_revert(tmp_path):
 def test_the_notes_resolve_the_claims_of_the_last_external_consumer_and_settle(tmp_path, sqlite_url):
     case = CASES["external_to_transaction"]
     repository = Repository(tmp_path)
-    repository.begin(case)
+    begin_case(repository, case)
     assert repository.alembic(sqlite_url, "upgrade head").status == 0
     fill(sqlite_url, repository.inbox(), 2)
     execute(sqlite_url, "UPDATE inbox SET state = 'parked' WHERE consumer = 'email'")

@@ -3,6 +3,7 @@
 import pytest
 
 from inboxgen.repository.lock.file import parse_lock
+from tests.generator.changes.case_steps import apply_case, begin_case
 from tests.generator.changes.cases import CASES
 from tests.support.printed import run_printed
 from tests.support.repositories import Repository
@@ -14,9 +15,9 @@ VERSIONS = "migrations/versions"
 @pytest.fixture
 def rebased(tmp_path):
     repository = Repository(tmp_path)
-    repository.begin(CASE)
+    begin_case(repository, CASE)
     parent = head(repository)
-    repository.change(CASE)
+    apply_case(repository, CASE)
     (tmp_path / VERSIONS / "app.py").write_text(f"revision = 'app'\ndown_revision: str | None = '{parent}'\n")
     return repository
 

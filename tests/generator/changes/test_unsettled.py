@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.generator.changes.case_steps import apply_case, begin_case
 from tests.generator.changes.cases import CASES, Case
 from tests.support.printed import run_printed
 from tests.support.repositories import Repository
@@ -22,8 +23,8 @@ PAST = {
 def changed(folder: Path, case: Case) -> Repository:
     folder.mkdir()
     repository = Repository(folder)
-    repository.begin(case)
-    repository.change(case)
+    begin_case(repository, case)
+    apply_case(repository, case)
     return repository
 
 
@@ -139,9 +140,9 @@ def test_revision_missing_from_the_lock_file_is_reported(tmp_path: Path) -> None
     root = tmp_path / "repository"
     root.mkdir()
     repository = Repository(root)
-    repository.begin(case)
+    begin_case(repository, case)
     before = repository.files()
-    repository.change(case)
+    apply_case(repository, case)
     matching_lock = (root / "orders.lock").read_text()
     for path, text in before.items():
         (root / path).write_text(text)

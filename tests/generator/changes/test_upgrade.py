@@ -11,6 +11,7 @@ from inboxgen.model import Dialect
 from inboxgen.repository.lock.file import Lock, parse_lock
 from inboxgen.spec import from_normal_form
 from inboxgen.targets.alembic import init_files
+from tests.generator.changes.case_steps import apply_case, begin_case
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import ROUND, SILENT, assert_fresh, prepare, up
@@ -36,7 +37,7 @@ def test_upgrade_downgrade_and_upgrade_again(
     root = tmp_path / "repository"
     root.mkdir()
     repository = Repository(root)
-    repository.begin(case)
+    begin_case(repository, case)
     prepare(case, url)
     old = repository.inbox()
     up(repository, url, "upgrade head")
@@ -44,7 +45,7 @@ def test_upgrade_downgrade_and_upgrade_again(
         fill(url, old)
 
     frozen = {path: text for path, text in repository.files().items() if is_frozen(path)}
-    repository.change(case)
+    apply_case(repository, case)
     if case.name == "move_to_schema":  # the user has to enable include_schemas in env.py
         env = next(file for file in init_files(repository.inbox()) if file.path.endswith("env.py"))
         (root / env.path).write_text(env.text)

@@ -7,6 +7,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from tests.generator.changes.case_steps import apply_case, begin_case
 from tests.generator.changes.cases import CASES, Case
 from tests.support.repositories import Repository
 from tests.support.shared_folders import shared_folder
@@ -52,9 +53,9 @@ def _write_steps(name: str, folder: Path) -> None:
 
 
 def _run_case(repository: Repository, case: Case) -> Iterator[str]:
-    repository.begin(case)
+    begin_case(repository, case)
     yield "1"
-    repository.change(case)
+    apply_case(repository, case)
     yield "2"
     for step in ("settled", "settled_again")[: case.settled]:
         _generate(repository, case.specs[1], "--settled")

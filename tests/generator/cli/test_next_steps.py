@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.generator.changes.case_steps import apply_case, begin_case
 from tests.generator.changes.cases import CASES, Case
 from tests.support.printed import QUOTE, run_printed
 from tests.support.repositories import Answer, Repository
@@ -28,8 +29,8 @@ def header(repository: Repository, answer: Answer) -> str:
 @pytest.mark.parametrize("case", CHANGES, ids=lambda case: case.name)
 def test_deployment_order_matches_the_revision_header(case: Case, tmp_path: Path) -> None:
     repository = Repository(tmp_path)
-    repository.begin(case)
-    answers = [repository.change(case)]
+    begin_case(repository, case)
+    answers = [apply_case(repository, case)]
     answers += [repository.inboxgen("new", "orders.yaml", "--settled") for _ in range(case.settled)]
     for answer in answers:
         if "migrations/versions" not in answer.output:  # SQLite has no old name to drop
@@ -43,14 +44,14 @@ def test_deployment_order_matches_the_revision_header(case: Case, tmp_path: Path
 
 def test_narrower_key_is_deployed_code_first(tmp_path: Path) -> None:
     repository, case = Repository(tmp_path), CASES["narrow_key"]
-    repository.begin(case)
-    assert next_steps(repository.change(case)).startswith("1. Code first: ")
+    begin_case(repository, case)
+    assert next_steps(apply_case(repository, case)).startswith("1. Code first: ")
 
 
 def test_next_steps_say_when_to_settle(tmp_path: Path) -> None:
     repository, case = Repository(tmp_path), CASES["add_key_column"]
-    repository.begin(case)
-    next_ = next_steps(repository.change(case))
+    begin_case(repository, case)
+    next_ = next_steps(apply_case(repository, case))
     assert "`inboxgen new orders.yaml --settled`" in next_
     assert "once every instance runs the new code" in next_
 
