@@ -37,11 +37,6 @@ def unpack(archive, folder):
         tar.extractall(folder)
 
 
-def unpack_all(folder):
-    for commit in recorded_commits():
-        unpack(archive_of(commit), folder / commit)
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("action", choices=("pack", "unpack"))

@@ -1,14 +1,14 @@
 """Working copies of the trees that released versions generated."""
 
 import shutil
+from functools import partial
 from pathlib import Path
 
 from inboxgen.repository.lock.file import parse_lock
-from tests.support.archives import unpack_all
+from tests.support.archives import archive_of, recorded_commits, unpack
 from tests.support.repositories import SPEC, Repository
 from tests.support.shared_folders import shared_folder
 
-RELEASED = shared_folder(".released", unpack_all)
 ALL_TABLES = "5a4c5879/all_tables"
 TABLE_RENAME = "5a4c5879/table_rename"
 COLUMN_RENAME = "8748de0/column_rename"
@@ -30,7 +30,7 @@ WEBHOOK_EACH_0_5 = "19fa489a0/webhook_each"
 WEBHOOK_OWN_DECODER_0_5 = "19fa489a0/webhook_own_decoder"
 OUTBOX_0_5 = "19fa489a0/outbox"
 LIBRARY_0_5 = "19fa489a0/library"
-RUNTIME_0_5 = RELEASED / "19fa489a0/runtime"
+RUNTIME_0_5 = "19fa489a0/runtime"
 ALL_TABLES_0_6 = "cfc8a505c/all_tables"
 KEY_CHANGE_0_6 = "cfc8a505c/key_change"
 CALLER_0_6 = "cfc8a505c/caller"
@@ -46,7 +46,7 @@ STANDALONE_MANAGED_ASYNC_0_6 = "cfc8a505c/standalone_managed_async"
 STANDALONE_APP_0_6 = "cfc8a505c/standalone_app"
 STANDALONE_KEY_CHANGE_0_6 = "cfc8a505c/standalone_key_change"
 STANDALONE_SQL_FILES_0_6 = "cfc8a505c/standalone_sql_files"
-RUNTIME_0_6 = RELEASED / "cfc8a505c/runtime"
+RUNTIME_0_6 = "cfc8a505c/runtime"
 ALL_TABLES_0_7 = "83791d3d0/all_tables"
 KEY_CHANGE_0_7 = "83791d3d0/key_change"
 CALLER_0_7 = "83791d3d0/caller"
@@ -63,7 +63,7 @@ STANDALONE_KEY_CHANGE_0_7 = "83791d3d0/standalone_key_change"
 STANDALONE_SQL_FILES_0_7 = "83791d3d0/standalone_sql_files"
 STANDALONE_EXTRA_COLUMN_0_7 = "83791d3d0/standalone_extra_column"
 STANDALONE_EXTRA_COLUMN_ADDED_0_7 = "83791d3d0/standalone_extra_column_added"
-RUNTIME_0_7 = RELEASED / "83791d3d0/runtime"
+RUNTIME_0_7 = "83791d3d0/runtime"
 ALL_TABLES_0_8 = "93e8f9b8e/all_tables"
 KEY_CHANGE_0_8 = "93e8f9b8e/key_change"
 CALLER_0_8 = "93e8f9b8e/caller"
@@ -83,7 +83,7 @@ STANDALONE_SQL_FILES_0_8 = "93e8f9b8e/standalone_sql_files"
 STANDALONE_EXTRA_COLUMN_0_8 = "93e8f9b8e/standalone_extra_column"
 STANDALONE_EXTRA_COLUMN_ADDED_0_8 = "93e8f9b8e/standalone_extra_column_added"
 STANDALONE_EXTRA_COLUMN_REMOVED_0_8 = "93e8f9b8e/standalone_extra_column_removed"
-RUNTIME_0_8 = RELEASED / "93e8f9b8e/runtime"
+RUNTIME_0_8 = "93e8f9b8e/runtime"
 KEY_CHANGE_0_9 = "916c5d4c4/key_change"
 LIBRARY_0_9 = "916c5d4c4/library"
 STANDALONE_CALLER_0_9 = "916c5d4c4/standalone_caller"
@@ -91,13 +91,24 @@ STANDALONE_CALLER_NO_EXTRAS_0_9 = "916c5d4c4/standalone_caller_no_extras"
 STANDALONE_MANAGED_ASYNC_0_9 = "916c5d4c4/standalone_managed_async"
 STANDALONE_MANAGED_NO_EXTRAS_0_9 = "916c5d4c4/standalone_managed_no_extras"
 STANDALONE_EXTRA_COLUMN_REMOVED_0_9 = "916c5d4c4/standalone_extra_column_removed"
-RUNTIME_0_9 = RELEASED / "916c5d4c4/runtime"
+RUNTIME_0_9 = "916c5d4c4/runtime"
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
+
+
+def released_path(name):
+    """Return the read-only path of `COMMIT` or `COMMIT/MEMBER`. The release's archive is unpacked on first use."""
+    commit, _, member = name.partition("/")
+    return shared_folder(f".released/{commit}", partial(unpack, archive_of(commit))) / member
+
+
+def find_released(pattern):
+    """Return the paths that match a glob pattern in any release. This unpacks every archive."""
+    return sorted(path for commit in recorded_commits() for path in released_path(commit).glob(pattern))
 
 
 def released_tree(name):
     """Return a read-only tree as its release wrote it, with the modules of `_core/` that its lock file lists."""
-    recorded = RELEASED / name
+    recorded = released_path(name)
 
     def assemble(folder):
         shutil.copytree(recorded, folder, dirs_exist_ok=True)

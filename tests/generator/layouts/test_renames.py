@@ -8,7 +8,7 @@ from inboxgen.repository.revisions.environment import find_environment
 from inboxgen.repository.revisions.generated_revisions import generated_change
 from tests.generator.layouts.applications import SPEC, repository
 from tests.support.alembic_projects import write
-from tests.support.releases import KEY_CHANGE, RELEASED, Tree
+from tests.support.releases import KEY_CHANGE, Tree, find_released
 
 FILES = {
     "alembic.ini": "[alembic]\nscript_location = db\npath_separator = space\nversion_locations = db/old db/new\n",
@@ -129,7 +129,7 @@ def test_released_revision_can_be_renamed(tmp_path):
 
 
 def test_released_revisions_are_recognized():
-    paths = list(RELEASED.glob("*/*/migrations/versions/*_orders_*.py"))
+    paths = find_released("*/migrations/versions/*_orders_*.py")
     assert paths
     for path in paths:
         assert generated_change(path.read_text(), "orders") == path.stem.split("_", 2)[2].replace("_", " ")

@@ -7,10 +7,10 @@ import yaml
 
 from tests.product.upgrades.interface import breaks, of_generator, of_package, parameters
 from tests.support.generated import SYNC, generated, package_sources
-from tests.support.releases import RELEASED
+from tests.support.releases import find_released
 
 LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-RELEASES = {path.parent.name: yaml.load(path.read_text(), LOADER) for path in sorted(RELEASED.glob("*/interface.yaml"))}
+RELEASES = {path.parent.name: yaml.load(path.read_text(), LOADER) for path in find_released("interface.yaml")}
 PACKAGES = [(release, example) for release, recorded in RELEASES.items() for example in recorded["packages"]]
 OLDER_TREE = ("undocumented_aliases",)
 CLIENTS = {

@@ -5,16 +5,17 @@ import re
 import pytest
 
 from inboxgen import __version__
+from tests.support.archives import recorded_commits
 from tests.support.pages import read_page
-from tests.support.releases import CALLER, RELEASED, Tree
+from tests.support.releases import CALLER, Tree, released_path
 
 ROW = r"^\| \d+\.\d+ \| `(\w+)` \| `(generator \w+|version [\d.]+)"
 ROWS = re.findall(ROW, read_page("reference/releases.md"), re.MULTILINE)
 
 
-@pytest.mark.parametrize("release", sorted(path.name for path in RELEASED.iterdir()))
+@pytest.mark.parametrize("release", recorded_commits())
 def test_the_page_identifies_released_lock_files(release):
-    locks = [path.read_text(encoding="utf-8") for path in (RELEASED / release).glob("*/orders.lock")]
+    locks = [path.read_text(encoding="utf-8") for path in released_path(release).glob("*/orders.lock")]
     matches = {commit for commit, start in ROWS for lock in locks if f"\n{start}" in lock}
     assert matches == {release}
 

@@ -9,12 +9,12 @@ from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.support.generated import Change, generated, package_sources
-from tests.support.releases import RELEASED
+from tests.support.releases import find_released, released_path
 
-SKELETONS = sorted(path.parent for path in RELEASED.glob("*/skeletons/*/orders.yaml"))
+SKELETONS = sorted(path.parent for path in find_released("skeletons/*/orders.yaml"))
 
 
-@pytest.mark.parametrize("folder", SKELETONS, ids=lambda folder: folder.relative_to(RELEASED).as_posix())
+@pytest.mark.parametrize("folder", SKELETONS, ids=lambda folder: "/".join(folder.parts[-3:]))
 def test_every_imported_name_still_exists(folder):
     package = generated((folder / "orders.yaml").read_text()).__name__
     imported = []
@@ -30,7 +30,7 @@ def test_every_imported_name_still_exists(folder):
 
 def test_released_verify_module_guards_the_endpoint(tmp_path, monkeypatch):
     flask = pytest.importorskip("flask")
-    folder = RELEASED / "ba4d4249/skeletons/github"
+    folder = released_path("ba4d4249/skeletons/github")
     spec = (folder / "orders.yaml").read_text()
     released = Change("verify", package_sources(spec)["verify.py"], (folder / "verify.py").read_text())
     package = generated(spec, changes=(released,))

@@ -82,6 +82,7 @@ from tests.support.releases import (
     WEBHOOK_OWN_DECODER_0_5,
     WEBHOOK_OWN_DECODER_0_6,
     Tree,
+    released_path,
     released_tree,
 )
 
@@ -344,7 +345,7 @@ def test_stored_trace_headers_are_sent_by_either_release(sqlite_url, tmp_path):
 )
 def test_a_library_tree_is_upgraded_with_its_runtime(released, runtime, version, url, tmp_path):
     old = Tree.copy_of(released, tmp_path / "old")
-    install_runtime(old.root, source=runtime)
+    install_runtime(old.root, source=released_path(runtime))
     old.migrate(url, "upgrade head")
     idempotency_key = run(store_rows, old.root, url, "before")
     failed_attempt = run(leave_messages_waiting, old.root, url)

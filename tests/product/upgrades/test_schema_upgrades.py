@@ -7,7 +7,7 @@ import sqlalchemy as sa
 
 from tests.product.upgrades.programs import deliver, run, store_rows, use_rows
 from tests.support.printed import run_printed
-from tests.support.releases import ALL_TABLES, COLUMN_RENAME, KEY_CHANGE, RELEASED, TABLE_RENAME, Tree
+from tests.support.releases import ALL_TABLES, COLUMN_RENAME, KEY_CHANGE, TABLE_RENAME, Tree, released_path
 from tests.support.repositories import execute
 
 pytestmark = pytest.mark.usefixtures("sample_upgrade")
@@ -36,13 +36,13 @@ def test_columns_and_indexes_are_added_to_every_table(url, tmp_path):
     tree = Tree.copy_of(ALL_TABLES, tmp_path)
     released_head = tree.lock.head
     tree.migrate(url, "upgrade head")
-    idempotency_key = run(store_rows, RELEASED / ALL_TABLES, url, "before")
+    idempotency_key = run(store_rows, released_path(ALL_TABLES), url, "before")
     tree.generate()
     # SQLite applies a revision atomically. Elsewhere, it must be able to run again after a failure.
     rerun = [] if url.get_backend_name() == "sqlite" else [f"stamp {released_head}", "upgrade head"]
     tree.migrate(url, "upgrade head", *rerun, "check")
     assert additions(url) == ROLES
-    run(use_rows, RELEASED / ALL_TABLES, url, "before", idempotency_key)
+    run(use_rows, released_path(ALL_TABLES), url, "before", idempotency_key)
     assert run(deliver, tree.root, url, "before dead", "new") == ["new"]
     tree.migrate(url, f"downgrade {released_head}")
     assert additions(url) == []
@@ -64,7 +64,7 @@ def test_the_sql_server_script_guards_every_addition(tmp_path):
 @pytest.mark.parametrize("url", ["sqlite", "postgresql", "mariadb"], indirect=True)
 def test_additions_come_and_go_with_their_tables(url, tmp_path):
     tree = Tree(tmp_path)
-    tree.generate("--init-alembic", spec=(RELEASED / ALL_TABLES / "orders.yaml").read_text())
+    tree.generate("--init-alembic", spec=(released_path(ALL_TABLES) / "orders.yaml").read_text())
     tree.generate(spec=MARKERS_ONLY)
     assert tree.revisions() == ["create_inbox"]
     tree.migrate(url)
@@ -108,7 +108,7 @@ def test_an_adopted_table_gets_the_additions(url, tmp_path):
 def test_amending_a_released_revision_puts_the_upgrade_before_it(url, tmp_path):
     tree = Tree.copy_of(KEY_CHANGE, tmp_path)
     for name in ("region", "market"):
-        spec = (RELEASED / KEY_CHANGE / "orders.yaml").read_text().replace("tenant", name)
+        spec = (released_path(KEY_CHANGE) / "orders.yaml").read_text().replace("tenant", name)
         tree.generate("--amend", spec=spec)
         assert tree.revisions() == ["create_inbox", "upgrade_schema", f"add_{name}"]
     tree.migrate(url)
