@@ -1,6 +1,7 @@
 """Pack a recorded release into `tests/product/upgrades/released/COMMIT.tar.xz`, or unpack it into a folder."""
 
 import argparse
+import hashlib
 import io
 import tarfile
 from pathlib import Path
@@ -13,12 +14,29 @@ def archive_of(commit):
     return ARCHIVES / f"{commit}{SUFFIX}"
 
 
+def member_list_of(archive):
+    return archive.with_name(f"{archive.name.removesuffix(SUFFIX)}.sha256")
+
+
+def list_members(archive):
+    """Return the hash and name of each member, in the format of `sha256sum`."""
+    lines = []
+    with tarfile.open(archive) as tar:
+        for member in tar:
+            digest = hashlib.sha256(tar.extractfile(member).read()).hexdigest()
+            lines.append(f"{digest}  {member.name}\n")
+    return "".join(lines)
+
+
 def recorded_commits():
     return sorted(path.name.removesuffix(SUFFIX) for path in ARCHIVES.glob(f"*{SUFFIX}"))
 
 
 def pack(folder, archive):
-    """Write an archive that depends only on the names and bytes of the files. Bytecode is left out."""
+    """Write an archive that depends only on the names and bytes of the files. Bytecode is left out.
+
+    A list of the members is written beside it, so that a change to the archive shows in a diff.
+    """
     files = (path for path in folder.rglob("*") if path.is_file() and path.suffix != ".pyc")
     contents = {path.relative_to(folder).as_posix(): path.read_bytes() for path in files}
     if not contents:
@@ -28,6 +46,7 @@ def pack(folder, archive):
             member = tarfile.TarInfo(name)  # with a fixed time, owner and mode
             member.size = len(content)
             tar.addfile(member, io.BytesIO(content))
+    member_list_of(archive).write_text(list_members(archive), encoding="utf-8", newline="\n")
 
 
 def unpack(archive, folder):

@@ -1,11 +1,23 @@
-"""The archives of the releases are reproducible."""
+"""The archives of the releases are reproducible, and each has a list of its members."""
 
 import lzma
 import os
+from pathlib import Path
 
 import pytest
 
-from tests.support.archives import archive_of, pack, unpack
+from tests.support.archives import SUFFIX, archive_of, list_members, member_list_of, pack, unpack
+
+PRODUCT_TESTS = Path(__file__).parents[1]
+
+
+@pytest.mark.parametrize("folder", ["upgrades", "comparison"])
+def test_each_archive_matches_its_member_list(folder):
+    archives = sorted((PRODUCT_TESTS / folder / "released").glob(f"*{SUFFIX}"))
+    assert archives
+    for archive in archives:
+        listed = member_list_of(archive).read_text(encoding="utf-8")
+        assert list_members(archive).splitlines() == listed.splitlines(), archive
 
 
 def test_packing_an_unpacked_release_gives_the_same_archive(tmp_path):
@@ -18,6 +30,7 @@ def test_packing_an_unpacked_release_gives_the_same_archive(tmp_path):
     pack(folder, repacked)
     # Another version of liblzma may compress differently.
     assert lzma.decompress(repacked.read_bytes()) == lzma.decompress(stored.read_bytes())
+    assert member_list_of(repacked).read_bytes() == member_list_of(stored).read_bytes()
 
 
 def test_a_mistyped_folder_does_not_empty_the_archive(tmp_path):
