@@ -9,90 +9,33 @@ from tests.support.archives import archive_of, recorded_commits, unpack
 from tests.support.repositories import SPEC, Repository
 from tests.support.shared_folders import shared_folder
 
-ALL_TABLES = "5a4c5879/all_tables"
-TABLE_RENAME = "5a4c5879/table_rename"
-COLUMN_RENAME = "8748de0/column_rename"
-KEY_CHANGE = "8748de0/key_change"
-ALL_TABLES_0_3 = "ba4d4249/all_tables"
-KEY_CHANGE_0_3 = "ba4d4249/key_change"
-CALLER = "ba4d4249/caller"
-WEBHOOK_EACH = "ba4d4249/webhook_each"
-WEBHOOK_OWN_DECODER = "ba4d4249/webhook_own_decoder"
-ALL_TABLES_0_4 = "7a96ac09e/all_tables"
-KEY_CHANGE_0_4 = "7a96ac09e/key_change"
-CALLER_0_4 = "7a96ac09e/caller"
-WEBHOOK_EACH_0_4 = "7a96ac09e/webhook_each"
-WEBHOOK_OWN_DECODER_0_4 = "7a96ac09e/webhook_own_decoder"
-ALL_TABLES_0_5 = "19fa489a0/all_tables"
-KEY_CHANGE_0_5 = "19fa489a0/key_change"
-CALLER_0_5 = "19fa489a0/caller"
-WEBHOOK_EACH_0_5 = "19fa489a0/webhook_each"
-WEBHOOK_OWN_DECODER_0_5 = "19fa489a0/webhook_own_decoder"
-OUTBOX_0_5 = "19fa489a0/outbox"
-LIBRARY_0_5 = "19fa489a0/library"
-RUNTIME_0_5 = "19fa489a0/runtime"
-ALL_TABLES_0_6 = "cfc8a505c/all_tables"
-KEY_CHANGE_0_6 = "cfc8a505c/key_change"
-CALLER_0_6 = "cfc8a505c/caller"
-WEBHOOK_EACH_0_6 = "cfc8a505c/webhook_each"
-WEBHOOK_OWN_DECODER_0_6 = "cfc8a505c/webhook_own_decoder"
-OUTBOX_0_6 = "cfc8a505c/outbox"
-OUTBOX_TRACED_0_6 = "cfc8a505c/outbox_traced"
-LIBRARY_0_6 = "cfc8a505c/library"
-STANDALONE_CALLER_0_6 = "cfc8a505c/standalone_caller"
-STANDALONE_CALLER_ASYNC_0_6 = "cfc8a505c/standalone_caller_async"
-STANDALONE_MANAGED_0_6 = "cfc8a505c/standalone_managed"
-STANDALONE_MANAGED_ASYNC_0_6 = "cfc8a505c/standalone_managed_async"
-STANDALONE_APP_0_6 = "cfc8a505c/standalone_app"
-STANDALONE_KEY_CHANGE_0_6 = "cfc8a505c/standalone_key_change"
-STANDALONE_SQL_FILES_0_6 = "cfc8a505c/standalone_sql_files"
-RUNTIME_0_6 = "cfc8a505c/runtime"
-ALL_TABLES_0_7 = "83791d3d0/all_tables"
-KEY_CHANGE_0_7 = "83791d3d0/key_change"
-CALLER_0_7 = "83791d3d0/caller"
-WEBHOOK_EACH_0_7 = "83791d3d0/webhook_each"
-OUTBOX_0_7 = "83791d3d0/outbox"
-LIBRARY_0_7 = "83791d3d0/library"
-EXTRA_COLUMN_ADDED_0_7 = "83791d3d0/extra_column_added"
-STANDALONE_CALLER_0_7 = "83791d3d0/standalone_caller"
-STANDALONE_CALLER_ASYNC_0_7 = "83791d3d0/standalone_caller_async"
-STANDALONE_MANAGED_0_7 = "83791d3d0/standalone_managed"
-STANDALONE_MANAGED_ASYNC_0_7 = "83791d3d0/standalone_managed_async"
-STANDALONE_APP_0_7 = "83791d3d0/standalone_app"
-STANDALONE_KEY_CHANGE_0_7 = "83791d3d0/standalone_key_change"
-STANDALONE_SQL_FILES_0_7 = "83791d3d0/standalone_sql_files"
-STANDALONE_EXTRA_COLUMN_0_7 = "83791d3d0/standalone_extra_column"
-STANDALONE_EXTRA_COLUMN_ADDED_0_7 = "83791d3d0/standalone_extra_column_added"
-RUNTIME_0_7 = "83791d3d0/runtime"
-ALL_TABLES_0_8 = "93e8f9b8e/all_tables"
-KEY_CHANGE_0_8 = "93e8f9b8e/key_change"
-CALLER_0_8 = "93e8f9b8e/caller"
-WEBHOOK_EACH_0_8 = "93e8f9b8e/webhook_each"
-OUTBOX_0_8 = "93e8f9b8e/outbox"
-LIBRARY_0_8 = "93e8f9b8e/library"
-EXTRA_COLUMN_ADDED_0_8 = "93e8f9b8e/extra_column_added"
-STANDALONE_CALLER_0_8 = "93e8f9b8e/standalone_caller"
-STANDALONE_CALLER_ASYNC_0_8 = "93e8f9b8e/standalone_caller_async"
-STANDALONE_CALLER_UNSCOPED_0_8 = "93e8f9b8e/standalone_caller_unscoped"
-STANDALONE_MANAGED_0_8 = "93e8f9b8e/standalone_managed"
-STANDALONE_MANAGED_ASYNC_0_8 = "93e8f9b8e/standalone_managed_async"
-STANDALONE_MANAGED_UNSCOPED_0_8 = "93e8f9b8e/standalone_managed_unscoped"
-STANDALONE_APP_0_8 = "93e8f9b8e/standalone_app"
-STANDALONE_KEY_CHANGE_0_8 = "93e8f9b8e/standalone_key_change"
-STANDALONE_SQL_FILES_0_8 = "93e8f9b8e/standalone_sql_files"
-STANDALONE_EXTRA_COLUMN_0_8 = "93e8f9b8e/standalone_extra_column"
-STANDALONE_EXTRA_COLUMN_ADDED_0_8 = "93e8f9b8e/standalone_extra_column_added"
-STANDALONE_EXTRA_COLUMN_REMOVED_0_8 = "93e8f9b8e/standalone_extra_column_removed"
-RUNTIME_0_8 = "93e8f9b8e/runtime"
-KEY_CHANGE_0_9 = "916c5d4c4/key_change"
-LIBRARY_0_9 = "916c5d4c4/library"
-STANDALONE_CALLER_0_9 = "916c5d4c4/standalone_caller"
-STANDALONE_CALLER_NO_EXTRAS_0_9 = "916c5d4c4/standalone_caller_no_extras"
-STANDALONE_MANAGED_ASYNC_0_9 = "916c5d4c4/standalone_managed_async"
-STANDALONE_MANAGED_NO_EXTRAS_0_9 = "916c5d4c4/standalone_managed_no_extras"
-STANDALONE_EXTRA_COLUMN_REMOVED_0_9 = "916c5d4c4/standalone_extra_column_removed"
-RUNTIME_0_9 = "916c5d4c4/runtime"
+COMMITS = {
+    "0.1": "8748de0",
+    "0.2": "5a4c5879",
+    "0.3": "ba4d4249",
+    "0.4": "7a96ac09e",
+    "0.5": "19fa489a0",
+    "0.6": "cfc8a505c",
+    "0.7": "83791d3d0",
+    "0.8": "93e8f9b8e",
+    "0.9": "916c5d4c4",
+}
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
+
+
+def recorded(version, folder):
+    """Return the name of a folder in a release's archive, for `released_path`, `released_tree` and `Tree.copy_of`."""
+    return f"{COMMITS[version]}/{folder}"
+
+
+# The oldest tree of each kind.
+ALL_TABLES = recorded("0.2", "all_tables")
+TABLE_RENAME = recorded("0.2", "table_rename")
+COLUMN_RENAME = recorded("0.1", "column_rename")
+KEY_CHANGE = recorded("0.1", "key_change")
+CALLER = recorded("0.3", "caller")
+WEBHOOK_EACH = recorded("0.3", "webhook_each")
+WEBHOOK_OWN_DECODER = recorded("0.3", "webhook_own_decoder")
 
 
 def released_path(name):
@@ -108,14 +51,14 @@ def find_released(pattern):
 
 def released_tree(name):
     """Return a read-only tree as its release wrote it, with the modules of `_core/` that its lock file lists."""
-    recorded = released_path(name)
+    source = released_path(name)
 
     def assemble(folder):
-        shutil.copytree(recorded, folder, dirs_exist_ok=True)
-        for entry in Tree(recorded).lock.entries:
+        shutil.copytree(source, folder, dirs_exist_ok=True)
+        for entry in Tree(source).lock.entries:
             if entry.path.startswith("orders_inbox/_core/"):
                 (folder / entry.path).parent.mkdir(parents=True, exist_ok=True)
-                shutil.copy(recorded.parent / entry.path.removeprefix("orders_inbox/"), folder / entry.path)
+                shutil.copy(source.parent / entry.path.removeprefix("orders_inbox/"), folder / entry.path)
 
     return shared_folder(name, assemble)
 

@@ -9,7 +9,7 @@ from inboxgen.spec import load
 from tests.generator.spec.specs import codes
 from tests.support.generated import package_sources
 from tests.support.library import LIBRARY, install_runtime
-from tests.support.releases import KEY_CHANGE_0_4, Tree
+from tests.support.releases import Tree, recorded
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 USERS_CORE = """
@@ -60,9 +60,9 @@ def test_switching_back_restores_every_file(options, tree):
 
 @pytest.mark.slow
 def test_released_tree_switches_during_a_pending_change(tmp_path):
-    copy = Tree.copy_of(KEY_CHANGE_0_4, tmp_path / "copy")
+    copy = Tree.copy_of(recorded("0.4", "key_change"), tmp_path / "copy")
     copy.generate()
-    library = Tree.copy_of(KEY_CHANGE_0_4, tmp_path / "library")
+    library = Tree.copy_of(recorded("0.4", "key_change"), tmp_path / "library")
     library.generate(spec=copy.spec + LIBRARY)
     assert not (library.root / "orders_inbox/_core").exists()
     assert sql_and_revisions(library) == sql_and_revisions(copy)

@@ -238,7 +238,13 @@ def test_path_that_a_spec_cannot_hold_is_not_suggested():
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    "released", [releases.KEY_CHANGE, releases.TABLE_RENAME, releases.KEY_CHANGE_0_3, releases.KEY_CHANGE_0_4]
+    "released",
+    [
+        releases.KEY_CHANGE,
+        releases.TABLE_RENAME,
+        releases.recorded("0.3", "key_change"),
+        releases.recorded("0.4", "key_change"),
+    ],
 )
 def test_released_tree_moves_during_an_unsettled_change(released):
     shutil.copytree(releases.released_tree(released), ".", dirs_exist_ok=True)

@@ -23,65 +23,14 @@ from tests.product.upgrades.programs import (
 from tests.support.library import install_runtime
 from tests.support.releases import (
     ALL_TABLES,
-    ALL_TABLES_0_3,
-    ALL_TABLES_0_4,
-    ALL_TABLES_0_5,
-    ALL_TABLES_0_6,
-    ALL_TABLES_0_7,
-    ALL_TABLES_0_8,
     CALLER,
-    CALLER_0_4,
-    CALLER_0_5,
-    CALLER_0_6,
-    CALLER_0_7,
-    CALLER_0_8,
     COLUMN_RENAME,
-    EXTRA_COLUMN_ADDED_0_7,
-    EXTRA_COLUMN_ADDED_0_8,
     KEY_CHANGE,
-    KEY_CHANGE_0_3,
-    KEY_CHANGE_0_4,
-    KEY_CHANGE_0_5,
-    KEY_CHANGE_0_6,
-    KEY_CHANGE_0_7,
-    KEY_CHANGE_0_8,
-    KEY_CHANGE_0_9,
-    LIBRARY_0_5,
-    LIBRARY_0_6,
-    LIBRARY_0_7,
-    LIBRARY_0_8,
-    LIBRARY_0_9,
-    OUTBOX_0_5,
-    OUTBOX_0_6,
-    OUTBOX_0_7,
-    OUTBOX_0_8,
-    OUTBOX_TRACED_0_6,
-    RUNTIME_0_5,
-    RUNTIME_0_6,
-    RUNTIME_0_7,
-    RUNTIME_0_8,
-    RUNTIME_0_9,
-    STANDALONE_EXTRA_COLUMN_0_7,
-    STANDALONE_EXTRA_COLUMN_0_8,
-    STANDALONE_EXTRA_COLUMN_ADDED_0_7,
-    STANDALONE_EXTRA_COLUMN_ADDED_0_8,
-    STANDALONE_EXTRA_COLUMN_REMOVED_0_8,
-    STANDALONE_EXTRA_COLUMN_REMOVED_0_9,
-    STANDALONE_KEY_CHANGE_0_6,
-    STANDALONE_KEY_CHANGE_0_7,
-    STANDALONE_KEY_CHANGE_0_8,
     TABLE_RENAME,
     WEBHOOK_EACH,
-    WEBHOOK_EACH_0_4,
-    WEBHOOK_EACH_0_5,
-    WEBHOOK_EACH_0_6,
-    WEBHOOK_EACH_0_7,
-    WEBHOOK_EACH_0_8,
     WEBHOOK_OWN_DECODER,
-    WEBHOOK_OWN_DECODER_0_4,
-    WEBHOOK_OWN_DECODER_0_5,
-    WEBHOOK_OWN_DECODER_0_6,
     Tree,
+    recorded,
     released_path,
     released_tree,
 )
@@ -113,22 +62,22 @@ def upgrade(tree, url):
         (KEY_CHANGE, ["settle_tenant"], "postgresql"),
         (KEY_CHANGE, ["settle_tenant"], "mariadb"),
         (KEY_CHANGE, ["settle_tenant"], "sqlite"),
-        (KEY_CHANGE_0_3, ["settle_tenant"], "postgresql"),
-        (KEY_CHANGE_0_3, ["settle_tenant"], "mysql"),
-        (KEY_CHANGE_0_3, ["settle_tenant"], "sqlite"),
-        (KEY_CHANGE_0_4, ["settle_tenant"], "postgresql"),
-        (KEY_CHANGE_0_4, ["settle_tenant"], "mariadb"),
-        (KEY_CHANGE_0_4, ["settle_tenant"], "sqlite"),
-        (KEY_CHANGE_0_5, ["settle_tenant"], "postgresql"),
-        (KEY_CHANGE_0_6, ["settle_tenant"], "postgresql"),
-        (KEY_CHANGE_0_7, ["settle_tenant"], "postgresql"),
-        (KEY_CHANGE_0_8, ["settle_tenant"], "postgresql"),
-        (KEY_CHANGE_0_9, ["settle_tenant"], "postgresql"),
-        (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "postgresql"),
-        (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "mysql"),
-        (STANDALONE_KEY_CHANGE_0_6, ["settle_tenant"], "sqlite"),
-        (STANDALONE_KEY_CHANGE_0_7, ["settle_tenant"], "postgresql"),
-        (STANDALONE_KEY_CHANGE_0_8, ["settle_tenant"], "postgresql"),
+        (recorded("0.3", "key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.3", "key_change"), ["settle_tenant"], "mysql"),
+        (recorded("0.3", "key_change"), ["settle_tenant"], "sqlite"),
+        (recorded("0.4", "key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.4", "key_change"), ["settle_tenant"], "mariadb"),
+        (recorded("0.4", "key_change"), ["settle_tenant"], "sqlite"),
+        (recorded("0.5", "key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.6", "key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.7", "key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.8", "key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.9", "key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
+        (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
+        (recorded("0.7", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.8", "standalone_key_change"), ["settle_tenant"], "postgresql"),
         (TABLE_RENAME, ["drop_old_name"], "mariadb"),
     ],
     indirect=["url"],
@@ -151,12 +100,12 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
     ("released", "shares_count"),
     [
         (ALL_TABLES, False),
-        (ALL_TABLES_0_3, True),
-        (ALL_TABLES_0_4, True),
-        (ALL_TABLES_0_5, True),
-        (ALL_TABLES_0_6, True),
-        (ALL_TABLES_0_7, True),
-        (ALL_TABLES_0_8, True),
+        (recorded("0.3", "all_tables"), True),
+        (recorded("0.4", "all_tables"), True),
+        (recorded("0.5", "all_tables"), True),
+        (recorded("0.6", "all_tables"), True),
+        (recorded("0.7", "all_tables"), True),
+        (recorded("0.8", "all_tables"), True),
     ],
 )
 @pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
@@ -171,7 +120,7 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
     run(use_rows, released_tree(released), url, "after", idempotency_key, shares_count)
 
 
-@pytest.mark.parametrize("released", [CALLER, CALLER_0_4, CALLER_0_5, CALLER_0_6, CALLER_0_7, CALLER_0_8])
+@pytest.mark.parametrize("released", [CALLER, recorded("0.4", "caller"), recorded("0.5", "caller"), recorded("0.6", "caller"), recorded("0.7", "caller"), recorded("0.8", "caller")])
 @pytest.mark.reduced_matrix("sqlite-*")
 def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -186,12 +135,12 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
 @pytest.mark.parametrize(
     "released",
     [
-        EXTRA_COLUMN_ADDED_0_7,
-        STANDALONE_EXTRA_COLUMN_0_7,
-        STANDALONE_EXTRA_COLUMN_ADDED_0_7,
-        EXTRA_COLUMN_ADDED_0_8,
-        STANDALONE_EXTRA_COLUMN_0_8,
-        STANDALONE_EXTRA_COLUMN_ADDED_0_8,
+        recorded("0.7", "extra_column_added"),
+        recorded("0.7", "standalone_extra_column"),
+        recorded("0.7", "standalone_extra_column_added"),
+        recorded("0.8", "extra_column_added"),
+        recorded("0.8", "standalone_extra_column"),
+        recorded("0.8", "standalone_extra_column_added"),
     ],
 )
 @pytest.mark.reduced_matrix("*_added-*")
@@ -212,8 +161,8 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
     assert run(stored_event_types, tree.root, url) == {"a": "created", "b": "paid", "c": long_type, "d": "refunded"}
 
 
-@pytest.mark.parametrize("released", [STANDALONE_EXTRA_COLUMN_REMOVED_0_8, STANDALONE_EXTRA_COLUMN_REMOVED_0_9])
-@pytest.mark.reduced_matrix(f"*-{STANDALONE_EXTRA_COLUMN_REMOVED_0_8}", "sqlite-*")
+@pytest.mark.parametrize("released", [recorded("0.8", "standalone_extra_column_removed"), recorded("0.9", "standalone_extra_column_removed")])
+@pytest.mark.reduced_matrix(f"*-{recorded("0.8", "standalone_extra_column_removed")}", "sqlite-*")
 def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, url, tmp_path):
     def has_region():
         columns = sa.inspect(sa.create_engine(url, poolclass=sa.NullPool)).get_columns("inbox")
@@ -244,12 +193,12 @@ def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, ur
         (WEBHOOK_EACH, "sqlite"),
         (WEBHOOK_OWN_DECODER, "postgresql"),
         (WEBHOOK_OWN_DECODER, "sqlite"),
-        (WEBHOOK_EACH_0_4, "sqlite"),
-        (WEBHOOK_EACH_0_4, "mariadb"),
-        (WEBHOOK_EACH_0_5, "sqlite"),
-        (WEBHOOK_EACH_0_6, "sqlite"),
-        (WEBHOOK_EACH_0_7, "sqlite"),
-        (WEBHOOK_EACH_0_8, "sqlite"),
+        (recorded("0.4", "webhook_each"), "sqlite"),
+        (recorded("0.4", "webhook_each"), "mariadb"),
+        (recorded("0.5", "webhook_each"), "sqlite"),
+        (recorded("0.6", "webhook_each"), "sqlite"),
+        (recorded("0.7", "webhook_each"), "sqlite"),
+        (recorded("0.8", "webhook_each"), "sqlite"),
     ],
     indirect=["url"],
 )
@@ -284,8 +233,8 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
 
 
 @pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
-@pytest.mark.parametrize("released", [WEBHOOK_OWN_DECODER_0_4, WEBHOOK_OWN_DECODER_0_5, WEBHOOK_OWN_DECODER_0_6])
-@pytest.mark.reduced_matrix(f"{WEBHOOK_OWN_DECODER_0_4}-*")
+@pytest.mark.parametrize("released", [recorded("0.4", "webhook_own_decoder"), recorded("0.5", "webhook_own_decoder"), recorded("0.6", "webhook_own_decoder")])
+@pytest.mark.reduced_matrix(f"{recorded("0.4", "webhook_own_decoder")}-*")
 def test_items_that_share_a_body_are_replayed_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
@@ -305,8 +254,8 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
     assert run(stored_letters, tree.root, url) == []
 
 
-@pytest.mark.parametrize("released", [OUTBOX_0_5, OUTBOX_0_6, OUTBOX_0_7, OUTBOX_0_8])
-@pytest.mark.reduced_matrix(f"*-{OUTBOX_0_5}")
+@pytest.mark.parametrize("released", [recorded("0.5", "outbox"), recorded("0.6", "outbox"), recorded("0.7", "outbox"), recorded("0.8", "outbox")])
+@pytest.mark.reduced_matrix(f"*-{recorded("0.5", "outbox")}")
 def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
@@ -320,10 +269,10 @@ def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path)
 
 def test_stored_trace_headers_are_sent_by_either_release(sqlite_url, tmp_path):
     pytest.importorskip("opentelemetry.trace")
-    tree = Tree.copy_of(OUTBOX_TRACED_0_6, tmp_path)
+    tree = Tree.copy_of(recorded("0.6", "outbox_traced"), tmp_path)
     tree.migrate(sqlite_url, "upgrade head")
     upgrade(tree, sqlite_url)
-    old = released_tree(OUTBOX_TRACED_0_6)
+    old = released_tree(recorded("0.6", "outbox_traced"))
     for publisher, relay in ((old, tree.root), (tree.root, old)):
         failed_attempt = run(leave_traced_messages_waiting, publisher, sqlite_url)
         headers = failed_attempt["headers"]
@@ -335,11 +284,11 @@ def test_stored_trace_headers_are_sent_by_either_release(sqlite_url, tmp_path):
 @pytest.mark.parametrize(
     ("released", "runtime", "version"),
     [
-        (LIBRARY_0_5, RUNTIME_0_5, "0.5.0"),
-        (LIBRARY_0_6, RUNTIME_0_6, "0.6.0"),
-        (LIBRARY_0_7, RUNTIME_0_7, "0.7.0"),
-        (LIBRARY_0_8, RUNTIME_0_8, "0.8.0"),
-        (LIBRARY_0_9, RUNTIME_0_9, "0.9.0"),
+        (recorded("0.5", "library"), recorded("0.5", "runtime"), "0.5.0"),
+        (recorded("0.6", "library"), recorded("0.6", "runtime"), "0.6.0"),
+        (recorded("0.7", "library"), recorded("0.7", "runtime"), "0.7.0"),
+        (recorded("0.8", "library"), recorded("0.8", "runtime"), "0.8.0"),
+        (recorded("0.9", "library"), recorded("0.9", "runtime"), "0.9.0"),
     ],
     ids=["0.5", "0.6", "0.7", "0.8", "0.9"],
 )
@@ -362,7 +311,7 @@ def test_a_library_tree_is_upgraded_with_its_runtime(released, runtime, version,
     run(use_rows, old.root, url, "after", idempotency_key)
 
 
-@pytest.mark.parametrize("released", [KEY_CHANGE, ALL_TABLES, ALL_TABLES_0_3, CALLER])
+@pytest.mark.parametrize("released", [KEY_CHANGE, ALL_TABLES, recorded("0.3", "all_tables"), CALLER])
 def test_modules_that_moved_are_removed_unless_edited(released, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     guards = tree.root / "orders_inbox/guards.py"
@@ -381,7 +330,7 @@ def test_modules_that_moved_are_removed_unless_edited(released, tmp_path):
 
 
 def test_a_released_tree_keeps_its_undocumented_aliases(tmp_path):
-    tree = Tree.copy_of(ALL_TABLES_0_4, tmp_path)
+    tree = Tree.copy_of(recorded("0.4", "all_tables"), tmp_path)
     modules = [tree.root / "orders_inbox" / name for name in ("errors.py", "operations/__init__.py")]
     released = [module.read_text() for module in modules]
     tree.generate()

@@ -8,7 +8,7 @@ from importlib.util import module_from_spec, spec_from_file_location
 import pytest
 
 from tests.runtime.relay.table import PAST, Broker, Table
-from tests.support.releases import OUTBOX_0_5, released_tree
+from tests.support.releases import recorded, released_tree
 
 PACKAGE = "orders_inbox_0_5"
 
@@ -21,7 +21,7 @@ class ReleasedTable(Table):
 
 @pytest.fixture(scope="module", autouse=True)
 def released_package():
-    spec = spec_from_file_location(PACKAGE, released_tree(OUTBOX_0_5) / "orders_inbox" / "__init__.py")
+    spec = spec_from_file_location(PACKAGE, released_tree(recorded("0.5", "outbox")) / "orders_inbox" / "__init__.py")
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(sys, "dont_write_bytecode", True)  # the tree is shared
         patch.setitem(sys.modules, PACKAGE, module_from_spec(spec))
