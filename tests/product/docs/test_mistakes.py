@@ -12,12 +12,11 @@ from sqlalchemy import Column, MetaData, String, Table, create_engine, insert, s
 from sqlalchemy.exc import DataError, InvalidRequestError
 from sqlalchemy.orm import Session, sessionmaker
 
+from tests.product.docs.readme_specs import CALLER_SPEC, README_SPEC
 from tests.support.generated import consume, generated
-from tests.support.pages import read_page, snippets
+from tests.support.pages import read_page
 from tests.support.servers import POSTGRESQL_DRIVER
 
-MANAGED_SPEC = snippets("../README.md", "yaml")[0]
-CALLER_SPEC = MANAGED_SPEC.partition("messages:")[0] + "consumers: [credit]\ntransaction: caller\n"
 EFFECT = Table("effect", MetaData(), Column("name", String))
 CLAIM = text(
     "INSERT INTO inbox (message_id, consumer, received_at) VALUES (:id, 'credit', now()) "
@@ -110,7 +109,7 @@ def route(claims):
 
 
 def deliver_to_consume(sessions, message_id, handle):
-    package = generated(MANAGED_SPEC)
+    package = generated(README_SPEC)
     key = package.MessageKey(message_id=message_id)
     handled = consume(package, sessions, "credit", key, None, lambda session, _: handle(session))
     assert handled.outcome is not package.Outcome.IN_PROGRESS
@@ -127,7 +126,7 @@ COLUMNS = {
 def engine(postgresql_url):
     engine = create_engine(postgresql_url.set(drivername=POSTGRESQL_DRIVER))
     EFFECT.create(engine)
-    generated(MANAGED_SPEC).Marker.metadata.create_all(engine)
+    generated(README_SPEC).Marker.metadata.create_all(engine)
     yield engine
     engine.dispose()
 
@@ -136,7 +135,7 @@ def result_of(deliver, handle, isolation_level, engine):
     """Deliver one message until it is acknowledged, and describe the result in the table's words."""
     message_id = uuid4()
     result = "Applied once"
-    rejections = (generated(MANAGED_SPEC).AtomicityError, generated(CALLER_SPEC).AtomicityError, InvalidRequestError)
+    rejections = (generated(README_SPEC).AtomicityError, generated(CALLER_SPEC).AtomicityError, InvalidRequestError)
     try:
         deliver(sessionmaker(engine.execution_options(isolation_level=isolation_level)), message_id, handle)
     except (HandlerFailed, *rejections) as error:
