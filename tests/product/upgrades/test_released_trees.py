@@ -120,7 +120,17 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
     run(use_rows, released_tree(released), url, "after", idempotency_key, shares_count)
 
 
-@pytest.mark.parametrize("released", [CALLER, recorded("0.4", "caller"), recorded("0.5", "caller"), recorded("0.6", "caller"), recorded("0.7", "caller"), recorded("0.8", "caller")])
+@pytest.mark.parametrize(
+    "released",
+    [
+        CALLER,
+        recorded("0.4", "caller"),
+        recorded("0.5", "caller"),
+        recorded("0.6", "caller"),
+        recorded("0.7", "caller"),
+        recorded("0.8", "caller"),
+    ],
+)
 @pytest.mark.reduced_matrix("sqlite-*")
 def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -161,8 +171,10 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
     assert run(stored_event_types, tree.root, url) == {"a": "created", "b": "paid", "c": long_type, "d": "refunded"}
 
 
-@pytest.mark.parametrize("released", [recorded("0.8", "standalone_extra_column_removed"), recorded("0.9", "standalone_extra_column_removed")])
-@pytest.mark.reduced_matrix(f"*-{recorded("0.8", "standalone_extra_column_removed")}", "sqlite-*")
+@pytest.mark.parametrize(
+    "released", [recorded("0.8", "standalone_extra_column_removed"), recorded("0.9", "standalone_extra_column_removed")]
+)
+@pytest.mark.reduced_matrix(f"*-{recorded('0.8', 'standalone_extra_column_removed')}", "sqlite-*")
 def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, url, tmp_path):
     def has_region():
         columns = sa.inspect(sa.create_engine(url, poolclass=sa.NullPool)).get_columns("inbox")
@@ -233,8 +245,15 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
 
 
 @pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
-@pytest.mark.parametrize("released", [recorded("0.4", "webhook_own_decoder"), recorded("0.5", "webhook_own_decoder"), recorded("0.6", "webhook_own_decoder")])
-@pytest.mark.reduced_matrix(f"{recorded("0.4", "webhook_own_decoder")}-*")
+@pytest.mark.parametrize(
+    "released",
+    [
+        recorded("0.4", "webhook_own_decoder"),
+        recorded("0.5", "webhook_own_decoder"),
+        recorded("0.6", "webhook_own_decoder"),
+    ],
+)
+@pytest.mark.reduced_matrix(f"{recorded('0.4', 'webhook_own_decoder')}-*")
 def test_items_that_share_a_body_are_replayed_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
@@ -254,8 +273,11 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
     assert run(stored_letters, tree.root, url) == []
 
 
-@pytest.mark.parametrize("released", [recorded("0.5", "outbox"), recorded("0.6", "outbox"), recorded("0.7", "outbox"), recorded("0.8", "outbox")])
-@pytest.mark.reduced_matrix(f"*-{recorded("0.5", "outbox")}")
+@pytest.mark.parametrize(
+    "released",
+    [recorded("0.5", "outbox"), recorded("0.6", "outbox"), recorded("0.7", "outbox"), recorded("0.8", "outbox")],
+)
+@pytest.mark.reduced_matrix(f"*-{recorded('0.5', 'outbox')}")
 def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
@@ -325,8 +347,8 @@ def test_modules_that_moved_are_removed_unless_edited(released, tmp_path):
 
     guards.write_text(original)
     assert "delete orders_inbox/guards.py" in tree.generate()
-    recorded = {entry.path for entry in tree.lock.entries}
-    assert {path for path in tree.files() if path.startswith("orders_inbox/")} <= recorded
+    locked = {entry.path for entry in tree.lock.entries}
+    assert {path for path in tree.files() if path.startswith("orders_inbox/")} <= locked
 
 
 def test_a_released_tree_keeps_its_undocumented_aliases(tmp_path):
