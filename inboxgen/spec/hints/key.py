@@ -54,6 +54,8 @@ def rewrite_key(value: Any) -> Rewrite | None:
         column = rewrite_column(name, description)
         columns |= column.settings
         notes = [*column.notes, *notes]
+    if set(map(fold, columns)) == {"topic", "partition", "offset"}:
+        return Rewrite({"key": "kafka"}, ("that preset adds an epoch, because a recreated topic repeats its offsets",))
     return Rewrite({"key": columns}, tuple(dict.fromkeys(notes))) if columns else None
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Container
 from typing import Any
 
@@ -14,6 +15,7 @@ from inboxgen.spec.spelling.table import fold
 
 # The choices of these settings mean nothing else, so they identify the setting under any key: `mode: async`.
 _KNOWN_BY_VALUE = ("dialects", "uniqueness", "api", "transaction")
+_CONSTRAINT_NAME = re.compile(r"(?i)(ix|idx|ux|uq|ak)_\w+")
 _TRUE_WORDS = ("true", "yes", "on")
 _FALSE_WORDS = ("false", "no", "off")
 
@@ -37,7 +39,13 @@ def rewrite_value(name: str, value: Any, slot: Slot, messages: Container[str]) -
         return rewrite_column(name, value)
     if slot.path == ("dialects",) and (schemes := _rewrite_url_schemes(value)):
         return schemes
+    if slot.path == ("uniqueness",) and isinstance(value, list) and not any(map(setting_with_choice, value)):
+        return rewrite_key(value)
+    if slot.path == ("migrations",) and isinstance(value, str) and "/" in value:
+        return Rewrite({name: {"alembic": value}})
     rewritten = rewrite(value, slot, messages)
+    if slot.path == ("consumers",) and isinstance(rewritten, dict):
+        return _without_unknown_options(rewritten)
     if not slot.accepts(rewritten):
         return _flatten(name, value, messages) if len(slot.path) == 1 and not (slot.keys or slot.entries) else None
     if slot.path == ("package",) and "." in rewritten and all(map(str.isidentifier, rewritten.split("."))):
@@ -63,6 +71,8 @@ def rewrite_setting(written: str, value: Any, section: Slot, messages: Container
         value = {"message_id": value}
     found = rewrite_value(name, value, slot_at(("table", "schema") if name == "schema" else (name,)), messages)
     if found and name == "key" and (uniqueness := setting_with_choice(written)):  # `alternate_key: [event_id]`
+        if _CONSTRAINT_NAME.fullmatch(str(value)):
+            found = Rewrite({"names": {"dedup_key": value}})
         return found.plus(uniqueness)
     return found
 
@@ -76,6 +86,22 @@ def setting_with_choice(value: Any) -> Rewrite | None:
         if choices and all(choices):
             return Rewrite({name: choices if slot.items else choices[0]})
     return None
+
+
+def _without_unknown_options(consumers: dict[str, Any]) -> Rewrite | None:
+    """Keep the author's consumers, even if they have an option such as `topic`."""
+    if not all(isinstance(options, dict) for options in consumers.values()):
+        return None
+    known = slot_at(("consumers", "*")).keys
+    unknown = sorted({key for options in consumers.values() for key in options if key not in known})
+    kept = {name: {key: options[key] for key in options if key in known} for name, options in consumers.items()}
+    if not slot_at(("consumers",)).accepts(kept):
+        return None
+    return Rewrite({"consumers": kept}, tuple(map(_left_out, unknown)))
+
+
+def _left_out(name: str) -> str:
+    return f"that leaves out `{name}`, so look it up in docs/reference/spec.md"
 
 
 def _rewrite_switch(written: str, name: str | None, value: Any) -> Rewrite | None:
@@ -121,10 +147,10 @@ def _flatten(parent: str, value: Any, messages: Container[str]) -> Rewrite | Non
     """Rewrite a section that the spec format does not have: `database: {dialect: sqlite, table: seen}`."""
     if not isinstance(value, dict):
         return None
-    if any(fold(name) == "messageid" for name in value):
-        return None  # Its siblings may be columns too, and a key without them would drop messages.
     found = _move_to_top_level(parent, value, messages)
-    return found if found.settings else None
+    # What is left out may be a column too, and a key without it would drop messages.
+    may_lack_column = "key" in found.settings and any(_left_out(name) in found.notes for name in value)
+    return found if found.settings and not may_lack_column else None
 
 
 def _move_to_top_level(parent: str, section: dict[str, Any], messages: Container[str]) -> Rewrite:
@@ -133,6 +159,6 @@ def _move_to_top_level(parent: str, section: dict[str, Any], messages: Container
         found = rewrite_setting(written, value, top_level(), messages)
         names_something_else = found and "inbox" in found.settings and parent != "inbox"
         if not found or names_something_else or found.settings.keys() & result.settings.keys():
-            found = Rewrite({}, (f"that leaves out `{written}`, so look it up in docs/reference/spec.md",))
+            found = Rewrite({}, (_left_out(written),))
         result = result.plus(found)
     return result
