@@ -25,6 +25,18 @@ from .sqlalchemy_internals import has_binds
 if TYPE_CHECKING:  # inboxgen compiles these statements without loading the ORM
     from sqlalchemy import orm
 
+# The spec's name for each supported driver, by SQLAlchemy's name.
+SPEC_DRIVER_NAMES = {
+    **{name: name for name in ("psycopg", "psycopg2", "pg8000", "asyncpg")},
+    **{name: name for name in ("aiosqlite", "pymysql", "aiomysql", "asyncmy")},
+    **{name: name for name in ("pyodbc", "pymssql", "aioodbc")},
+    "pysqlite": "sqlite3",
+    "mysqldb": "mysqlclient",
+    "mysqlconnector": "mysql-connector",
+    "mariadbconnector": "mariadb",
+    "mssqlpython": "mssql-python",
+}
+
 _R = TypeVar("_R")
 # A class in the generated models.py.
 Model: TypeAlias = "type[orm.DeclarativeBase]"
@@ -255,9 +267,9 @@ class InboxDefinition:
         """Return the driver. Raise AtomicityError if it is unknown or autocommits."""
         if dialect.driver not in self.drivers:
             self.backend(dialect)  # Raises if the spec lacks the database too.
-            # `dialect.driver` is left out, because the spec may spell it differently.
+            name = SPEC_DRIVER_NAMES.get(dialect.driver, "of this engine")
             raise AtomicityError(
-                "the inbox was not generated for the engine's driver. Add it "
+                f"the inbox was not generated for the driver {name}. Add it "
                 "to `drivers` in the spec, and regenerate.",
                 misconfigured=True,
             )

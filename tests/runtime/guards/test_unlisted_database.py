@@ -9,6 +9,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 from sqlalchemy.pool import NullPool
 
+from inboxgen.dialects.drivers import DRIVERS
 from tests.support.generated import generated
 
 ENTRY_POINTS = [("none", "consume"), ("none", "claim"), ("copy", "consume"), ("copy", "claim"), ("copy", "deduplicate")]
@@ -69,3 +70,8 @@ def test_unlisted_driver_is_not_called_by_a_name_that_the_spec_rejects(runtime, 
     with pytest.raises(package.AtomicityError, match="to `drivers`") as raised:
         deliver(package, function, engine)
     assert "pysqlcipher" not in str(raised.value)
+
+
+def test_the_runtime_knows_the_name_of_each_driver_in_the_spec():
+    names = generated()._core.definition.SPEC_DRIVER_NAMES
+    assert names == {driver.sqlalchemy: driver.name for driver in DRIVERS.values()}

@@ -21,6 +21,7 @@ IGNORED_MODULES = (
     "test_claim_count.py",  # installs other versions of SQLAlchemy
     "test_mutations.py",  # edits the copied runtime
     "test_read_back_waits.py",  # MySQL only
+    "test_unlisted_database.py",  # chooses the runtime itself
 )
 IGNORED_TESTS = (
     # These edit the copied runtime.
