@@ -15,14 +15,14 @@ from tests.support.shared_folders import shared_folder
 TIMEOUT_SECONDS = 400  # A program that hangs ends the comparison.
 
 
-def results_of(release, url, name_pattern, scratch):
-    """Return the result of each program and variant. `url` names an empty database."""
+def results_of(release, url, name_pattern, skipped, scratch):
+    """Return the result of each program and variant, except the `skipped` pairs. `url` names an empty database."""
     packages = packages_folder(release, url.get_backend_name())
     sync_programs = shared_folder("comparison_programs", _derive_sync_programs)
     output = scratch / f"{release}.json"
     process = subprocess.run(
         [sys.executable, "-m", "tests.product.comparison.worker", name_pattern, output],
-        input=url.render_as_string(hide_password=False),
+        input=json.dumps({"url": url.render_as_string(hide_password=False), "skipped": skipped}),
         env={**os.environ, "PYTHONPATH": python_path(packages, sync_programs, ROOT)},
         text=True,
         capture_output=True,

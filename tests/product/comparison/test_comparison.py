@@ -11,23 +11,30 @@ from tests.product.comparison.packages import CHECKOUT, DIALECTS, RELEASES
 from tests.product.comparison.processes import results_of
 from tests.product.comparison.verdicts import regressions, table
 from tests.support.generated import ROOT
+from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import mysql_database, postgresql_database
 
 NAME_PATTERN = os.environ.get("INBOXGEN_TEST_PROGRAMS", "")
+PRINTS_TABLE = bool(NAME_PATTERN) or FULL_MATRIX
 
 
 @pytest.mark.parametrize("dialect", DIALECTS)
 def test_no_program_does_worse_than_with_a_release(dialect, request, tmp_path):
     url = request.getfixturevalue(f"{dialect}_url")  # This skips the test if the server is missing.
-    results = {}
-    for release in (*RELEASES, CHECKOUT):
-        with empty_database(url, tmp_path / f"{release}.sqlite") as database:
-            results[release] = results_of(release, database, NAME_PATTERN, tmp_path)
-    print(f"\n{dialect}\n{table(results)}")
-    current = results.pop(CHECKOUT)
-    assert current or NAME_PATTERN
 
-    changes = regressions(results, current)
+    def run_with(release, skipped=()):
+        with empty_database(url, tmp_path / f"{release}.sqlite") as database:
+            return results_of(release, database, NAME_PATTERN, skipped, tmp_path)
+
+    current = run_with(CHECKOUT)
+    assert current or NAME_PATTERN
+    # No release can do better than a right run, so only the table needs the releases' results for those.
+    right = [run for run, result in current.items() if result.outcome == "right"]
+    released = {release: run_with(release, skipped=() if PRINTS_TABLE else right) for release in RELEASES}
+    if PRINTS_TABLE:
+        print(f"\n{dialect}\n{table(released | {CHECKOUT: current})}")
+
+    changes = regressions(released, current)
     problems = [
         f"{change.program}: {change.old} with {change.release}, but now {change.new} ({', '.join(variants)})\n"
         f"    {current[change.program, variants[0]].explanation}"

@@ -30,6 +30,8 @@ def regressions(released, current):
     variants = defaultdict(list)
     for release, results in released.items():
         for (program, variant), new in current.items():
+            if new.outcome == "right":
+                continue
             old = results[program, variant]
             if OUTCOMES.index(new.outcome) > OUTCOMES.index(old.outcome):
                 variants[Change(program, release, old.outcome, new.outcome)].append(variant)
