@@ -8,6 +8,7 @@ import shlex
 import sys
 import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from functools import cache
 from multiprocessing.connection import Connection
 from pathlib import Path
 from tempfile import TemporaryFile
@@ -123,13 +124,19 @@ def _stepped_alembic(pipe: Connection, folder: str, url: str, command: str) -> N
     _alembic(pipe, folder, url, (command,), None)
 
 
+@cache
+def alembic_command_line() -> Any:
+    """Return Alembic's argument parser, which the fork server builds for all its children."""
+    from alembic.config import CommandLine
+
+    return CommandLine()
+
+
 def command_lines(folder: str, environment: Mapping[str, str], commands: Sequence[str]) -> tuple[int, str, str]:
     """Run Alembic command lines until one fails, and return the exit code, stdout and stderr.
 
     Call this only in a dedicated process.
     """
-    from alembic.config import CommandLine
-
     os.chdir(folder)
     sys.path[:0] = [folder, str(Path(folder, "src"))]
     os.environ.pop("DATABASE_URL", None)
@@ -140,9 +147,8 @@ def command_lines(folder: str, environment: Mapping[str, str], commands: Sequenc
         os.dup2(errors.fileno(), 2)
         status = 0
         try:
-            command_line = CommandLine()
             for command in commands:
-                command_line.main(shlex.split(command))
+                alembic_command_line().main(shlex.split(command))
         except SystemExit as end:
             status = end.code % 256 if isinstance(end.code, int) else 1
         except Exception:

@@ -11,7 +11,7 @@ def installed(config, name, requirement):
     """Return a directory with only `requirement` in it. It is kept in pytest's cache under `name`."""
     folder = config.cache.mkdir(name)
     if not any(folder.glob("*.dist-info")):
-        pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(folder)]
+        pip = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--no-compile", "--target", str(folder)]
         unpinned = {key: value for key, value in os.environ.items() if key != "PIP_CONSTRAINT"}
         done = subprocess.run([*pip, requirement], env=unpinned, capture_output=True, text=True)
         if done.returncode:

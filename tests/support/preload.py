@@ -3,9 +3,10 @@
 import gc
 from importlib import import_module
 
+from tests.support.forks import alembic_command_line
+
 MODULES = (
     "alembic.autogenerate",
-    "alembic.config",
     "concurrent.futures.thread",
     "encodings.idna",
     "flask.testing",
@@ -23,12 +24,18 @@ MODULES = (
     "sqlalchemy.orm",
     "sqlite3",
     "tests.support.mysql_tls",
-    "tests.support.forks",
     "tests.databases.migrations.writer",
 )
+# Every copy of the runtime then finds its patterns in the cache of `re`. These modules register no listener.
+WITH_LARGE_PATTERNS = (
+    "inboxgen.runtime.classifier",
+    "inboxgen.runtime.faults.postgresql",
+    "inboxgen.runtime.services.write_log",
+)
 
-for module in MODULES:
+for module in (*MODULES, *WITH_LARGE_PATTERNS):
     import_module(module)
+alembic_command_line()
 
 # Otherwise a garbage collection in a child visits, and therefore copies, every page of the parent.
 gc.freeze()

@@ -22,6 +22,8 @@ class Terminal:
             "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"])),
             # `pip install` then only confirms that the installed version meets the documented requirement.
             "PIP_NO_INDEX": "1",
+            # A reader lacks this environment's plugins, which load slowly.
+            "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
         }
 
     def follow(self, block):
