@@ -22,11 +22,10 @@ def test_the_example_passes_ruff():
         subprocess.run([sys.executable, "-m", "ruff", *command, *options, *EXAMPLE.glob("*.py")], check=True)
 
 
-def test_the_example_passes_strict_mypy(generate, tmp_path):
-    pytest.importorskip("mypy")
+def test_the_example_passes_strict_mypy(generate, mypy_cache, tmp_path):
     pytest.importorskip("faststream")
     (tmp_path / "mypy.ini").write_text(MYPY_CONFIG)
     packages = os.pathsep.join(str(generate(spec.read_text())) for spec in EXAMPLE.glob("*.yaml"))
-    command = [sys.executable, "-m", "mypy", "--strict", f"--cache-dir={os.devnull}", *EXAMPLE.glob("*.py")]
+    command = [sys.executable, "-m", "mypy", "--strict", f"--cache-dir={mypy_cache}", *EXAMPLE.glob("*.py")]
 
     subprocess.run(command, cwd=tmp_path, env=os.environ | {"MYPYPATH": packages}, check=True)

@@ -365,7 +365,7 @@ def test_revision_for_one_database_is_short(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_revisions_pass_mypy_and_ruff(tmp_path: Path, tmp_path_factory: pytest.TempPathFactory) -> None:
+def test_revisions_pass_mypy_and_ruff(tmp_path: Path, mypy_cache: str) -> None:
     cases = [(dialect.value, OPTIONS["every key type"]) for dialect in Dialect]
     cases += [(ALL_DIALECTS, options) for options in OPTIONS.values()]
     cases += [("mssql, mariadb", "table: {name: zürich, schema: app}\n"), ("mysql, mariadb", "")]
@@ -381,7 +381,7 @@ def test_revisions_pass_mypy_and_ruff(tmp_path: Path, tmp_path_factory: pytest.T
         done = subprocess.run(
             [sys.executable, "-m", *tool, *paths],
             cwd=tmp_path,
-            env={"MYPY_CACHE_DIR": str(tmp_path_factory.getbasetemp() / "mypy")},
+            env={"MYPY_CACHE_DIR": mypy_cache},
             capture_output=True,
             text=True,
             check=False,

@@ -207,7 +207,7 @@ def in_schema(inbox: Inbox, schema: str | None) -> Inbox:
 
 @pytest.mark.parametrize("api", Api)
 @pytest.mark.slow
-def test_output_passes_mypy_and_ruff(tmp_path: Path, tmp_path_factory: pytest.TempPathFactory, api: Api) -> None:
+def test_output_passes_mypy_and_ruff(tmp_path: Path, mypy_cache: str, api: Api) -> None:
     inbox = in_schema(make_inbox(api=api), "messaging")
     write_package(tmp_path, inbox)
     sources = generated(inbox)
@@ -220,7 +220,7 @@ def test_output_passes_mypy_and_ruff(tmp_path: Path, tmp_path_factory: pytest.Te
         done = subprocess.run(
             [sys.executable, "-m", *tool, *sources],
             cwd=tmp_path,
-            env={"MYPYPATH": str(tmp_path / "src"), "MYPY_CACHE_DIR": str(tmp_path_factory.getbasetemp() / "mypy")},
+            env={"MYPYPATH": str(tmp_path / "src"), "MYPY_CACHE_DIR": mypy_cache},
             capture_output=True,
             text=True,
             check=False,

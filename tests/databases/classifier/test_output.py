@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import subprocess
 import sys
 from pathlib import Path
@@ -43,8 +42,8 @@ def test_ruff(folder: Path) -> None:
     _accepts(folder, "ruff", "check", "--isolated", "--select", "E4,E7,E9,F,I,UP,B,SIM,RUF,PTH,C4,PIE,RET", ".")
 
 
-def test_mypy(folder: Path) -> None:
-    _accepts(folder, "mypy", "--strict", "--cache-dir", os.devnull, *SPECS)
+def test_mypy(folder: Path, mypy_cache: str) -> None:
+    _accepts(folder, "mypy", "--strict", "--cache-dir", mypy_cache, *SPECS)
 
 
 def test_basedpyright(folder: Path) -> None:

@@ -81,7 +81,7 @@ def test_mypy(project):
     assert_passes(project, "mypy", ".")
 
 
-def test_each_combination_of_extras(tmp_path):
+def test_each_combination_of_extras(mypy_cache, tmp_path):
     subsets = [extras for size in range(len(Extra) + 1) for extras in combinations(Extra, size)]
     for number, (mode, extras) in enumerate(product(CONSUMERS, subsets)):
         name = f"shop{number}"
@@ -93,7 +93,7 @@ def test_each_combination_of_extras(tmp_path):
         answer = Repository(tmp_path).inboxgen("new", f"{name}.yaml")
         assert answer.code == 0, answer.output
     assert len(list(tmp_path.glob("*_inbox"))) == 16
-    assert_passes(tmp_path, "mypy", "--strict", ".")
+    assert_passes(tmp_path, "mypy", "--strict", f"--cache-dir={mypy_cache}", ".")
     assert_passes(tmp_path, "flake8", "--extend-ignore=E501")
 
 

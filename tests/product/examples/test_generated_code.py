@@ -68,7 +68,7 @@ def sharing_the_runtime(example: str, files: dict[str, str]) -> dict[str, str]:
     }
 
 
-def test_mypy_strict(tmp_path: Path) -> None:
+def test_mypy_strict(mypy_cache: str, tmp_path: Path) -> None:
     for example in RUNNABLE:
         module = inbox(example).module
         files = {f"{module}/{path}": text for path, text in text_files(source_folder(example) / module).items()}
@@ -76,8 +76,7 @@ def test_mypy_strict(tmp_path: Path) -> None:
         write(tmp_path, sharing_the_runtime(example, files))
     for number, script in enumerate({file.read_text() for file in migrations(RUNNABLE)}):
         (tmp_path / f"migration_{number}.py").write_text(script)  # they all have the same module names
-    pytest.importorskip("mypy")
-    check("-m", "mypy", "--strict", "--cache-dir", os.devnull, ".", cwd=tmp_path, MYPYPATH=str(ROOT))
+    check("-m", "mypy", "--strict", "--cache-dir", mypy_cache, ".", cwd=tmp_path, MYPYPATH=str(ROOT))
 
 
 def migrations(examples: Iterable[str]) -> list[Path]:
