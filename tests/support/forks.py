@@ -137,6 +137,7 @@ def command_lines(folder: str, environment: Mapping[str, str], commands: Sequenc
 
     Call this only in a dedicated process.
     """
+    command_line = alembic_command_line()  # before the project's own alembic/ can shadow the library
     os.chdir(folder)
     sys.path[:0] = [folder, str(Path(folder, "src"))]
     os.environ.pop("DATABASE_URL", None)
@@ -148,7 +149,7 @@ def command_lines(folder: str, environment: Mapping[str, str], commands: Sequenc
         status = 0
         try:
             for command in commands:
-                alembic_command_line().main(shlex.split(command))
+                command_line.main(shlex.split(command))
         except SystemExit as end:
             status = end.code % 256 if isinstance(end.code, int) else 1
         except Exception:
