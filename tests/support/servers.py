@@ -34,6 +34,8 @@ MYSQL_DIALECTS = ("mysql", "mariadb")
 NO_MSSQL = "needs a real SQL Server: set INBOXGEN_TEST_MSSQL_URL, or run .ci/sql-server"
 NO_GALERA = "Galera runs only if INBOXGEN_TEST_GALERA_PROVIDER is the path of libgalera_smm.so"
 NO_CITUS = "INBOXGEN_TEST_CITUS_URL is not set, and CI has no Citus package to install"
+# Where .ci/services installs the programs that do not come from Debian.
+DOWNLOADS = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "inboxgen-services"
 CONNECT_SECONDS = 30
 # The timeout argument of the drivers that do not call it `connect_timeout`.
 _TIMEOUT = {"pymssql": "login_timeout", "pyodbc": "timeout", "mssqlpython": "timeout", "pysqlite": "timeout"}

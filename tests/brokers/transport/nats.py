@@ -1,7 +1,6 @@
 """A private NATS server, and a client that can send what nats-py cannot."""
 
 import json
-import os
 import shutil
 import signal
 import socket
@@ -13,6 +12,7 @@ from tempfile import TemporaryDirectory
 
 from tests.brokers.transport.workers import TIMEOUT_SECONDS, wait_until
 from tests.conftest import missing
+from tests.support.servers import DOWNLOADS
 
 MAX_PAYLOAD = 256 * 1024
 
@@ -65,15 +65,10 @@ class Server:
         (self._folder / "nats.conf").write_text(json.dumps(configuration, indent=2))
 
 
-def _current_program():
-    cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
-    return str(cache / "inboxgen-services/nats/usr/sbin/nats-server")
-
-
 @contextmanager
 def private_server(*, oldest=False, account=None, **settings):
     """Run the current server, or Debian stable's as the oldest supported one. `account` holds JetStream limits."""
-    program = "nats-server" if oldest else _current_program()
+    program = "nats-server" if oldest else str(DOWNLOADS / "bin/nats-server")
     if not shutil.which(program):
         missing(f"{program} is not installed; run `.ci/services start nats`")
     with TemporaryDirectory() as folder:

@@ -15,6 +15,7 @@ from uuid import uuid4
 from tests.brokers.transport.certificates import certificates
 from tests.brokers.transport.workers import wait_until
 from tests.conftest import missing
+from tests.support.servers import DOWNLOADS
 
 MAX_BODY_SIZE = 1024 * 1024
 _STARTUP_SECONDS = 180
@@ -128,8 +129,7 @@ def _installation(version):
     if version == 3:
         servers = Path("/usr").glob("lib/rabbitmq/bin/rabbitmq-server")
     else:
-        downloads = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "inboxgen-services"
-        servers = downloads.glob("rabbitmq-4*/lib/rabbitmq/sbin/rabbitmq-server")
+        servers = DOWNLOADS.glob("rabbitmq-4*/lib/rabbitmq/sbin/rabbitmq-server")
     server = max(servers, default=None)
     if server is None:
         missing(f"RabbitMQ {version} is not installed; run `.ci/services start`")

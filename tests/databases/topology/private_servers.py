@@ -16,12 +16,11 @@ from sqlalchemy import URL, exc
 
 from tests.conftest import missing
 from tests.databases.topology.waiting import wait_until
-from tests.support.servers import autocommit_engine
+from tests.support.servers import DOWNLOADS, autocommit_engine
 
 # Most servers do not run as root.
 USER = "nobody" if os.geteuid() == 0 else None
-# Where .ci/services unpacks MySQL, which Debian's stable releases do not have.
-MYSQL_ROOT = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "inboxgen-services/mysql"
+MYSQLD = DOWNLOADS / "bin/mysqld"
 _PORTS = iter(random.SystemRandom().sample(range(20000, 25000), 500))
 
 
@@ -163,7 +162,7 @@ class MySQL(Server):
     user = None  # Another user may not be able to read the download.
 
     def __init__(self, *settings):
-        if not MYSQL_ROOT.is_dir():
+        if not MYSQLD.exists():
             missing("MySQL is not installed: run .ci/services start mysql")
         super().__init__()
         self.settings = settings
@@ -172,19 +171,13 @@ class MySQL(Server):
         self._run(*self.command(), "--initialize-insecure")
 
     def command(self):
-        # The system's libraries are too old for this build, so it runs with the downloaded ones and their loader.
-        loader = next(MYSQL_ROOT.rglob("ld-linux-*"))
-        libraries = ":".join(sorted({str(path.parent) for path in (MYSQL_ROOT / "usr/lib").rglob("*.so*")}))
         return [
-            *(loader, "--library-path", libraries, MYSQL_ROOT / "usr/sbin/mysqld", "--no-defaults"),
-            f"--user={getpass.getuser()}",
-            f"--basedir={MYSQL_ROOT}/usr",
-            f"--lc-messages-dir={MYSQL_ROOT}/usr/share/mysql",
-            f"--plugin-dir={MYSQL_ROOT}/usr/lib/mysql/plugin",
+            *(MYSQLD, "--no-defaults", f"--user={getpass.getuser()}"),
+            "--collation-server=utf8mb4_0900_ai_ci",  # Oracle's default, which conda-forge's build does not have
             f"--datadir={self.data}",
             f"--tmpdir={self.folder}",
             f"--socket={self.folder}/socket",
-            *("--skip-networking", "--mysqlx=OFF", "--secure-file-priv=NULL"),
+            *("--skip-networking", "--mysqlx=OFF"),
             # These shorten the start.
             *("--skip-log-bin", "--performance-schema=OFF", "--innodb-doublewrite=OFF"),
             *("--innodb-flush-method=nosync", "--innodb-redo-log-capacity=8M"),
