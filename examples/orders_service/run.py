@@ -30,11 +30,13 @@ def on_servers(broker: str) -> int:
     """Send every message twice through RabbitMQ, and kill a worker while it consumes them."""
     import workers
 
-    with tempfile.TemporaryDirectory(prefix="orders-service-") as folder:
-        with workers.database(os.environ["DATABASE_URL"]) as url:
-            environment = os.environ | {"DATABASE_URL": url, "PYTHONPATH": folder}
-            build(Path(folder), environment, "broker: {kind: rabbitmq, client: pika}\ndead_letters: true\n")
-            credited = workers.deliver(broker, Path(folder), environment)
+    with (
+        tempfile.TemporaryDirectory(prefix="orders-service-") as folder,
+        workers.database(os.environ["DATABASE_URL"]) as url,
+    ):
+        environment = os.environ | {"DATABASE_URL": url, "PYTHONPATH": folder}
+        build(Path(folder), environment, "broker: {kind: rabbitmq, client: pika}\ndead_letters: true\n")
+        credited = workers.deliver(broker, Path(folder), environment)
     print(f"{workers.CREDITS} messages, each sent twice, a worker killed: credits applied = {credited}")
     return 0 if credited == workers.CREDITS else 1
 

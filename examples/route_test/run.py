@@ -13,10 +13,9 @@ from collections.abc import Callable
 from pathlib import Path
 from uuid import uuid4
 
+from inboxgen.testing import assert_applied_once
 from sqlalchemy import Engine, create_engine, text
 from sqlalchemy.orm import Session
-
-from inboxgen.testing import assert_applied_once
 
 
 def check(title: str, engine: Engine, handle: Callable[[Session, str], None]) -> bool:

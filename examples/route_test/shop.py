@@ -1,8 +1,9 @@
 """A shop's tables, and two handlers for a payment event."""
 
-from payments_inbox import MessageKey, claim_credit
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
+
+from payments_inbox import MessageKey, claim_credit
 
 
 class Base(DeclarativeBase):

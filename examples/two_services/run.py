@@ -19,6 +19,7 @@ from contextlib import closing, contextmanager
 from typing import Any
 
 import pika
+
 from service import Service, temporary_service
 
 PAYMENTS = 100

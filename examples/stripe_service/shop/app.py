@@ -2,10 +2,11 @@
 
 import os
 
-from billing_inbox.transport import webhooks
-from billing_inbox.verify import verify
 from fastapi import FastAPI
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+
+from billing_inbox.transport import webhooks
+from billing_inbox.verify import verify
 
 engine = create_async_engine(os.environ["DATABASE_URL"])
 app = FastAPI()
