@@ -69,6 +69,11 @@ def test_fix_for_a_client_is_accepted(tmp_path):
     assert [route.message.name for route in consumer.routes] == BOTH
 
 
+def test_separate_consumers_do_not_inherit_the_stored_name(tmp_path):
+    (found,) = findings(tmp_path, spec(options={"stored_as": "billing"}, **DEAD_LETTERS))
+    assert findings(tmp_path, spec(consumers=printed_settings(found), **DEAD_LETTERS)) == ()
+
+
 @pytest.mark.parametrize("settings", [DEAD_LETTERS, {"options": {"fingerprint": "all"}}])
 def test_fix_with_separate_consumers_is_accepted(settings, tmp_path):
     (found,) = findings(tmp_path, spec(**settings))

@@ -85,5 +85,5 @@ def test_missing_savepoint_without_a_deadlock_is_a_handler_error(counter: Counte
             raise LookupError
 
     result = counter.deliver(handle)
-    assert result == rolled_back(type(result.error).__name__)
+    assert result == rolled_back("OperationalError")
     assert counter.package.classify(result.error) is counter.package.Verdict.OTHER

@@ -195,6 +195,6 @@ def test_handler_statement_error_is_not_a_deployment_error(counter: Counter, cap
         session.connection().exec_driver_sql("SELECT a FROM no_such_table")
 
     result = counter.deliver(handle)
-    assert result == rolled_back(type(result.error).__name__)
+    assert result == rolled_back("OperationalError" if counter.on == "sqlite" else "ProgrammingError")
     assert result.error and counter.package.classify(result.error).name == "OTHER"
     assert not caplog.records

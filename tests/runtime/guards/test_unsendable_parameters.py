@@ -17,6 +17,12 @@ from tests.support.generated import SYNC, environment, generated
 ONE_CONNECTION = {"pool_size": 1, "max_overflow": 0}
 # The failing delivery shows that the connection still begins a transaction.
 AFTERWARDS = [rolled_back("LookupError"), PROCESSED, DUPLICATE]
+# These drivers raise an error of their own in place of Python's.
+WRAPPED_ERRORS = {"asyncpg": "DataError", "mysqlconnector": "ProgrammingError"}
+
+
+def encoding_error(url):
+    return WRAPPED_ERRORS.get(url.get_driver_name(), "UnicodeEncodeError")
 
 
 def send_bad_string(session, _message):
@@ -29,7 +35,7 @@ def test_sync_driver(driver_case, counter_on, request):
     request.addfinalizer(engine.dispose)
     sessions = sessionmaker(engine)
     result = bad.deliver(send_bad_string, sessions=sessions)
-    assert result == rolled_back(type(result.error).__name__)
+    assert result == rolled_back(encoding_error(engine.url))
     good = counter_on(bad.on)
     assert [good.deliver(handler, sessions=sessions) for handler in (fail, apply, apply)] == AFTERWARDS
 
@@ -40,7 +46,7 @@ def test_async_driver(async_deliverer):
 
     handlers = (send_bad_string, apply_and_fail, async_delivery.apply, async_delivery.apply)
     result, *later = async_deliverer.run(*handlers, **ONE_CONNECTION)
-    assert result == rolled_back(type(result.error).__name__)
+    assert result == rolled_back(encoding_error(async_deliverer.url))
     assert later == AFTERWARDS
 
 
