@@ -126,6 +126,8 @@ def _report_problems(problems: list[ErrorDetails], data: dict[str, Any], report:
         else:
             _report_problem(problem, report, fixes)
             invalid.add(_invalid_part(problem))
+        # A setting that a fix supplies must not get a second error, for being absent.
+        report.invalid_parts |= fixes.supplied_settings()
     return invalid | restructured
 
 
