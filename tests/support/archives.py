@@ -8,24 +8,17 @@ from pathlib import Path
 
 ARCHIVES = Path(__file__).parents[1] / "product/upgrades/released"
 SUFFIX = ".tar.xz"
+CHECKSUMS = "SHA256SUMS"
 
 
 def archive_of(commit):
     return ARCHIVES / f"{commit}{SUFFIX}"
 
 
-def member_list_of(archive):
-    return archive.with_name(f"{archive.name.removesuffix(SUFFIX)}.sha256")
-
-
-def list_members(archive):
-    """Return the hash and name of each member, in the format of `sha256sum`."""
-    lines = []
-    with tarfile.open(archive) as tar:
-        for member in tar:
-            digest = hashlib.sha256(tar.extractfile(member).read()).hexdigest()
-            lines.append(f"{digest}  {member.name}\n")
-    return "".join(lines)
+def list_checksums(folder):
+    """Return the hash and name of each archive in a folder, in the format of `sha256sum`."""
+    archives = sorted(folder.glob(f"*{SUFFIX}"))
+    return "".join(f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in archives)
 
 
 def recorded_commits():
@@ -35,7 +28,7 @@ def recorded_commits():
 def pack(folder, archive):
     """Write an archive that depends only on the names and bytes of the files. Bytecode is left out.
 
-    A list of the members is written beside it, so that a change to the archive shows in a diff.
+    The folder's checksums are updated too, so that a changed archive shows in a diff.
     """
     files = (path for path in folder.rglob("*") if path.is_file() and path.suffix != ".pyc")
     contents = {path.relative_to(folder).as_posix(): path.read_bytes() for path in files}
@@ -46,7 +39,7 @@ def pack(folder, archive):
             member = tarfile.TarInfo(name)  # with a fixed time, owner and mode
             member.size = len(content)
             tar.addfile(member, io.BytesIO(content))
-    member_list_of(archive).write_text(list_members(archive), encoding="utf-8", newline="\n")
+    archive.with_name(CHECKSUMS).write_text(list_checksums(archive.parent), encoding="utf-8", newline="\n")
 
 
 def unpack(archive, folder):
