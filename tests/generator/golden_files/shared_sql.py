@@ -1,5 +1,6 @@
-"""SQL that differs only in the inbox's name or the revision id is stored once, and an index links to that file.
+"""SQL that differs only in names is stored once, and an index links to that file.
 
+The names are the inbox's, the revision's id, and those that distinguish MariaDB from MySQL.
 Paths are relative to tests/snapshots/. *Links* map the path of each omitted file to the path of the stored one.
 """
 
@@ -13,13 +14,17 @@ INDEX_HEADER = """\
 # Shared SQL
 
 Each file on the left equals the stored file on the right, except for the inbox's name and the revision id.
-`pytest --update-golden` generates this page.
+MariaDB and MySQL also differ in their names, versions and collations. `pytest --update-golden` generates this page.
 
 | Example's file | Stored file |
 |---|---|
 """
 INDEX_ROW = re.compile(r"^\| `(.+)` \| \[.+\]\((.+)\) \|$", re.MULTILINE)
 REVISION_ID = re.compile(r"/\d{4}_([0-9a-f]{12})_")
+PRODUCT_NAMES = {
+    "mariadb": ("MariaDB 10.6", "MariaDB", "utf8mb4_nopad_bin", "ascii_nopad_bin"),
+    "mysql": ("MySQL 8.0.17", "MySQL", "utf8mb4_0900_bin", "ascii_bin"),
+}
 
 
 def without_names(path: str, sql: str) -> str:
@@ -32,13 +37,23 @@ def without_names(path: str, sql: str) -> str:
     return sql
 
 
+def comparable(path: str, sql: str) -> str:
+    """Also replace the names of the product in `path`. One of the other product remains, and so is a difference."""
+    sql = without_names(path, sql)
+    for product, names in PRODUCT_NAMES.items():
+        if f"/{product}/" in path:
+            for number, name in enumerate(names):
+                sql = sql.replace(name, f"<NAME {number}>")
+    return sql
+
+
 def find_links(files: Mapping[str, str]) -> dict[str, str]:
     """Link each repeated SQL file to the first one that has its content."""
     first_paths: dict[str, str] = {}
     links = {}
     for path, text in files.items():
         if path.endswith(".sql"):
-            first = first_paths.setdefault(without_names(path, text), path)
+            first = first_paths.setdefault(comparable(path, text), path)
             if first != path:
                 links[path] = first
     return links

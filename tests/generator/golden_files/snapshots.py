@@ -9,7 +9,7 @@ from functools import cache
 from inboxgen.runtime.version import exact_version
 from tests.generator.changes.trees import ALL_TREES, named_tree
 from tests.generator.golden_files import statements
-from tests.generator.golden_files.shared_sql import find_links, without_names
+from tests.generator.golden_files.shared_sql import comparable, find_links
 from tests.support.golden import SHOWCASE, SNAPSHOTS, Golden
 from tests.support.trees import EXAMPLES, text_files
 
@@ -57,8 +57,8 @@ def check_snapshot(golden: Golden, name: str, files: Mapping[str, str], links: M
         if stored is None:
             own[path] = text
         elif not golden.update:
-            expected = without_names(stored, golden.read_file(stored))
-            assert without_names(full_path, text) == expected, f"{full_path} differs from {stored}"
+            expected = comparable(stored, golden.read_file(stored))
+            assert comparable(full_path, text) == expected, f"{full_path} differs from {stored}"
     golden.check(name, own)
 
 

@@ -76,6 +76,12 @@ def test_shared_sql_may_differ_only_in_its_own_name_and_revision_id(tmp_path):
             check_snapshot(golden, "second", {second_path: second.replace(right, wrong)}, links)
 
 
+def test_mariadb_shares_the_sql_of_mysql_only_with_its_own_collation():
+    mysql = {"first/mysql/schema.sql": "COLLATE utf8mb4_0900_bin"}
+    assert find_links(mysql | {"first/mariadb/schema.sql": "COLLATE utf8mb4_nopad_bin"})
+    assert not find_links(mysql | {"first/mariadb/schema.sql": "COLLATE utf8mb4_0900_bin"})
+
+
 def test_every_snapshot_has_an_example():
     folders = (*SNAPSHOTS.glob("*/"), *SNAPSHOTS.glob("changes/*/"))
     names = {path.relative_to(SNAPSHOTS).as_posix() for path in folders}
