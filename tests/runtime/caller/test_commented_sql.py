@@ -14,6 +14,9 @@ COMMENTED = "-- traced\n/* app='shop' */ {}/* route='/pay' */"
 def add_comments(target):
     @sa.event.listens_for(target, "before_cursor_execute", retval=True, named=True)
     def comment(statement, parameters, **_):
+        # In a failed transaction, pg8000 itself raises unless the statement's first word is ROLLBACK.
+        if target.dialect.driver == "pg8000" and statement.startswith("ROLLBACK"):
+            return f"{statement}/* route='/pay' */", parameters
         return COMMENTED.format(statement), parameters
 
 
