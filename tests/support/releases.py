@@ -6,6 +6,7 @@ from pathlib import Path
 
 from inboxgen.repository.lock.file import parse_lock
 from tests.support.archives import archive_of, recorded_commits, unpack
+from tests.support.matrix import FULL_MATRIX
 from tests.support.repositories import SPEC, Repository
 from tests.support.shared_folders import shared_folder
 
@@ -27,6 +28,36 @@ BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 def recorded(version, folder):
     """Return the name of a folder in a release's archive, for `released_path`, `released_tree` and `Tree.copy_of`."""
     return f"{COMMITS[version]}/{folder}"
+
+
+def version_of(released):
+    """Return the release of a name from `recorded`."""
+    (version,) = (version for version, commit in COMMITS.items() if released.startswith(f"{commit}/"))
+    return version
+
+
+def oldest_and_latest(cases):
+    """Return a test's cases without the middle releases of each tree, which only the full matrix runs.
+
+    A case is a name from `recorded`, or a tuple that starts with one. The rest of a tuple, such as a database, is
+    another behavior, so its oldest case stays too.
+    """
+    if FULL_MATRIX:
+        return cases
+    rows = []
+    for case in cases:
+        released, *rest = case if isinstance(case, tuple) else (case,)
+        position = list(COMMITS).index(version_of(released))
+        rows.append((position, released.partition("/")[2], repr(rest)))
+    oldest, latest = {}, {}
+    for position, tree, rest in sorted(rows):
+        oldest.setdefault((tree, rest), position)
+        latest[tree] = position
+    return [
+        case
+        for case, (position, tree, rest) in zip(cases, rows, strict=True)
+        if position in (oldest[tree, rest], latest[tree])
+    ]
 
 
 # The oldest tree of each kind.

@@ -9,6 +9,7 @@ import pytest
 from sqlalchemy import URL, create_engine, inspect, text
 
 from inboxgen.model import Api, Dialect
+from inboxgen.model.key_kinds import KEY_KINDS
 from inboxgen.spec import load
 from tests.product.examples.concurrency_test_runner import (
     migrate,
@@ -24,33 +25,14 @@ from tests.support.trees import RUNNABLE, generate, inbox
 
 # A standalone package has another generated test, with other names and skips.
 WITH_RUNTIME = [example for example in RUNNABLE if not inbox(example).standalone]
-# The three lists together cover each key type, each kind of consumer and each branch of the test's template.
-# bytes_key runs on each database in test_concurrent_runs_on_one_database.
-WITHOUT_SERVER = (
-    "ascii_key",
-    "async_api",
-    "bigint_key",
-    "cloudevents",
-    "dead_letters",
-    "ef_core",
-    "existing_table",
-    "ignore_older",
-    "library",
-    "smallest",
-    "sql_files_only",
-)
-ON_POSTGRESQL = (
-    "async_api",
-    "custom_names",
-    "digest_key",
-    "external",
-    "kafka",
-    "natural",
-    "per_tenant",
-    "schema",
-    "three_consumers",
-)
-ON_MARIADB = ("async_api", "custom_names", "digest_key", "kafka_fallback", "mariadb_mysql")
+# Together, these have each database, API and key type. bytes_key runs in test_concurrent_runs_on_one_database.
+WITHOUT_SERVER = ["async_api", "bigint_key", "ef_core", "library"]
+ON_POSTGRESQL = ["async_api", "external", "kafka"]
+ON_MARIADB = ["async_api", "digest_key"]
+if FULL_MATRIX:
+    WITHOUT_SERVER = WITH_RUNTIME
+    ON_POSTGRESQL += ["custom_names", "digest_key", "natural", "per_tenant", "schema", "three_consumers"]
+    ON_MARIADB += ["custom_names", "kafka_fallback", "mariadb_mysql"]
 # The race between two processes takes most of a run's time, and its code differs only by API and database.
 WITH_SECOND_PROCESS = ("async_api", "bytes_key", "smallest")
 
@@ -60,7 +42,14 @@ def selected_tests(example: str) -> str:
     return "" if FULL_MATRIX or example in WITH_SECOND_PROCESS else "not second_process"
 
 
-@pytest.mark.parametrize("example", WITH_RUNTIME if FULL_MATRIX else WITHOUT_SERVER)
+def test_the_chosen_examples_have_each_key_type_and_each_api_on_each_kind_of_database() -> None:
+    examples = ["bytes_key", *WITHOUT_SERVER, *ON_POSTGRESQL, *ON_MARIADB]
+    assert {column.type.kind for example in examples for column in inbox(example).key} == set(KEY_KINDS)
+    for chosen in (WITHOUT_SERVER, ON_POSTGRESQL, ON_MARIADB):
+        assert {inbox(example).api for example in chosen} == set(Api)
+
+
+@pytest.mark.parametrize("example", WITHOUT_SERVER)
 def test_without_a_database_url(example: str, tmp_path: Path) -> None:
     """The tests run on SQLite if the spec lists it, and each skipped test names the missing variable."""
     done = run_concurrency_test(

@@ -32,9 +32,11 @@ from tests.support.releases import (
     WEBHOOK_EACH,
     WEBHOOK_OWN_DECODER,
     Tree,
+    oldest_and_latest,
     recorded,
     released_path,
     released_tree,
+    version_of,
 )
 
 
@@ -58,34 +60,36 @@ def upgrade(tree, url):
 
 @pytest.mark.parametrize(
     ("released", "contract", "url"),
-    [
-        (COLUMN_RENAME, ["return_table", "drop_old_name"], "postgresql"),
-        (COLUMN_RENAME, ["return_table", "drop_old_name"], "mysql"),
-        (recorded("0.10", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-        (KEY_CHANGE, ["settle_tenant"], "postgresql"),
-        (KEY_CHANGE, ["settle_tenant"], "mariadb"),
-        (KEY_CHANGE, ["settle_tenant"], "sqlite"),
-        (recorded("0.3", "key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.3", "key_change"), ["settle_tenant"], "mysql"),
-        (recorded("0.3", "key_change"), ["settle_tenant"], "sqlite"),
-        (recorded("0.4", "key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.4", "key_change"), ["settle_tenant"], "mariadb"),
-        (recorded("0.4", "key_change"), ["settle_tenant"], "sqlite"),
-        (recorded("0.5", "key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.6", "key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.7", "key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.8", "key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.9", "key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.10", "key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
-        (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
-        (recorded("0.7", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.8", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-        (recorded("0.10", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-        (TABLE_RENAME, ["drop_old_name"], "mariadb"),
-        (recorded("0.10", "table_rename"), ["drop_old_name"], "mariadb"),
-    ],
+    oldest_and_latest(
+        [
+            (COLUMN_RENAME, ["return_table", "drop_old_name"], "postgresql"),
+            (COLUMN_RENAME, ["return_table", "drop_old_name"], "mysql"),
+            (recorded("0.10", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
+            (KEY_CHANGE, ["settle_tenant"], "postgresql"),
+            (KEY_CHANGE, ["settle_tenant"], "mariadb"),
+            (KEY_CHANGE, ["settle_tenant"], "sqlite"),
+            (recorded("0.3", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.3", "key_change"), ["settle_tenant"], "mysql"),
+            (recorded("0.3", "key_change"), ["settle_tenant"], "sqlite"),
+            (recorded("0.4", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.4", "key_change"), ["settle_tenant"], "mariadb"),
+            (recorded("0.4", "key_change"), ["settle_tenant"], "sqlite"),
+            (recorded("0.5", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.6", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.7", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.8", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.9", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.10", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
+            (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
+            (recorded("0.7", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.8", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.10", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+            (TABLE_RENAME, ["drop_old_name"], "mariadb"),
+            (recorded("0.10", "table_rename"), ["drop_old_name"], "mariadb"),
+        ]
+    ),
     indirect=["url"],
 )
 def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
@@ -104,16 +108,18 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
 
 @pytest.mark.parametrize(
     ("released", "shares_count"),
-    [
-        (ALL_TABLES, False),
-        (recorded("0.3", "all_tables"), True),
-        (recorded("0.4", "all_tables"), True),
-        (recorded("0.5", "all_tables"), True),
-        (recorded("0.6", "all_tables"), True),
-        (recorded("0.7", "all_tables"), True),
-        (recorded("0.8", "all_tables"), True),
-        (recorded("0.10", "all_tables"), True),
-    ],
+    oldest_and_latest(
+        [
+            (ALL_TABLES, False),
+            (recorded("0.3", "all_tables"), True),
+            (recorded("0.4", "all_tables"), True),
+            (recorded("0.5", "all_tables"), True),
+            (recorded("0.6", "all_tables"), True),
+            (recorded("0.7", "all_tables"), True),
+            (recorded("0.8", "all_tables"), True),
+            (recorded("0.10", "all_tables"), True),
+        ]
+    ),
 )
 @pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
 def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, url, tmp_path):
@@ -129,15 +135,17 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
 
 @pytest.mark.parametrize(
     "released",
-    [
-        CALLER,
-        recorded("0.4", "caller"),
-        recorded("0.5", "caller"),
-        recorded("0.6", "caller"),
-        recorded("0.7", "caller"),
-        recorded("0.8", "caller"),
-        recorded("0.10", "caller"),
-    ],
+    oldest_and_latest(
+        [
+            CALLER,
+            recorded("0.4", "caller"),
+            recorded("0.5", "caller"),
+            recorded("0.6", "caller"),
+            recorded("0.7", "caller"),
+            recorded("0.8", "caller"),
+            recorded("0.10", "caller"),
+        ]
+    ),
 )
 @pytest.mark.reduced_matrix("sqlite-*")
 def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path):
@@ -152,17 +160,19 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
 @pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
 @pytest.mark.parametrize(
     "released",
-    [
-        recorded("0.7", "extra_column_added"),
-        recorded("0.7", "standalone_extra_column"),
-        recorded("0.7", "standalone_extra_column_added"),
-        recorded("0.8", "extra_column_added"),
-        recorded("0.8", "standalone_extra_column"),
-        recorded("0.8", "standalone_extra_column_added"),
-        recorded("0.10", "extra_column_added"),
-        recorded("0.10", "standalone_extra_column"),
-        recorded("0.10", "standalone_extra_column_added"),
-    ],
+    oldest_and_latest(
+        [
+            recorded("0.7", "extra_column_added"),
+            recorded("0.7", "standalone_extra_column"),
+            recorded("0.7", "standalone_extra_column_added"),
+            recorded("0.8", "extra_column_added"),
+            recorded("0.8", "standalone_extra_column"),
+            recorded("0.8", "standalone_extra_column_added"),
+            recorded("0.10", "extra_column_added"),
+            recorded("0.10", "standalone_extra_column"),
+            recorded("0.10", "standalone_extra_column_added"),
+        ]
+    ),
 )
 @pytest.mark.reduced_matrix("*_added-*")
 def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_path):
@@ -184,11 +194,13 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
 
 @pytest.mark.parametrize(
     "released",
-    [
-        recorded("0.8", "standalone_extra_column_removed"),
-        recorded("0.9", "standalone_extra_column_removed"),
-        recorded("0.10", "standalone_extra_column_removed"),
-    ],
+    oldest_and_latest(
+        [
+            recorded("0.8", "standalone_extra_column_removed"),
+            recorded("0.9", "standalone_extra_column_removed"),
+            recorded("0.10", "standalone_extra_column_removed"),
+        ]
+    ),
 )
 @pytest.mark.reduced_matrix(f"*-{recorded('0.8', 'standalone_extra_column_removed')}", "sqlite-*")
 def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, url, tmp_path):
@@ -215,20 +227,22 @@ def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, ur
 
 @pytest.mark.parametrize(
     ("released", "url"),
-    [
-        (WEBHOOK_EACH, "postgresql"),
-        (WEBHOOK_EACH, "mysql"),
-        (WEBHOOK_EACH, "sqlite"),
-        (WEBHOOK_OWN_DECODER, "postgresql"),
-        (WEBHOOK_OWN_DECODER, "sqlite"),
-        (recorded("0.4", "webhook_each"), "sqlite"),
-        (recorded("0.4", "webhook_each"), "mariadb"),
-        (recorded("0.5", "webhook_each"), "sqlite"),
-        (recorded("0.6", "webhook_each"), "sqlite"),
-        (recorded("0.7", "webhook_each"), "sqlite"),
-        (recorded("0.8", "webhook_each"), "sqlite"),
-        (recorded("0.10", "webhook_each"), "sqlite"),
-    ],
+    oldest_and_latest(
+        [
+            (WEBHOOK_EACH, "postgresql"),
+            (WEBHOOK_EACH, "mysql"),
+            (WEBHOOK_EACH, "sqlite"),
+            (WEBHOOK_OWN_DECODER, "postgresql"),
+            (WEBHOOK_OWN_DECODER, "sqlite"),
+            (recorded("0.4", "webhook_each"), "sqlite"),
+            (recorded("0.4", "webhook_each"), "mariadb"),
+            (recorded("0.5", "webhook_each"), "sqlite"),
+            (recorded("0.6", "webhook_each"), "sqlite"),
+            (recorded("0.7", "webhook_each"), "sqlite"),
+            (recorded("0.8", "webhook_each"), "sqlite"),
+            (recorded("0.10", "webhook_each"), "sqlite"),
+        ]
+    ),
     indirect=["url"],
 )
 @pytest.mark.reduced_matrix("*-sqlite", "*own_decoder-postgresql")
@@ -264,12 +278,14 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
 @pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
 @pytest.mark.parametrize(
     "released",
-    [
-        recorded("0.4", "webhook_own_decoder"),
-        recorded("0.5", "webhook_own_decoder"),
-        recorded("0.6", "webhook_own_decoder"),
-        recorded("0.10", "webhook_own_decoder"),
-    ],
+    oldest_and_latest(
+        [
+            recorded("0.4", "webhook_own_decoder"),
+            recorded("0.5", "webhook_own_decoder"),
+            recorded("0.6", "webhook_own_decoder"),
+            recorded("0.10", "webhook_own_decoder"),
+        ]
+    ),
 )
 @pytest.mark.reduced_matrix(f"{recorded('0.4', 'webhook_own_decoder')}-*")
 def test_items_that_share_a_body_are_replayed_by_either_release(released, url, tmp_path):
@@ -293,13 +309,15 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
 
 @pytest.mark.parametrize(
     "released",
-    [
-        recorded("0.5", "outbox"),
-        recorded("0.6", "outbox"),
-        recorded("0.7", "outbox"),
-        recorded("0.8", "outbox"),
-        recorded("0.10", "outbox"),
-    ],
+    oldest_and_latest(
+        [
+            recorded("0.5", "outbox"),
+            recorded("0.6", "outbox"),
+            recorded("0.7", "outbox"),
+            recorded("0.8", "outbox"),
+            recorded("0.10", "outbox"),
+        ]
+    ),
 )
 @pytest.mark.reduced_matrix(f"*-{recorded('0.5', 'outbox')}")
 def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path):
@@ -329,27 +347,31 @@ def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, t
 
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 @pytest.mark.parametrize(
-    ("released", "runtime", "version"),
-    [
-        (recorded("0.5", "library"), recorded("0.5", "runtime"), "0.5.0"),
-        (recorded("0.6", "library"), recorded("0.6", "runtime"), "0.6.0"),
-        (recorded("0.7", "library"), recorded("0.7", "runtime"), "0.7.0"),
-        (recorded("0.8", "library"), recorded("0.8", "runtime"), "0.8.0"),
-        (recorded("0.9", "library"), recorded("0.9", "runtime"), "0.9.0"),
-        (recorded("0.10", "library"), recorded("0.10", "runtime"), "0.10.0"),
-    ],
-    ids=["0.5", "0.6", "0.7", "0.8", "0.9", "0.10"],
+    "released",
+    oldest_and_latest(
+        [
+            recorded("0.5", "library"),
+            recorded("0.6", "library"),
+            recorded("0.7", "library"),
+            recorded("0.8", "library"),
+            recorded("0.9", "library"),
+            recorded("0.10", "library"),
+        ]
+    ),
+    ids=version_of,
 )
-def test_a_library_tree_is_upgraded_with_its_runtime(released, runtime, version, url, tmp_path):
+def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
+    version = version_of(released)
     old = Tree.copy_of(released, tmp_path / "old")
-    install_runtime(old.root, source=released_path(runtime))
+    install_runtime(old.root, source=released_path(recorded(version, "runtime")))
     old.migrate(url, "upgrade head")
     idempotency_key = run(store_rows, old.root, url, "before")
     failed_attempt = run(leave_messages_waiting, old.root, url)
 
     new = Tree.copy_of(released, tmp_path / "new")
     install_runtime(new.root)
-    with pytest.raises(RuntimeError, match=re.escape(f"ImportError: orders_inbox needs inboxgen's runtime {version}+")):
+    mismatch = f"ImportError: orders_inbox needs inboxgen's runtime {version}.0+"
+    with pytest.raises(RuntimeError, match=re.escape(mismatch)):
         run(deliver, new.root, url, "a")
     upgrade(new, url)
     run(use_rows, new.root, url, "before", idempotency_key)
