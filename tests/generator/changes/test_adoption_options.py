@@ -9,7 +9,6 @@ from inboxgen.model import Dialect
 from inboxgen.verification.drift import find_drift
 from tests.generator.changes.adopted_table import KEY, ROWS, WITH_OPTIONS, create, generate, insert, unique_keys
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
-from tests.generator.changes.databases import except_on
 from tests.generator.changes.upgrading import up
 from tests.support.repositories import Repository, count, execute
 
@@ -49,10 +48,12 @@ def test_another_table_stops_the_adoption(repository, url):
     assert KEY not in unique_keys(url)
 
 
-@except_on("sqlite")
 def test_another_column_stops_the_adoption(repository, url):
     create_with_rows(url, ", state int")
-    assert "processed_messages.state already exists" in run_in_client(url, sql_file(repository, url))
+    # On SQLite, the check for columns that a table rebuild would lose comes first.
+    is_sqlite = url.get_backend_name() == "sqlite"
+    reason = "would lose the column state" if is_sqlite else "processed_messages.state already exists"
+    assert reason in run_in_client(url, sql_file(repository, url))
     assert KEY not in unique_keys(url)
 
 

@@ -22,6 +22,29 @@ from tests.support.trees import inbox, tree
 
 UNWRITTEN = re.compile(r"raise (NotImplementedError|NotApplied)\(.*\)")
 
+CONTEXT = "from contextlib import contextmanager\n\n@contextmanager\ndef delivery_context():\n    yield\n"
+ENGINE = "from sqlalchemy import create_engine\n\nengine = create_engine('sqlite://')\n"
+ASYNC_ENGINE = """
+from sqlalchemy.ext.asyncio import create_async_engine
+
+engine = create_async_engine("sqlite+aiosqlite://")
+"""
+FLASK_DB = "from flask_sqlalchemy import SQLAlchemy\n\ndb = SQLAlchemy()\n"
+FLASK_APP = """
+from flask import Flask
+from shop import db
+
+app = Flask(__name__)
+app.config["SQLALCHEMY_DATABASE_URI"] = "sqlite://"
+db.init_app(app)
+"""
+# The modules that an example's `app` section names. Its generated test imports them.
+APPLICATIONS = {
+    "app_async": {"shop/db.py": ASYNC_ENGINE, "shop/app.py": CONTEXT},
+    "app_flask": {"shop.py": FLASK_DB, "wsgi.py": FLASK_APP},
+    "app_sessions": {"shop/db.py": ENGINE, "shop/app.py": CONTEXT},
+}
+
 
 def on_engines(*engines: str) -> pytest.MarkDecorator:
     """Limit a test's `engine_url` to these engines, except in the full matrix."""
@@ -34,6 +57,9 @@ def repository(example: str, folder: Path, handler: str | None = "return None") 
     With None, the generated stubs are kept.
     """
     shutil.copytree(tree(example), folder, dirs_exist_ok=True)
+    for name, source in APPLICATIONS.get(example, {}).items():
+        (folder / name).parent.mkdir(exist_ok=True)
+        (folder / name).write_text(source)
     for consumer in inbox(example).consumers:
         if handler is not None and not inbox(example).caller_transaction:
             write_handler(folder / str(inbox(example).package) / "handlers" / f"{consumer.identifier}.py", handler)
