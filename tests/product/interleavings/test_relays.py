@@ -13,6 +13,7 @@ from sqlalchemy.orm import Session
 from tests.product.interleavings.conftest import level_id
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.access import Access, Mode
+from tests.product.interleavings.explorer.actors import Crash
 from tests.product.interleavings.explorer.run import Race, Violation
 from tests.product.interleavings.tables import empty_tables
 from tests.support.generated import Change, generated
@@ -99,7 +100,7 @@ class Service:
         try:
             with engine.connect() as connection:
                 relay.drain(connection)
-        except DBAPIError:
+        except (DBAPIError, Crash):
             self.may_repeat = True  # a confirmation may not have been recorded
 
     def check(self):
