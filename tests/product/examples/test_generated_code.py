@@ -92,7 +92,8 @@ def test_basedpyright_strict(tmp_path: Path) -> None:
     modules = covering_modules(tmp_path / example for example in EXAMPLES)
     config = {
         "typeCheckingMode": "strict",
-        "include": ["inboxgen", *(str(file) for file in modules if FULL_MATRIX or "_core" not in file.parts)],
+        # The runtime is checked once. Checking every example's copy takes more than 20 minutes, and 4 GB of memory.
+        "include": ["inboxgen", *(str(file) for file in modules if "_core" not in file.parts)],
         "extraPaths": [str(tmp_path / example / inbox(example).package.parent) for example in EXAMPLES],
         "pythonVersion": "3.13",
     }
