@@ -1,6 +1,7 @@
 """Find the test modules that read the manual, for `--tier manual`.
 
-A module counts if it names `docs` or a page in a string of its own, or imports test code that does.
+A module counts if it names `docs` or a page in a string of its own, or imports test code that does. It also counts if
+a conftest.py above it does, because a fixture may read the page.
 """
 
 import ast
@@ -17,7 +18,8 @@ PAGE = re.compile(r"docs(/[\w/.-]*)?|(README|CONTRIBUTING|CHANGELOG)\.md")
 def reads_manual(module):
     if module.is_relative_to(MANUAL_TESTS):
         return True
-    seen, waiting = set(), {module}
+    conftests = (folder / "conftest.py" for folder in module.parents if folder.is_relative_to(ROOT))
+    seen, waiting = set(), {module, *filter(Path.is_file, conftests)}
     while waiting:
         seen.add(path := waiting.pop())
         names_page, imported = _inspect(path)

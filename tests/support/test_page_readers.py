@@ -25,5 +25,11 @@ def test_a_module_reads_the_manual_directly_or_through_an_import(source, expecte
     assert reads_manual(module) == expected
 
 
+def test_a_module_reads_the_manual_through_a_fixture():
+    classifier = ROOT / "tests/databases/classifier"
+    assert reads_manual(classifier / "test_codes.py")
+    assert not reads_manual(classifier.parent / "probe" / "__init__.py")
+
+
 def test_each_test_of_the_manual_counts():
     assert all(map(reads_manual, (ROOT / "tests/product/docs").glob("test_*.py")))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import pkgutil
-import re
 from contextlib import ExitStack, closing
 from fnmatch import fnmatch
 from functools import cache
@@ -16,7 +15,6 @@ from sqlalchemy import create_engine
 from tests.brokers.contract.adapter import Feature
 from tests.brokers.contract.packages import Variant
 from tests.brokers.contract.service import Service
-from tests.brokers.contract.tls import LISTENERS, PAGES, Deployment
 from tests.brokers.transport.fault_proxy import FaultProxy
 from tests.brokers.transport.workers import ForkServer
 from tests.conftest import missing
@@ -199,19 +197,3 @@ def database_proxy(resources):
     url = resources.engine(Variant().inbox).url
     with closing(FaultProxy(url.host, url.port or 5432)) as proxy:
         yield url.set(host="127.0.0.1", port=proxy.port), proxy
-
-
-@pytest.fixture
-def kind(adapter):
-    return adapter.broker["kind"]
-
-
-@pytest.fixture
-def tls(adapter, kind, deploy, tmp_path):
-    section = (PAGES / f"{kind}.md").read_text().split("\n## TLS\n")[1].split("\n## ")[0]
-    url = re.search(r"BROKER_URL='(.+)'", section)[1]
-    modules = re.findall(r"```python\n(.+?)```", section, re.DOTALL) or [""]
-    module = modules[0 if adapter.api == "sync" else -1]
-    service = deploy(connection=bool(module))
-    with LISTENERS[kind](service) as listener:
-        yield Deployment(service, listener, url, module, tmp_path)

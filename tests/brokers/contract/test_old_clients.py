@@ -5,11 +5,18 @@ from contextlib import ExitStack, closing
 import pytest
 
 from tests.brokers.contract.service import message
+from tests.brokers.contract.tls import documented_deployment
 from tests.brokers.transport.rabbitmq_node import private_node
 from tests.brokers.transport.workers import ForkServer
 from tests.support.other_versions import installed
 
 AIO_PIKA_9 = ("aio-pika==9.6.2", "aiormq==6.9.4", "pamqp==3.3.0")
+
+
+@pytest.fixture
+def tls(adapter, deploy, tmp_path):
+    with documented_deployment(adapter, deploy, tmp_path) as deployment:
+        yield deployment
 
 
 @pytest.fixture

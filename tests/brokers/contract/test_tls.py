@@ -15,6 +15,7 @@ from tests.brokers.contract.service import message
 from tests.brokers.contract.tls import (
     DOCUMENTED_FOLDER,
     PAGES,
+    documented_deployment,
 )
 from tests.brokers.transport.certificates import certificates
 
@@ -27,6 +28,17 @@ SETTINGS = {
     "kafka": ("ssl.ca.location", "ssl.certificate.location"),
     "redis": ("ssl_ca_certs", "ssl_certfile"),
 }
+
+
+@pytest.fixture
+def kind(adapter):
+    return adapter.broker["kind"]
+
+
+@pytest.fixture
+def tls(adapter, deploy, tmp_path):
+    with documented_deployment(adapter, deploy, tmp_path) as deployment:
+        yield deployment
 
 
 @pytest.mark.adapters(*ADAPTERS)

@@ -100,3 +100,15 @@ class Deployment:
         assert worker.wait() == 3
         assert "Traceback" not in worker.log()
         return worker.log().splitlines()[-1]
+
+
+@contextmanager
+def documented_deployment(adapter, deploy, folder):
+    kind = adapter.broker["kind"]
+    section = (PAGES / f"{kind}.md").read_text().split("\n## TLS\n")[1].split("\n## ")[0]
+    url = re.search(r"BROKER_URL='(.+)'", section)[1]
+    modules = re.findall(r"```python\n(.+?)```", section, re.DOTALL) or [""]
+    module = modules[0 if adapter.api == "sync" else -1]
+    service = deploy(connection=bool(module))
+    with LISTENERS[kind](service) as listener:
+        yield Deployment(service, listener, url, module, folder)
