@@ -9,6 +9,7 @@ import re
 from functools import cache
 from pathlib import Path
 
+# Not imported from pages.py: tests/conftest.py imports this module, so every test would then count.
 ROOT = Path(__file__).parents[2]
 MANUAL_TESTS = ROOT / "tests/product/docs"
 PAGE = re.compile(r"docs(/[\w/.-]*)?|(README|CONTRIBUTING|CHANGELOG)\.md")

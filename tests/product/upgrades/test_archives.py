@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 from tests.support.archives import CHECKSUMS, archive_of, list_checksums, pack, unpack
+from tests.support.pages import ROOT, read_page
 
 PRODUCT_TESTS = Path(__file__).parents[1]
-ROOT = Path(__file__).parents[3]
 
 
 @pytest.mark.parametrize("folder", ["upgrades", "comparison"])
@@ -35,7 +35,7 @@ def test_packing_an_unpacked_release_gives_the_same_archive(tmp_path):
 
 
 def test_the_documented_setting_shows_a_change_inside_an_archive(tmp_path):
-    (setting,) = re.findall("`(git config diff[^`]+)`", (ROOT / "docs/reference/development.md").read_text("utf-8"))
+    (setting,) = re.findall("`(git config diff[^`]+)`", read_page("reference/development.md"))
     repository, source = tmp_path / "repository", tmp_path / "source"
     archive = repository / archive_of("a").relative_to(ROOT)
     archive.parent.mkdir(parents=True)
