@@ -19,6 +19,11 @@ from inboxgen.runtime.shell import quote
 REPLACED_FOLDER = ".inboxgen-replaced"
 """Holds the copies, next to the spec."""
 
+_IF_DEPLOYED = (
+    "  but if it is deployed, undo this run instead, because reverting can delete data: delete the new files, "
+    "restore the old ones, the lock file and the generated files from Git, and run again without --amend\n"
+    "  only for a database whose data you can lose:"
+)
 _BRANCH_LABELS = re.compile(r"^branch_labels = \(.*\)$", re.MULTILINE)
 
 
@@ -48,7 +53,7 @@ def with_recovery(plan: Plan, amended: Lock, environment: AlembicEnvironment | N
         ways.append(_script_steps(plan, scripts, is_alternative=bool(ways)))
     if copies:
         copies[f"{REPLACED_FOLDER}/.gitignore"] = "*\n"
-    note = "\n".join((_summary(plan, amended, old), *ways))
+    note = "\n".join((_summary(plan, amended, old), _IF_DEPLOYED, *ways))
     return replace(plan, copies=copies, notes=(*plan.notes, note))
 
 
