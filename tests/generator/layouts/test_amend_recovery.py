@@ -1,4 +1,4 @@
-"""The steps that `--amend` prints revert a replaced revision, although no commit or other checkout has it."""
+"""The steps that `--amend` prints restore a deployed revision from Git, or revert one that no commit has."""
 
 import re
 import shutil
@@ -10,7 +10,7 @@ import pytest
 from tests.generator.layouts.applications import repository
 from tests.generator.layouts.histories import STANDALONE, add_table, application, revisions
 from tests.support.printed import commit_all, run_command
-from tests.support.repositories import count, fill, value
+from tests.support.repositories import count, execute, fill, value
 
 TOPIC = "extra_columns: {topic: string(40)}\n"
 LONGER_KEY = "key: {message_id: uuid, tenant: bigint}\n"
@@ -50,6 +50,41 @@ def test_replaced_first_revision(shop, sqlite_url, settings):
     shop.migrate(sqlite_url, "upgrade heads")
     recover(shop, shop.generate("--amend", spec=STANDALONE + settings + LONGER_KEY), sqlite_url)
     assert "tenant" in columns(sqlite_url)
+
+
+def test_deployed_revision_is_recovered_from_git(shop, sqlite_url):
+    with_scripts = STANDALONE.replace("runtime: none", "runtime: copy")
+    shop.generate("--configure", spec=with_scripts)
+    shop.generate(spec=with_scripts + TOPIC)
+    shop.migrate(sqlite_url, "upgrade head")
+    fill(sqlite_url, shop.inbox(), rows=2)
+    execute(sqlite_url, "UPDATE inbox SET topic = 'paid'")
+    deployed = shop.lock.head
+    scripts = set(shop.root.glob("golden/**/0*.sql"))
+    assert any(deployed in path.name for path in scripts)
+    shutil.rmtree(shop.root / ".git")  # The fixture only imitates a repository.
+    commit_all(shop.root)
+
+    output = shop.generate("--amend", spec=with_scripts + TOPIC + "retention: 45d\n")
+    assert deployed not in revisions(shop)
+    if_deployed, if_disposable = output.split("only for a database whose data you can lose:")
+    assert "alembic downgrade" not in if_deployed
+    assert "alembic downgrade" in if_disposable
+    assert (
+        "delete the new files, restore the old ones, the lock file and the generated files from Git, "
+        "and run again without --amend"
+    ) in if_deployed
+
+    run_command("git clean --force", cwd=shop.root)
+    run_command('git restore . ":(exclude)orders.yaml"', cwd=shop.root)
+    shop.generate()
+
+    run_command("inboxgen check", cwd=shop.root)
+    shop.migrate(sqlite_url, "upgrade head")
+    assert shop.lock.head == deployed
+    assert set(shop.root.glob("golden/**/0*.sql")) == scripts
+    assert "45d" in (shop.root / "orders.yaml").read_text()
+    assert count(sqlite_url, "inbox", "topic = 'paid'") == 2
 
 
 def test_markers_stop_the_recovery(shop, sqlite_url):
