@@ -56,6 +56,12 @@ def test_only_fields_that_an_older_message_can_lack_are_requested(tree):
     assert sorted(requested_fields(tree.generate(spec=edited))) == ["lines.size", "note"]
 
 
+def test_a_field_is_identified_by_its_location(tree):
+    tree.generate(spec=with_fields("owner: {type: int, from: account}, total: {type: int, from: amount}"))
+    edited = with_fields("owner: {type: int, from: account}, total: int")
+    assert requested_fields(tree.generate(spec=edited)) == ["total"]
+
+
 def test_no_order_if_the_application_decodes_its_messages(tree):
     tree.generate(spec=with_fields("account: int", settings=""))
     assert requested_fields(tree.generate(spec=with_fields("account: int, currency: string", settings=""))) == []
