@@ -5,6 +5,7 @@ import json
 import pytest
 
 from inboxgen.diagnostics.explain import explain
+from inboxgen.lint.service_files import late_use_candidates
 from tests.generator.lint.conftest import HANDLER, SPEC
 from tests.support.pages import blocks
 
@@ -97,6 +98,22 @@ def through_an_object(session):
     with service_session(session) as inner:
         billing = Billing(inner)
     billing.close()
+
+def hides_an_enclosing_service(session):
+    with service_session(session) as inner:
+        with service_session(inner) as inner:
+            pass
+        inner.commit()  # W121
+
+def through_a_chained_assignment(session):
+    with service_session(session) as inner:
+        first = second = inner
+    first.close()  # W121
+
+def through_an_assignment_expression(session):
+    with service_session(session) as inner:
+        pay(alias := inner)
+    alias.close()  # W121
 
 def through_a_closure(session):
     with service_session(session) as inner:
@@ -233,6 +250,15 @@ def in_a_wrapper(session):
     with open_billing(session) as billing:
         billing.session.commit()
 
+def connect(billing, session):
+    with service_session(session) as billing.session:
+        yield
+
+def while_a_generator_is_suspended(session):
+    billing = Billing(None)
+    for _ in connect(billing, session):
+        billing.session.commit()
+
 def moved_to_another_stack(session):
     with ExitStack() as stack:
         inner = stack.enter_context(service_session(session))
@@ -309,6 +335,15 @@ def test_wrappers_are_followed_into_other_files(project, path):
     project.write("shop/plans/renew.py", USES_WRAPPER)
 
     project.assert_marked_lines_are_reported(path)
+
+
+def test_function_that_keeps_its_session_in_the_block_is_not_traced(tmp_path):
+    path = tmp_path / "services.py"
+    contained = "def load():\n    with get_db() as db:\n        row = db.get(Order, 1)\n    return row\n"
+    late = "def close():\n    with get_db() as db:\n        pass\n    db.close()\n"
+    path.write_text(late + contained + IMPORTS + WRAPPER)
+
+    assert late_use_candidates([path]) == {path: {1}}
 
 
 def test_file_outside_the_given_path_is_not_reported(project):
