@@ -46,7 +46,7 @@ def with_recovery(plan: Plan, amended: Lock, environment: AlembicEnvironment | N
         gone = [readable[revision.revision] for revision in old if revision.revision != plan.after.head]
         # Alembic rejects two revisions with the same label, and the downgrade's target does not need it.
         copies = {_revision_copy(path): _BRANCH_LABELS.sub("branch_labels = None", texts[path]) for path in gone}
-        ways.append(_alembic_steps(plan, gone, environment.command.downgrade_phrase(old[0].revision, old[0].parent)))
+        ways.append(_alembic_steps(plan, gone, environment.command.downgrade_phrase(old[0].revision)))
     scripts = [_down_scripts(revision.revision, texts) for revision in reversed(old)]
     if all(scripts):
         copies |= {_script_copy(path): texts[path] for paths in scripts for path in paths}

@@ -46,7 +46,7 @@ def test_the_last_revision_is_regenerated(repository: Repository, tmp_path_facto
     assert answer.code == 0, answer.output
     third = lock(repository).head
     assert f"revision {second} was replaced by {third}" in answer.output
-    assert f"alembic downgrade {second}@{first}" in answer.output
+    assert f"alembic downgrade {second}@{second}-1" in answer.output
     assert [revision.parents for revision in environment(repository).revisions.values() if revision.id == third] == [
         (first,)
     ]
@@ -71,7 +71,7 @@ def test_the_first_revision_can_be_amended(repository: Repository, tmp_path_fact
     first = lock(repository).head
     answer = repository.new(LONGER, "--amend")
     assert answer.code == 0, answer.output
-    assert f"alembic downgrade {first}@base" in answer.output
+    assert f"alembic downgrade {first}@{first}-1" in answer.output
     straight = Repository(tmp_path_factory.mktemp("straight"))
     straight.new(LONGER, "--init-alembic")
     ours = {path: text for path, text in straight.files().items() if path != "orders.lock"}
@@ -236,13 +236,13 @@ def test_amend_killed_at_any_write_is_completed_by_the_next_run(
 
 
 def test_a_combined_edit_gets_one_downgrade_command(repository: Repository) -> None:
-    first = lock(repository).head
     assert repository.new(f"{WIDER}dead_letters: {{max_failures: 5}}\n").code == 0
     old = ", ".join((*lock(repository).earlier.between, lock(repository).head))
     output = repository.new(f"{WIDEST}dead_letters: {{max_failures: 5}}\n", "--amend").output
     new = ", ".join((*lock(repository).earlier.between, lock(repository).head))
     assert f"revisions {old} were replaced by {new}: " in output
-    assert output.count("alembic downgrade") == output.count(f"alembic downgrade {old.partition(',')[0]}@{first}") == 1
+    oldest = old.partition(",")[0]
+    assert output.count("alembic downgrade") == output.count(f"alembic downgrade {oldest}@{oldest}-1") == 1
 
 
 def test_a_removed_revision_after_a_user_revision_is_not_called_replaced(repository: Repository) -> None:
@@ -252,4 +252,4 @@ def test_a_removed_revision_after_a_user_revision_is_not_called_replaced(reposit
     removed = lock(repository).head
     output = repository.new(FIRST, "--amend").output
     assert "was removed" in output
-    assert f"alembic downgrade {removed}@own" in output
+    assert f"alembic downgrade {removed}@{removed}-1" in output

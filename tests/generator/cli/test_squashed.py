@@ -138,7 +138,7 @@ def test_the_last_revision_can_follow_the_squashed_one(repository: Repository) -
     assert repository.inboxgen("check").code == 0
     made = repository.new(WIDEST, "--amend", "--force")
     assert made.code == 0, made.output
-    assert f"alembic downgrade {last.name[:12]}@abc" in made.output
+    assert f"alembic downgrade {last.name[:12]}@{last.name[:12]}-1" in made.output
     assert len(list(repository.root.glob("migrations/versions/*.py"))) == 2
     assert repository.inboxgen("check").code == 0
 

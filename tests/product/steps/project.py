@@ -147,11 +147,6 @@ class Project:
         times = f"received_at = '{LONG_AGO}', processed_at = '{LONG_AGO}'"
         execute(self.url, f"UPDATE inbox SET {times} WHERE {where}")
 
-    def downgrade_target(self, revision):
-        """Return the value of REVISION@PARENT."""
-        (parent,) = revisions(self.tree)[revision].parents
-        return f"{revision}@{parent}"
-
     def database_revision(self):
         return value(self.url, "SELECT version_num FROM alembic_version")
 

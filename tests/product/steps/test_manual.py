@@ -3,6 +3,8 @@
 import re
 import shlex
 import shutil
+import sqlite3
+from contextlib import closing
 from uuid import UUID
 
 import pytest
@@ -77,7 +79,7 @@ def test_commands_are_found_in_blocks_and_in_wrapped_spans():
 # Downgrades
 
 
-@runs("alembic downgrade REVISION@PARENT")
+@runs("alembic downgrade REVISION@REVISION-1")
 @pytest.mark.parametrize("runtime", RUNTIMES)
 def test_reverting_a_pending_change(command, runtime, start):
     project = start(**RUNTIMES[runtime])
@@ -86,7 +88,7 @@ def test_reverting_a_pending_change(command, runtime, start):
     project.generate()
     project.run("alembic upgrade head")
 
-    project.run(command.replace("REVISION@PARENT", project.downgrade_target(project.tree.lock.head)))
+    project.run(command.replace("REVISION", project.tree.lock.head))
     project.spec["key"] = earlier_key
     project.generate("--amend")
 
@@ -95,11 +97,29 @@ def test_reverting_a_pending_change(command, runtime, start):
     project.assert_works()
 
 
-@runs("alembic -x drop_inbox=inbox downgrade REVISION@PARENT")
+@runs("alembic downgrade REVISION:REVISION@REVISION-1 --sql")
+def test_reverting_with_a_script(command, start):
+    project = start(**RUNTIMES["standalone"])
+    earlier_revision = project.database_revision()
+    project.spec |= EXTRA_COLUMN
+    project.generate()
+    project.run("alembic upgrade head")
+
+    output = project.run(command.replace("REVISION", project.tree.lock.head))
+    # Leave out Alembic's log, and a command that only the sqlite3 shell knows.
+    script = "\n".join(line for line in output.splitlines() if not line.startswith(("INFO ", ".bail")))
+    with closing(sqlite3.connect(project.url.database)) as connection:
+        connection.executescript(script)
+
+    assert project.database_revision() == earlier_revision
+    assert count(project.url, "pragma_table_info('inbox')", "name = 'event_type'") == 0
+
+
+@runs("alembic -x drop_inbox=inbox downgrade REVISION@REVISION-1")
 @pytest.mark.parametrize("runtime", RUNTIMES)
 def test_dropping_the_inbox_keeps_the_earlier_revisions(command, runtime, start):
     project = start(**RUNTIMES[runtime])
-    project.run(command.replace("REVISION@PARENT", project.downgrade_target(project.tree.lock.head)))
+    project.run(command.replace("REVISION", project.tree.lock.head))
     # The page warns that later revisions are reverted too.
     assert count(project.url, "sqlite_master", "name IN ('inbox', 'invoice')") == 0
     assert (count(project.url, "account"), count(project.url, "effect")) == (1, 2)
