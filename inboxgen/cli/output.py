@@ -6,11 +6,13 @@ import errno
 import io
 import os
 import sys
+from collections.abc import Sequence
 from typing import TextIO
 
 import click
 
-from inboxgen.diagnostics.report import Format
+from inboxgen.diagnostics import Notice
+from inboxgen.diagnostics.report import Format, annotate_notices, format_notices
 
 format_option = click.option(
     "--format",
@@ -48,6 +50,13 @@ def print_result(text: str) -> None:
 def print_message(text: str) -> None:
     """Print errors, warnings or next steps to stderr."""
     click.echo(_encodable(text, sys.stderr), nl=False, err=True, color=True)
+
+
+def print_warnings(warnings: Sequence[Notice], form: Format = Format.TEXT) -> None:
+    """Print warnings to stderr. For GitHub, add annotations, because few people read the log of a job that passes."""
+    print_message(format_notices(warnings))
+    if form is Format.GITHUB:
+        print_result(annotate_notices(warnings))
 
 
 def _encodable(text: str, stream: TextIO) -> str:

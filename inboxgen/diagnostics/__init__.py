@@ -34,6 +34,20 @@ class Diagnostic:
     source: str = ""
 
 
+@dataclass(frozen=True, slots=True)
+class Notice:
+    """A warning that goes to stderr and changes no exit code. `location` only places its GitHub annotation."""
+
+    location: Location
+    message: str
+
+    @classmethod
+    def from_diagnostic(cls, diagnostic: Diagnostic) -> Notice:
+        """Lower a diagnostic to a warning."""
+        location = diagnostic.location
+        return cls(location, f"{location}: {diagnostic.what} ({diagnostic.code})\n  fix: {diagnostic.fix}")
+
+
 class DiagnosticError(Exception):
     """An error with one or more diagnostics, which the command line prints and maps to an exit code."""
 

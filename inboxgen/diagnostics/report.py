@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Iterable
 from enum import IntEnum, StrEnum
+from pathlib import Path
 from unicodedata import east_asian_width
 
-from inboxgen.diagnostics import Diagnostic, DiagnosticError, SpecError
+from inboxgen.diagnostics import Diagnostic, DiagnosticError, Location, Notice, SpecError
 
 # Maximum characters shown from a source line. A spec written as JSON can be one very long line.
 MAX_EXCERPT_LENGTH = 160
@@ -95,7 +97,22 @@ def github(diagnostics: Iterable[Diagnostic]) -> str:
 
     See https://docs.github.com/actions/reference/workflows-and-actions/workflow-commands.
     """
-    return "".join(_annotation(diagnostic) for diagnostic in sorted(set(diagnostics)))
+    annotations = []
+    for diagnostic in sorted(set(diagnostics)):
+        level = "warning" if severity(diagnostic.code) in ("unknown", "warning") else "error"
+        message = "\n".join(part for part in (diagnostic.what, diagnostic.why, diagnostic.fix) if part)
+        annotations.append(_annotation(level, diagnostic.location, message, title=diagnostic.code))
+    return "".join(annotations)
+
+
+def format_notices(notices: Iterable[Notice]) -> str:
+    """Format the warnings as text."""
+    return printable("".join(f"warning: {notice.message}\n" for notice in notices))
+
+
+def annotate_notices(notices: Iterable[Notice]) -> str:
+    """Format the warnings as GitHub Actions annotations."""
+    return "".join(_annotation("warning", notice.location, printable(notice.message)) for notice in notices)
 
 
 def format_diagnostic(diagnostic: Diagnostic, color: bool) -> str:
@@ -140,15 +157,21 @@ def _visible_character(character: str) -> str:
     return "\N{REPLACEMENT CHARACTER}"
 
 
-def _annotation(diagnostic: Diagnostic) -> str:
-    location = diagnostic.location
-    properties = {"file": location.path, "title": diagnostic.code}
-    if location.line:
-        properties |= {"line": str(location.line), "col": str(location.column)}
-    level = "warning" if severity(diagnostic.code) in ("unknown", "warning") else "error"
-    message = "\n".join(part for part in (diagnostic.what, diagnostic.why, diagnostic.fix) if part)
-    listed = ",".join(f"{name}={_escape(value, ':,')}" for name, value in properties.items())
+def _annotation(level: str, location: Location, message: str, title: str = "") -> str:
+    path = _path_in_repository(location.path)
+    properties = {"file": path, "title": title, "line": location.line, "col": location.column}
+    listed = ",".join(f"{name}={_escape(str(value), ':,')}" for name, value in properties.items() if value)
     return f"::{level} {listed}::{_escape(message)}\n"
+
+
+def _path_in_repository(path: str) -> str:
+    """Return the path from the root of its repository, because GitHub ignores a step's working directory."""
+    file = Path(os.path.realpath(path))
+    # The working directory's repository comes first, because the file may be in one of its submodules.
+    for folder in (Path.cwd(), *Path.cwd().parents, *file.parents):
+        if file.is_relative_to(folder) and os.path.lexists(folder / ".git"):
+            return file.relative_to(folder).as_posix()
+    return path
 
 
 def _escape(value: str, extra: str = "") -> str:

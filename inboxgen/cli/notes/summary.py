@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from inboxgen.brokers import client_of
-from inboxgen.diagnostics.report import paint, printable, text, up_to_date
+from inboxgen.diagnostics.report import format_notices, paint, printable, text, up_to_date
 from inboxgen.model import Inbox
 from inboxgen.repository.plan.core_changes import count_files, split_core
 from inboxgen.repository.plan.decisions import Action
@@ -25,11 +25,11 @@ def format_changed_files(plan: Plan, color: bool = False) -> str:
 
 
 def format_warnings(plan: Plan, color: bool = False) -> str:
-    """Format the warnings about unused or incompatible handlers, and the plan's notes."""
+    """Format the plan's notes, and the warnings about handlers, Alembic's heads and env.py."""
     shown = [plan.repository.shown(path) for path in plan.unused_handlers]
     lines = [f"{path} is no longer called; you can delete it\n" for path in shown]
-    lines += [f"{note}\n" for note in (*plan.notes, *plan.fork_warnings)]
-    return text(plan.mismatches, color) + "".join(lines)
+    lines += [f"{note}\n" for note in plan.notes]
+    return text(plan.mismatches, color) + "".join(lines) + format_notices((*plan.fork_warnings, *plan.env_warnings))
 
 
 def dead_letters_note(inbox: Inbox) -> str:

@@ -12,13 +12,11 @@ from inboxgen.repository.lock.core_folder import foreign_modules
 from inboxgen.repository.lock.file import Entry, Lock
 from inboxgen.repository.lock.fingerprint import same_code
 from inboxgen.repository.revisions.env_script import ENV, mentions_package
-from inboxgen.repository.revisions.generated_revisions import generated_change, is_generated
+from inboxgen.repository.revisions.generated_revisions import generated_change
 from inboxgen.repository.tree import Presence, Repository, read_file
 from inboxgen.spec.paths import parent_package
 
 _DOWN_REVISION = re.compile(r"""^down_revision\b[^=\n]*=\s*["']([^"']+)""", re.MULTILINE)
-_DOWNGRADE = re.compile(r"^def downgrade.*?(?=^def |\Z)", re.MULTILINE | re.DOTALL)
-_DELIBERATE_DROP = re.compile(r"#\s*inboxgen:\s*ignore\s*\[[^\]]*\b[Ss]309\b")
 
 
 def is_fresh(lock: Lock, source: str, repository: Repository) -> bool:
@@ -75,34 +73,6 @@ def _may_have_forked(lock: Lock, repository: Repository) -> bool:
         or parents.intersection(_DOWN_REVISION.findall(texts[path]))
         for path in texts.keys() - frozen
     )
-
-
-def may_drop_inbox(lock: Lock, repository: Repository) -> bool:
-    """Return whether the text of a revision justifies the search in `revisions.drops`.
-
-    This is not part of `is_fresh`, because the full comparison can fail where the hashes pass.
-    """
-    settings = recorded_settings(lock)
-    table, key = settings.get("table.name"), settings.get("table.dedup_key")
-    if not (lock.head and table and key) or "migrations.enabled=false" in lock.spec:
-        return False
-    drop = re.compile(
-        rf"""drop_(table\([^)]*["']{re.escape(table)}|(index|constraint)\([^)]*["']{re.escape(key)})["']"""
-    )
-    generated = [entry.path for entry in lock.entries if entry.kind == "frozen" and entry.path.endswith(".py")]
-    folders = {str(PurePosixPath(path).parent) for path in generated}
-    # After a squash, the lock file may not show where the revisions are.
-    return not folders or any(
-        drop.search(_DOWNGRADE.sub("", text))
-        for folder in folders
-        for text in repository.module_texts(folder).values()
-        if drop.search(text) and not is_exempt_from_drop_check(text)
-    )
-
-
-def is_exempt_from_drop_check(text: str) -> bool:
-    """Return whether a revision is generated, or has the comment that marks a drop as deliberate."""
-    return is_generated(text) or _DELIBERATE_DROP.search(text) is not None
 
 
 def _may_lack_metadata(lock: Lock, repository: Repository) -> bool:

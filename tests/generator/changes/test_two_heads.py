@@ -37,6 +37,12 @@ def test_the_warning_lasts_until_the_revision_is_amended(rebased):
     assert rebased.inboxgen("check").output == "orders.yaml: up to date\n"
 
 
+def test_the_warning_annotates_the_revision_on_github(rebased):
+    (path,) = rebased.root.glob(f"migrations/versions/{head(rebased)}_*.py")
+    annotation = f"::warning file=migrations/versions/{path.name}::Alembic has several heads"
+    assert annotation in rebased.inboxgen("check", "--format", "github").output
+
+
 def test_the_printed_merge_ends_the_warning(rebased):
     run_printed(rebased.inboxgen("check").output, "alembic merge", cwd=rebased.root)
     assert rebased.inboxgen("check").output == "orders.yaml: up to date\n"

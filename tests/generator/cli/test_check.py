@@ -23,7 +23,7 @@ OWN_MODULES = {
     "inboxgen.pipeline": "workspace",
     "inboxgen.repository": "configure configure.env_warnings generator handlers lock revisions syntax tree",
     "inboxgen.repository.lock": "comments core_folder file fingerprint up_to_date",
-    "inboxgen.repository.revisions": "env_script generated_revisions",
+    "inboxgen.repository.revisions": "drop_filter env_script generated_revisions",
     "inboxgen.spec": "paths",
 }
 # These are listed by exclusion, because the standard library's own imports vary with the version and the system.

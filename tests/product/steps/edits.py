@@ -1,5 +1,6 @@
 """The edits to the spec that a user makes, and what must follow from each."""
 
+import re
 from collections.abc import Callable
 from dataclasses import dataclass
 
@@ -101,6 +102,15 @@ def only_the_new_table_remains(user):
     assert not user.project.has_table("inbox")
 
 
+def autogenerate_leaves_the_inbox_alone(user):
+    user.project.run("alembic revision --autogenerate -m next")
+    (revision,) = user.project.root.glob("migrations/versions/*_next.py")
+    # The project has no models, so autogenerate drops every table that it sees.
+    assert set(re.findall(r"drop_table\('(\w+)'", revision.read_text())) == {"account", "effect", "invoice"}
+    assert "inbox" not in revision.read_text()
+    revision.unlink()
+
+
 def consumers_are(*names):
     def check(user):
         assert sorted(user.project.running_consumers) == sorted(names)
@@ -145,6 +155,7 @@ EDITS = {
     "rename the table behind an alias": Edit(
         {"table": {"name": "seen"}}, engine="postgresql", check=only_the_new_table_remains
     ),
+    "switch to SQL scripts": Edit({"migrations": "none"}, check=autogenerate_leaves_the_inbox_alone),
     "undo an edit that no database has": Edit(
         {"uniqueness": "index"}, ("--amend",), before=generated({"uniqueness": "constraint"})
     ),
