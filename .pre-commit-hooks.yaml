@@ -4,6 +4,7 @@
   entry: inboxgen check
   language: python
   pass_filenames: false
+  verbose: true  # Otherwise pre-commit hides the warnings of a hook that passes.
   always_run: true
 - id: inboxgen-lint
   name: inboxgen lint
@@ -11,4 +12,5 @@
   entry: inboxgen lint
   language: python
   pass_filenames: false
+  verbose: true  # Otherwise pre-commit hides the warnings of a hook that passes.
   types_or: [python, yaml]

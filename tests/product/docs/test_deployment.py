@@ -14,7 +14,7 @@ from sqlalchemy import NullPool, create_engine, inspect
 from tests.brokers.transport.workers import wait_until
 from tests.product.docs.terminal import Terminal
 from tests.support.pages import ROOT, blocks, read_page, snippets
-from tests.support.printed import printed_command, run_command
+from tests.support.printed import commit_all, printed_command, run_command
 
 pytestmark = pytest.mark.slow
 GUIDE = read_page("deployment.md")
@@ -250,15 +250,8 @@ def ci_commands():
     return commands
 
 
-def pre_commit_commands():
-    (repository,) = yaml.safe_load(snippets("testing.md", "yaml")[1])["repos"]
-    entries = {hook["id"]: hook["entry"] for hook in yaml.safe_load((ROOT / ".pre-commit-hooks.yaml").read_text())}
-    return [entries[hook["id"]] for hook in repository["hooks"]]
-
-
-@pytest.mark.parametrize("commands", [ci_commands, pre_commit_commands])
-def test_the_checks_to_copy_pass_and_then_find_each_mistake(project, commands):
-    check, lint = commands()
+def test_the_ci_job_passes_and_then_finds_each_mistake(project):
+    check, lint = ci_commands()
     run_command(check, cwd=project)
     run_command(lint, cwd=project)
 
@@ -268,6 +261,38 @@ def test_the_checks_to_copy_pass_and_then_find_each_mistake(project, commands):
     replace_in(project / "orders.yaml", "[credit]", "[credit, receipt]")
     with pytest.raises(AssertionError, match=r"(?s)exited with 1:.*orders_inbox/__init__\.py"):
         run_command(check, cwd=project)
+
+
+def configure_pre_commit(project, hooks):
+    """Write the guide's entry. The hooks run the tests' own inboxgen, which saves installing it."""
+    hooks.mkdir()
+    shutil.copy(ROOT / ".pre-commit-hooks.yaml", hooks)
+    commit_all(hooks)
+    config = yaml.safe_load(snippets("testing.md", "yaml")[1])
+    (repository,) = config["repos"]
+    repository.update(repo=str(hooks), rev=run_command("git rev-parse HEAD", cwd=hooks).strip())
+    for hook in repository["hooks"]:
+        hook["language"] = "system"
+    (project / ".pre-commit-config.yaml").write_text(yaml.safe_dump(config))
+    commit_all(project)
+
+
+def test_pre_commit_shows_warnings_and_fails_for_each_mistake(project, tmp_path):
+    pytest.importorskip("pre_commit")
+    configure_pre_commit(project, tmp_path / "hooks")
+    cache = {"PRE_COMMIT_HOME": str(tmp_path / "cache")}
+    handler = project / "orders_inbox/handlers/credit.py"
+
+    add_revision(project, "alembic revision -m tidy", "def upgrade():\n    if TIDY:\n        op.drop_table('inbox')\n")
+    handler.write_text("def handle(session, message):\n    session.get(Account, 7).balance += 1\n")
+    output = run_command("pre-commit run --all-files", cwd=project, env=cache)
+    assert re.search(r"(?s)inboxgen check\.+Passed.*\(S309\).*inboxgen lint\.+Passed.*warning\[W114\]", output)
+
+    handler.write_text("def handle(session, message):\n    session.commit()\n")
+    (project / "orders_inbox/__init__.py").unlink()
+    both_fail = r"(?s)check\.+Failed.*orders_inbox/__init__\.py.*lint\.+Failed.*handlers/credit\.py"
+    with pytest.raises(AssertionError, match=both_fail):
+        run_command("pre-commit run --all-files", cwd=project, env=cache)
 
 
 def test_the_attributes_collapse_only_what_needs_no_review(project):
