@@ -21,6 +21,7 @@ COMMITS = {
     "0.8": "93e8f9b8e",
     "0.9": "916c5d4c4",
     "0.10": "dbea156fd",
+    "0.11": "eef02c8f8",
 }
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 

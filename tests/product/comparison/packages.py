@@ -17,7 +17,8 @@ from pathlib import Path
 from tests.support.archives import SUFFIX, pack, unpack
 from tests.support.shared_folders import shared_folder
 
-RELEASES = {"0.7": "83791d3d0", "0.8": "93e8f9b8e", "0.9": "916c5d4c4", "0.10": "dbea156fd"}  # The oldest first.
+# The oldest first.
+RELEASES = {"0.7": "83791d3d0", "0.8": "93e8f9b8e", "0.9": "916c5d4c4", "0.10": "dbea156fd", "0.11": "eef02c8f8"}
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"
 
