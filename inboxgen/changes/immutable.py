@@ -18,7 +18,8 @@ def _renamed_inbox(old: Inbox, new: Inbox) -> bool:
 
 
 def _switched_naming(old: Inbox, new: Inbox) -> bool:
-    return old.naming is not new.naming and bool(added(old, new) or renamed(old, new))
+    # `names` cannot keep the names of a side table.
+    return old.naming is not new.naming and bool(added(old, new) or renamed(old, new) or old.side_tables)
 
 
 def _replaced_columns(old: Inbox, new: Inbox) -> bool:
