@@ -57,6 +57,17 @@ def test_nothing_is_written(tree, command):
     assert tree.files() == before
 
 
+@pytest.mark.parametrize("command", ["check", "diff", "lint", "verify --url sqlite://"])
+@pytest.mark.parametrize("spec", ["orders.yaml", "orders.json"])  # Only one of them sorts after orders.lock.
+def test_a_spec_error_names_the_newer_release_first(tree, command, spec):
+    (tree.root / "orders.yaml").unlink()
+    write(tree.root, {spec: SPEC.format("orders") + "later_option: true\n"})
+    answer = tree.inboxgen(*command.split(), spec)
+    assert answer.code == 2
+    assert f"inboxgen {NEWER} wrote orders.lock" in answer.output
+    assert re.findall(r"error\[(\w+)\]", answer.output) == ["R429", "E201"]
+
+
 def test_the_printed_command_goes_back(tree):
     run_printed(tree.inboxgen("regenerate").output, "inboxgen new", cwd=tree.root)
     assert tree.lock.version == __version__
