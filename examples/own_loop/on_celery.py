@@ -4,10 +4,11 @@
 # mypy: disable-error-code="import-untyped, untyped-decorator"
 
 import time
+from contextlib import suppress
 from typing import Any
 
 from celery import Celery
-from celery.exceptions import Reject
+from celery.exceptions import Reject, SoftTimeLimitExceeded
 
 import settings
 from payments import credit
@@ -23,12 +24,15 @@ app.conf.task_default_queue = settings.SOURCE
     reject_on_worker_lost=True,
     # By default, it acknowledges a task that reaches its hard time limit.
     acks_on_failure_or_timeout=False,
+    # With `task_track_started`, it drops each task while the result backend is down.
+    track_started=False,
 )
 def receive(event: dict[str, Any]) -> None:
     try:
         credit(event)
     except Exception as error:
-        # The broker redelivers at once.
-        time.sleep(settings.RETRY_SECONDS)
+        # The broker redelivers at once. A soft time limit can expire during the pause.
+        with suppress(SoftTimeLimitExceeded):
+            time.sleep(settings.RETRY_SECONDS)
         # Any other exception drops the task, even with the options above.
         raise Reject(error, requeue=True) from error

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import importlib
 import json
+import socket
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -45,11 +46,24 @@ def application(broker: str, queue: str) -> Celery:
     return app
 
 
+@contextmanager
+def unreachable_backend() -> Iterator[dict[str, Any]]:
+    """Yield settings that record each task's start in a result backend that refuses connections."""
+    with socket.socket() as reserved:
+        reserved.bind(("127.0.0.1", 0))
+        yield {
+            "task_track_started": True,
+            "result_backend": "redis://{}:{}".format(*reserved.getsockname()),
+            "result_backend_transport_options": {"retry_policy": {"max_retries": 0}},
+        }
+
+
 def main() -> int:
     """Run a worker until SIGTERM."""
     options = arguments()
     sessions = sessionmaker(create_engine(options.url))
     app = application(options.broker, options.queue)
+    app.conf.update(options.settings)
     importlib.import_module(f"{options.package}.transport").add_tasks(app, sessions)
     signals.worker_ready.connect(lambda **_: Path(options.health_file).touch(), weak=False)
     worker = app.Worker(

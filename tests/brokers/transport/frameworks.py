@@ -36,6 +36,7 @@ def arguments() -> Namespace:
         parser.add_argument(f"--{name}")
     parser.add_argument("--concurrency", type=int, default=1)
     parser.add_argument("--time-limit", type=int)
+    parser.add_argument("--settings", type=json.loads, default={})
     return parser.parse_args()
 
 

@@ -23,7 +23,7 @@ from sqlalchemy import Engine, text
 from sqlalchemy.orm import sessionmaker
 
 from inboxgen.runtime.brokers.celery.requests import read_request
-from tests.brokers.transport.celery_worker import SPEC, Tasks, messages
+from tests.brokers.transport.celery_worker import SPEC, Tasks, messages, unreachable_backend
 from tests.brokers.transport.fault_proxy import FaultProxy
 from tests.brokers.transport.frameworks import FrameworkWorker, connections
 from tests.brokers.transport.rabbitmq import URL as RABBITMQ
@@ -116,6 +116,25 @@ def test_older_celery_redelivers_an_interrupted_task(version, pytestconfig, engi
         worker.end(signal.SIGKILL)
 
 
+def test_tasks_are_applied_while_the_result_backend_is_down(launcher, engine, rabbitmq, tmp_path):
+    rabbitmq.send({"id": "retried", "fails": "once"})
+    rabbitmq.send({"id": "plain"})
+    with unreachable_backend() as settings:
+        options = ("--settings", json.dumps(settings))
+        worker = FrameworkWorker(launcher, engine, rabbitmq.name, RABBITMQ, tmp_path / "log", *options)
+        wait_until(lambda: shop.count_credits(engine, "plain") == 1, "the plain task")
+        wait_until(lambda: shop.count_credits(engine, "retried") == 1, "the retried task")
+        worker.end(signal.SIGKILL)
+
+
+def test_soft_time_limit_in_the_handler_is_retried(launcher, engine, rabbitmq, tmp_path):
+    rabbitmq.send({"id": "m", "seconds": 60}, soft_time_limit=1)
+    worker = FrameworkWorker(launcher, engine, rabbitmq.name, RABBITMQ, tmp_path / "log")
+    wait_until(lambda: worker.output().count("[m] received") > 1, "its return")
+    worker.end(signal.SIGKILL)
+    assert shop.count_credits(engine, "m") == 0
+
+
 def take(target: Tasks, engine: Engine, message: dict[str, Any], *changes: Change, **request: Any) -> None:
     """Run the task here, as a worker would."""
     if "orders.credit" not in target.app.tasks:
@@ -178,8 +197,8 @@ def test_task_is_requeued_if_its_retry_is_rejected(engine: Engine, rabbitmq: Tas
     assert "credit, m: requeued: " in caplog.text
 
 
-class SilentAtFirstPublish(FaultProxy):
-    """Discards the first message, and all later data of its connection."""
+class LosesFirstPublish(FaultProxy):
+    """Discards the first message, so that its publisher waits for the confirmation."""
 
     BASIC_PUBLISH = bytes([0, 60, 0, 40])
     has_discarded = False
@@ -188,8 +207,16 @@ class SilentAtFirstPublish(FaultProxy):
         if to_client or self.has_discarded or self.BASIC_PUBLISH not in data:
             return data
         self.has_discarded = True
-        self.silence()
         return b""
+
+
+class SilentAtFirstPublish(LosesFirstPublish):
+    """Also discards all later data of that connection."""
+
+    def rewrite(self, data: bytes, to_client: bool) -> bytes:
+        if not (forwarded := super().rewrite(data, to_client)):
+            self.silence()
+        return forwarded
 
 
 def test_retry_replaces_a_silent_connection(engine: Engine, rabbitmq: Tasks, monkeypatch) -> None:
@@ -201,6 +228,18 @@ def test_retry_replaces_a_silent_connection(engine: Engine, rabbitmq: Tasks, mon
         assert isinstance(attempt.exception(TIMEOUT_SECONDS), Retry)
     assert proxy.has_discarded
     assert {headers["id"] for headers in rabbitmq.take()} == {"m"}
+
+
+def test_soft_time_limit_during_a_retry_requeues_the_task(launcher, engine, rabbitmq, tmp_path):
+    rabbitmq.send({"id": "m", "fails": "once"}, soft_time_limit=2)
+    server = urlsplit(RABBITMQ)
+    with closing(LosesFirstPublish(server.hostname, server.port)) as proxy:
+        options = ("--settings", json.dumps({"broker_write_url": proxy.over(RABBITMQ)}))
+        worker = FrameworkWorker(launcher, engine, rabbitmq.name, RABBITMQ, tmp_path / "log", *options)
+        wait_until(lambda: shop.count_credits(engine, "m") == 1, "the second attempt")
+        worker.end(signal.SIGKILL)
+    assert "Soft time limit" in worker.output()
+    assert "credit, m: requeued: " in worker.output()
 
 
 def test_no_two_processes_share_a_connection(rabbitmq: Tasks, tmp_path: Path) -> None:
