@@ -20,12 +20,12 @@ class Handler(socketserver.StreamRequestHandler):
                 self.server.before_confirming()
             self.reply(221 if command == b"QUIT" else 250)
 
-    def reply(self, code):
-        self.wfile.write(b"%d\r\n" % code)
+    def reply(self, line):
+        self.wfile.write(f"{line}\r\n".encode())
 
 
 class MailServer(socketserver.TCPServer):
-    """Collects `mails`. Each code in `refusals` answers one recipient."""
+    """Collects `mails`. Each reply in `refusals` answers one recipient."""
 
     def __init__(self):
         super().__init__(("127.0.0.1", 0), Handler)

@@ -68,7 +68,7 @@ def test_a_temporary_refusal_retries_only_the_send(server, event, amounts_paid):
 
 
 def test_a_permanent_refusal_is_recorded_and_not_retried(server, event, amounts_paid, caplog):
-    server.refusals.append(550)
+    server.refusals.append("550 5.1.1 No such user")
     assert [receive(event), receive(event)] == [True, True]
     assert (amounts_paid(event), server.mails) == ([10], [])
     assert caplog.messages == [f"No receipt for {event['event_id']!r}"]
