@@ -128,7 +128,7 @@ def test_sqlite_in_memory(shop, pool):
 
 def test_a_pool_with_one_shared_connection(shop):
     engine = sa.create_engine(shop.url, poolclass=sa.StaticPool)
-    with pytest.raises(CannotTest, match=r"StaticPool .* Use the engine's default pool"):
+    with pytest.raises(CannotTest, match=r"StaticPool .* unsafe in production too.* Use the engine's default pool"):
         shop.check_route(in_session(engine))
     engine.dispose()
 
