@@ -6,7 +6,7 @@ from inboxgen.model import Inbox
 from inboxgen.model.partitions import table_prefix
 from inboxgen.repository.plan.planner import Plan
 from inboxgen.repository.revisions.discovery import environment_folders
-from inboxgen.spec import from_normal_form
+from inboxgen.spec.normal import from_normal_form
 from inboxgen.spec.paths import absolute
 
 
