@@ -1,12 +1,42 @@
-"""A command group that imports subcommands on demand, to keep help and shell completion fast."""
+"""The classes of the command group and its subcommands. Those load on demand, to keep help and completion fast."""
 
 from __future__ import annotations
 
+import os
+import re
 from collections.abc import Mapping
 from importlib import import_module
 from typing import Any
 
 import click
+
+# A scheme has at least two characters, unlike a Windows drive.
+_URL = re.compile(r"\w\w://")
+# Besides --url, these are the options whose value is free text.
+_MAY_CONTAIN_URL = ("url", "patterns", "processed")
+_MISPLACED_URL = "Got an unexpected URL. A database URL belongs after --url, which `verify` and `adopt` accept."
+
+
+class Subcommand(click.Command):
+    """Rejects a URL in the wrong place without repeating it, because it may contain a password."""
+
+    def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
+        """Parse the arguments into `ctx.params`."""
+        try:
+            return super().parse_args(ctx, args)
+        except click.UsageError as error:
+            if _URL.search(error.format_message()):
+                raise click.UsageError(_MISPLACED_URL, ctx) from None
+            raise
+
+    def invoke(self, ctx: click.Context) -> Any:
+        """Run the command, unless it would take a URL for a path or a name."""
+        for name in ctx.params.keys() - _MAY_CONTAIN_URL:
+            given = ctx.params[name]
+            values = map(str, given if isinstance(given, tuple) else [given])
+            if any(_URL.search(value) and not os.path.lexists(value) for value in values):
+                ctx.fail(_MISPLACED_URL)
+        return super().invoke(ctx)
 
 
 class LazyGroup(click.Group):
@@ -35,7 +65,9 @@ class LazyGroup(click.Group):
         if name not in self.summaries and not ctx.resilient_parsing:
             from difflib import get_close_matches
 
-            if similar := get_close_matches(name, self.summaries, n=1):
+            if _URL.search(name):
+                ctx.fail(_MISPLACED_URL)
+            if similar := get_close_matches(name, [*self.summaries, "--help", "--version"], n=1):
                 ctx.fail(f"No such command {name!r}. Did you mean {similar[0]!r}?")
         return super().resolve_command(ctx, args)
 

@@ -31,6 +31,12 @@ def is_restorable(folder: Path, path: str) -> bool:
     return any(_git(folder, "--literal-pathspecs", *search, "--", path) for search in searches)
 
 
+def hidden_locks(folder: Path) -> list[Path]:
+    """Return the tracked `*.lock` files in hidden directories under `folder`."""
+    names = _git(folder, "ls-files", "-z", "--", ".*/*.lock", "*/.*/*.lock").split("\0")
+    return [folder / name for name in names if name]
+
+
 def _git(folder: Path, *arguments: str, stdin: str = "") -> str:
     """Return Git's output in `folder`. Its errors are dropped, because the answer only improves a message."""
     if not (repository_root(folder.resolve()) / ".git").exists():  # This saves starting a process.

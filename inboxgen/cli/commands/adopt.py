@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 import click
 
 from inboxgen.adoption import AdoptionError
+from inboxgen.cli.group import Subcommand
 from inboxgen.cli.output import print_message, print_result
 from inboxgen.runtime.shell import quote
 
@@ -27,7 +28,7 @@ _STANDALONE_NOTE = (
 )
 
 
-@click.command()
+@click.command(cls=Subcommand)
 @click.argument("file", type=click.Path(readable=False, allow_dash=True), required=False)
 @click.option("--dialect", type=click.Choice(_DIALECTS), help="The database that FILE is for.")
 @click.option("--url", metavar="URL", help="Read the table and its rows from this SQLAlchemy URL instead of FILE.")

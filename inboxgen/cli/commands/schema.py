@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import click
 
+from inboxgen.cli.group import Subcommand
 
-@click.command()
+
+@click.command(cls=Subcommand)
 def schema() -> None:
     """Print the JSON Schema of the spec, for editors and other tools."""
     import json

@@ -11,9 +11,10 @@ from inboxgen.model import Inbox
 from inboxgen.repository.diagnostics import lost_lock_file, rejection
 from inboxgen.repository.git import is_restorable
 from inboxgen.repository.lock.file import HEADER, Lock, parse_lock, path_of
+from inboxgen.repository.lock.pairing import locks_under
 from inboxgen.repository.revisions.generated_revisions import generated_change
 from inboxgen.repository.revisions.graph import AlembicEnvironment
-from inboxgen.repository.tree import Repository, find_locks, read_file
+from inboxgen.repository.tree import Repository, read_file
 from inboxgen.spec import from_normal_form, normal_form
 from inboxgen.spec.paths import display_path, repository_root
 
@@ -97,7 +98,7 @@ def _lock_files_with_same_table(
     staged = stage(from_normal_form(lock.spec), inbox) if lock and lock.spec else inbox
     tables = _tables(normal_form(inbox), normal_form(staged), lock.unsettled if lock else ())
     folders = {repository.locate(folder).resolve() for folder in environment.version_folders}
-    for path in find_locks(repository_root(repository.root), HEADER):
+    for path in locks_under(repository_root(repository.root)):
         if path.resolve() == repository.locate(path_of(inbox.spec_path)).resolve():
             continue
         try:

@@ -10,14 +10,13 @@ from typing import TYPE_CHECKING
 
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.repository.lock.file import HEADER, Lock, parse_lock
+from inboxgen.repository.lock.pairing import YAML_SUFFIXES, spec_next_to
 from inboxgen.repository.tree import read_file, walk_repository
 from inboxgen.spec import normal_form
 from inboxgen.spec.paths import absolute, repository_root
 
 if TYPE_CHECKING:
     from inboxgen.model import Inbox
-
-_SPEC_SUFFIXES = (".yaml", ".yml")
 
 
 def valid_locks(folder: Path) -> Iterator[tuple[Path, Lock]]:
@@ -32,7 +31,7 @@ def lock_left_behind(inbox: Inbox, folder: Path) -> tuple[Path, Lock] | None:
     orphans = [
         (path, lock)
         for path, lock in valid_locks(folder)
-        if _setting(lock.spec, "name") == inbox.name and not _has_spec(path, lock)
+        if _setting(lock.spec, "name") == inbox.name and not spec_next_to(path)
     ]
     return min(orphans, key=lambda orphan: len(set(normal_form(inbox)) ^ set(orphan[1].spec)), default=None)
 
@@ -40,12 +39,12 @@ def lock_left_behind(inbox: Inbox, folder: Path) -> tuple[Path, Lock] | None:
 def moved_spec(lock_path: Path) -> Path | None:
     """Return the only spec of this lock file's inbox that lacks a lock file, if it is in another directory."""
     lock = _read_lock(lock_path)
-    if lock is None or not lock.spec or _has_spec(lock_path, lock):
+    if lock is None or not lock.spec:
         return None
     folder = absolute(lock_path.parent)
     name = re.escape(_setting(lock.spec, "name"))
     names_inbox = re.compile(rf"""^\ufeff?inbox: +["']?{name}["']? *(#.*)?$""", re.MULTILINE)
-    unlocked = (path for path in _files(folder, _SPEC_SUFFIXES) if not path.with_suffix(".lock").exists())
+    unlocked = (path for path in _files(folder, YAML_SUFFIXES) if not path.with_suffix(".lock").exists())
     match [path for path in unlocked if names_inbox.search(read_file(path).text or "")]:
         case [spec] if spec.parent != folder and repository_root(spec.parent) == repository_root(folder):
             return spec
@@ -65,11 +64,6 @@ def _read_lock(path: Path) -> Lock | None:
         return parse_lock(text, path.name) if text.startswith(HEADER) else None
     except RepositoryError:  # This is reported when its own spec is processed.
         return None
-
-
-def _has_spec(lock_path: Path, lock: Lock) -> bool:
-    suffixes = (*_SPEC_SUFFIXES, Path(_setting(lock.spec, "spec_path")).suffix)
-    return any(lock_path.with_suffix(suffix).is_file() for suffix in suffixes)
 
 
 def _setting(spec: tuple[str, ...], key: str) -> str:

@@ -18,11 +18,11 @@ from tests.support.fake_product import rewrite
 # standard library and these modules. Import anything else in the function that needs it.
 OWN_MODULES = {
     "inboxgen": "cli diagnostics names pipeline repository spec",
-    "inboxgen.cli": "commands commands.check group output recorded survey",
+    "inboxgen.cli": "commands commands.check find_specs group output survey",
     "inboxgen.diagnostics": "report",
     "inboxgen.pipeline": "workspace",
-    "inboxgen.repository": "configure configure.env_warnings generator handlers lock revisions syntax tree",
-    "inboxgen.repository.lock": "comments core_folder file fingerprint up_to_date",
+    "inboxgen.repository": "configure configure.env_warnings generator git handlers lock revisions syntax tree",
+    "inboxgen.repository.lock": "comments core_folder file fingerprint pairing up_to_date",
     "inboxgen.repository.revisions": "drop_filter env_script generated_revisions",
     "inboxgen.spec": "paths",
 }

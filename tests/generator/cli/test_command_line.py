@@ -113,7 +113,7 @@ def test_completion_offers_subcommands_and_options() -> None:
             "COMP_WORDS": words,
             "COMP_CWORD": str(position),
         }
-        answer = subprocess.run(COMMAND, env=environment, capture_output=True, text=True, check=False)
+        answer = subprocess.run(COMMAND, env=environment, capture_output=True, text=True, check=True)
         return answer.stdout.split()
 
     assert complete("inboxgen re", 1) == ["plain,regenerate"]
@@ -178,3 +178,10 @@ def test_an_unknown_code_gets_a_suggestion(inboxgen: Run) -> None:
     assert answer.code == 2
     assert "Did you mean R424, R414, R404?" in answer.err
     assert "Topics:" in run_printed(inboxgen("explain", "zzz").err.splitlines()[-1], "inboxgen explain")
+
+
+@pytest.mark.parametrize("name", ["help", "version"])
+def test_help_and_version_point_to_their_options(inboxgen: Run, name: str) -> None:
+    answer = inboxgen(name)
+    assert answer.code == 2
+    assert f"Did you mean '--{name}'?" in answer.err

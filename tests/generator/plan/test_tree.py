@@ -6,8 +6,9 @@ from pathlib import Path
 import pytest
 
 from inboxgen.repository.lock.file import HEADER
+from inboxgen.repository.lock.pairing import locks_under
 from inboxgen.repository.plan.apply import apply
-from inboxgen.repository.tree import MISSING, Presence, Repository, find_locks
+from inboxgen.repository.tree import MISSING, Presence, Repository
 from tests.generator.plan.conftest import Planner
 from tests.support.fake_product import rewrite
 from tests.support.privileges import unprivileged
@@ -84,7 +85,7 @@ def test_lock_files_are_known_by_their_first_line(tmp_path: Path) -> None:
         (tmp_path / name).write_text(HEADER + "\n", newline="\r\n")
     (tmp_path / "venv" / "pyvenv.cfg").touch()
     (tmp_path / "uv.lock").write_text("version = 1\n")
-    assert find_locks(tmp_path, HEADER) == [tmp_path / "a.lock", tmp_path / "b" / "orders.lock"]
+    assert locks_under(tmp_path) == [tmp_path / "a.lock", tmp_path / "b" / "orders.lock"]
 
 
 def test_crlf_files_are_equal_and_keep_their_line_ends_when_rewritten(project: Path, planned: Planner) -> None:

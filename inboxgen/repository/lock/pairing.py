@@ -1,0 +1,43 @@
+"""Recognize inboxgen's lock files, and find the spec of each, even if the lock file is damaged."""
+
+from __future__ import annotations
+
+import codecs
+import os
+import re
+from pathlib import Path
+
+from inboxgen.repository.lock.file import HEADER
+from inboxgen.repository.tree import is_third_party, read_file
+
+YAML_SUFFIXES = (".yaml", ".yml")
+_RECORDED_SPEC = re.compile(r'^spec spec_path="(.+)"$', re.MULTILINE)
+
+
+def is_lock(path: Path) -> bool:
+    """Return whether a path is a readable lock file of inboxgen, and not of another tool."""
+    try:
+        if path.suffix != ".lock" or not path.is_file():
+            return False
+        with path.open("rb") as file:
+            return file.readline().removeprefix(codecs.BOM_UTF8).rstrip(b"\r\n") == HEADER.encode()
+    except OSError:
+        return False
+
+
+def locks_under(root: Path) -> list[Path]:
+    """Return the sorted lock files under `root`, skipping hidden directories and virtual environments."""
+    found = []
+    for folder, names, files in os.walk(root):
+        here = Path(folder)
+        names[:] = [name for name in names if not is_third_party(here / name)]
+        found += [here / name for name in files if name.endswith(".lock") and is_lock(here / name)]
+    return sorted(found)
+
+
+def spec_next_to(lock: Path) -> Path | None:
+    """Return the file with a lock file's name and a YAML suffix, or else with the suffix that it records."""
+    if not is_lock(lock):
+        return None
+    recorded = [Path(name).suffix for name in _RECORDED_SPEC.findall(read_file(lock).text or "")]
+    return next(filter(os.path.isfile, map(lock.with_suffix, (*YAML_SUFFIXES, *recorded))), None)
