@@ -62,7 +62,7 @@ def test_without_an_argument_every_page_is_listed(inboxgen):
     answer = inboxgen("explain")
     assert (answer.code, answer.err) == (0, "")
     listed = re.findall(r"(?m)^  (\S+)  +\S", answer.out)
-    assert sorted(listed) == sorted((*codes(), "outcomes"))
+    assert sorted(listed) == sorted((*codes(), "outcomes", "manual"))
     topics, _, diagnostics = answer.out.partition("Diagnostic codes:")
     assert topics.startswith("Topics:") and "  purge " in topics
     assert "purge" in diagnostics.rpartition("\n\n")[2], "the codes scroll the topics out of view"
