@@ -152,10 +152,11 @@ def test_leaving_alembic_continues_the_numbering(tree):
     assert_up_to_date(tree)
 
 
-def test_leaving_alembic_with_every_script_warns_only_of_the_wrapper(tree):
+def test_leaving_alembic_with_every_script_warns_only_about_env_py(tree):
     tree.generate("--init-alembic", spec=spec())
     output = tree.generate(spec=spec(NO_ALEMBIC))
-    assert output.count("warning") == 1
+    assert output.count("warning") == 2
+    assert "autogenerate drops the inbox" in output
     assert output.endswith("loses:\n  - these names in orders_inbox.models: with_inbox\n")
 
 
