@@ -15,6 +15,7 @@ from sqlalchemy import exc
 
 from inboxgen.dialects.drivers import DRIVERS
 from inboxgen.model import Dialect
+from inboxgen.runtime.database_urls import UnusableURL, checked_url
 from inboxgen.runtime.shell import quote
 
 _T = TypeVar("_T")
@@ -102,14 +103,11 @@ def _connect_and_run(url: sa.URL, work: Callable[[sa.Connection], _T]) -> _T:
 
 def _parse(text: str) -> sa.URL:
     try:
-        url = sa.make_url(re.sub(r"^postgres(?=[:+])", "postgresql", text.strip()))
-    except (exc.ArgumentError, ValueError):
-        raise DatabaseError("the database URL is not of the form dialect+driver://user@host/database") from None
+        url = sa.make_url(checked_url(text.strip()))
+    except UnusableURL as error:
+        raise DatabaseError(str(error)) from None
     if url.get_backend_name() not in list(Dialect):
         raise DatabaseError(f"{url.get_backend_name()} is not supported. Use a URL for {', '.join(Dialect)}.")
-    # With an unescaped @, the rest of the password would be shown as the host or the database.
-    if url.host and "@" in f"{url.host}{url.database}":
-        raise DatabaseError("the database URL has more than one @. Write an @ in the password as %40.")
     return url
 
 

@@ -41,7 +41,8 @@ def command_engine(package: ModuleType, url: URL | str, concurrency: int | None 
     command_line = command_line_of(package)
     command = command_line.commands["run" if concurrency else "stats"]
     setup = command.engine_setup(Namespace(subscriptions=[("credit", "credit")], concurrency=concurrency))
-    return command_line.connector.engine_for(url, setup)
+    text = url.render_as_string(hide_password=False) if isinstance(url, URL) else url
+    return command_line.connector.engine_for(text, setup)
 
 
 def caller(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> Call:

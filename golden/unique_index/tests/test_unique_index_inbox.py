@@ -2,6 +2,7 @@
 """Tests that the inbox accepts only one of two concurrent deliveries."""
 
 import os
+import re
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -11,8 +12,10 @@ from typing import Any
 from unittest.mock import patch
 from uuid import uuid4
 
+import pytest
 import sqlalchemy as sa
 from sqlalchemy import create_engine
+from sqlalchemy.exc import ArgumentError
 from sqlalchemy.orm import sessionmaker
 
 # pytest adds only this file's folder to sys.path. Add the package's parent folder too,
@@ -22,12 +25,26 @@ if find_spec("unique_index_inbox") is None:
 
 from unique_index_inbox import Marker, MessageKey, consume_credit
 
-URL = os.environ.get("UNIQUE_INDEX_INBOX_TEST_URL", "")  # A migrated test database.
+# A migrated test database.
+URL = re.sub(
+    r"^postgres\b", "postgresql", os.environ.get("UNIQUE_INDEX_INBOX_TEST_URL", "")
+)
+UNESCAPED_AT = r"[^/]*//[^:/]*:[^@]*@(?=.+@)(?!@?[^@/?]*(/[^:/?]*)?(\?[^@=]*=|$))"
 
 
 def test_concurrent_deliveries(tmp_path: Path) -> None:
-    url = URL or f"sqlite:///{tmp_path / 'inbox.sqlite'}"
-    engine = create_engine(url, poolclass=sa.NullPool)
+    default_url = f"sqlite:///{tmp_path / 'inbox.sqlite'}"
+    if re.match(UNESCAPED_AT, URL):
+        pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
+    try:  # A traceback would show the password.
+        engine = create_engine(URL or default_url, poolclass=sa.NullPool)
+        if engine.dialect.is_async and "async_fallback" not in URL:
+            pytest.fail("Name a synchronous driver in the URL.", pytrace=False)
+        engine.connect().close()
+    except Exception as error:  # noqa: BLE001, RUF100
+        may_quote_url = type(error) in (ArgumentError, ValueError)
+        reason = "The URL is malformed." if may_quote_url else str(error)
+        raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
     sessions = sessionmaker(engine)
     table = Marker.metadata.tables["inbox"]
     if not URL:

@@ -26,6 +26,10 @@ class Command:
     def add_arguments(self, parser: ArgumentParser) -> None:
         """Add the command's own arguments. By default, it has none."""
 
+    def uses_url(self, options: Namespace) -> bool:
+        """Return whether to check --url and create an engine for it."""
+        return bool(options.url)
+
     def engine_setup(self, options: Namespace) -> EngineSetup:
         """Return how to set up the engine that is created for --url."""
         return EngineSetup()

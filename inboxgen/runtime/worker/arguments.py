@@ -135,6 +135,8 @@ class RunArguments:
 
     def _parse_subscription(self, text: str) -> tuple[str, str]:
         consumer, _, source = text.partition("=")
+        if "://" in consumer:  # It is not quoted, because it may contain a password.
+            raise ArgumentTypeError("expected a consumer. A URL belongs in --broker.")
         if consumer not in self.consumers:
             choices = ", ".join(self.consumers)
             raise ArgumentTypeError(

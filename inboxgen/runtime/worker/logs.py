@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from urllib.parse import unquote, unquote_plus
 
 from ..repeats import Repeats
+from .split_password import hide_split_password
 
 _REDACTED = "***"
 _BYTES_LITERAL = re.compile(r"""\bb(['"])(?:\\.|(?!\1)[^\\])*\1""")
@@ -60,6 +61,7 @@ class _RedactingHandler(logging.Handler):
         super().__init__(logging.WARNING)
         self._client_packages = tuple(client_packages)
         self._log = log
+        self._broker_url = broker_url
         self._secrets = _secrets_in(broker_url)
         self._repeats = Repeats()
 
@@ -69,6 +71,7 @@ class _RedactingHandler(logging.Handler):
         _, error, _ = record.exc_info or (None, None, None)
         if error is not None:
             text += f": {self._describe(error)}"
+        text = hide_split_password(text, self._broker_url)
         occurrence = self._repeats.record(_CONNECTION_DETAILS.sub("", text))
         if not occurrence.is_due:
             return

@@ -27,7 +27,6 @@ def closed_port():
         ("oracle://app:s3cret@{host}/shop", "oracle is not supported"),
         ("postgresql+nope://app:s3cret@{host}/shop", "unknown driver"),
         ("postgresql+pg8000://app:s3cret@{host}/shop", "pip install pg8000"),
-        ("postgresql://app:p@s3cret@{host}/shop", "%40|cannot connect"),
         ("postgres://app:s3cret@{host}/shop", "cannot connect"),
         ("postgresql://app@{host}/shop?password=s3cret", "cannot connect"),
         ("postgresql+asyncpg://app:s3cret@{host}/shop", "cannot connect"),

@@ -102,7 +102,7 @@ def test_required_privileges(inbox_on: Callable[[str], ExternalInbox], call: Cal
         (None, 2, "pass --sessions MODULE:NAME"),
         (f"postgresql//me:{SECRET}@host/shop", 2, "not of the form"),
         (f"postgresql+psycopg://me:{SECRET}@host:x{SECRET}/shop", 2, "not of the form"),
-        (f"postgres://me:{SECRET}@host/shop", 2, "postgres"),
+        (f"pgsql://me:{SECRET}@host/shop", 2, "pgsql"),
         (f"postgresql+nothing://me:{SECRET}@host/shop", 2, "nothing"),
         ("sqlite+pysqlite:///nowhere.db", 2, ""),
         ("mssql+pymssql://host/shop", 2, "mssql"),
@@ -121,7 +121,7 @@ def test_invalid_url_is_reported_in_one_line(
     ("url", "advice"),
     [
         ("sqlite:///a.db", "is not async. Name an installed driver, as in sqlite+aiosqlite://"),
-        ("postgres://host/shop", "as in postgresql+psycopg://"),
+        ("pgsql://host/shop", "as in postgresql+psycopg://"),
     ],
 )
 def test_unusable_driver_is_reported_with_one_from_the_spec(call: Call, url: str, advice: str) -> None:
@@ -182,6 +182,7 @@ def test_a_plan_needs_no_database(call: Call) -> None:
     result = call(generated(SPEC), None, "purge", "--plan", "10/s", "--json")
     assert result.data["rows"] == 10 * 30 * 86400
     assert "25,920,000 markers" in call(generated(SPEC), None, "purge", "--plan", "600/min").out
+    assert call(generated(SPEC), "sqlite+aiosqlite://", "purge", "--plan", "10/s").code == 0
 
 
 def test_package_runs_as_a_process(inbox_on: Callable[[], ExternalInbox]) -> None:

@@ -53,6 +53,10 @@ class Purge(SessionCommand[Factory]):
             "rate of new markers such as 200/s (units: s, min, h, d)",
         )
 
+    def uses_url(self, options: Namespace) -> bool:
+        """Ignore the URL for --plan, which does not connect."""
+        return options.plan is None and super().uses_url(options)
+
     async def run(self, sessions: Factory, options: Namespace) -> CommandResult:
         """Purge the inbox, and show the progress on a terminal."""
         if options.plan is not None:

@@ -19,6 +19,7 @@ from ...worker.arguments import touch_file
 from ...worker.engine import WorkerEngineSetup
 from ...worker.health import Health
 from ...worker.logs import configure_logging, forward_client_errors
+from ...worker.split_password import hide_split_password
 from ..maintenance import in_transaction
 from ..outbox.publisher import Publisher
 from ..outbox.relay import POLL_SECONDS, Relay
@@ -82,7 +83,7 @@ command several times: more relays add availability, but not throughput.
                 forward_client_errors(client.loggers, options.broker or "", inbox.log)
             await self._relay_until_signal(publisher, engine, options, startup)
         except Unusable as error:
-            raise CommandError(str(error)) from None
+            raise CommandError(hide_split_password(error, options.broker)) from None
 
     def _check_table(self, connection: sa.Connection) -> None:
         """Raise the database's error if the table or a privilege is missing.

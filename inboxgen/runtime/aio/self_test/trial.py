@@ -10,8 +10,10 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 from sqlalchemy.orm import Session
 
+from ...database_urls import checked_url, require_sync_driver
 from ...definition import InboxDefinition, Key
-from ..flavor import run_to_end
+from ...text import describe
+from ..flavor import IS_ASYNC, run_to_end
 from ..sessions import Factory, engine_of, open_session
 
 _K = TypeVar("_K", bound=Key)
@@ -29,7 +31,27 @@ SHORT_LOCK_TIMEOUT = {
 
 def new_engine(url: str) -> AsyncEngine:
     """Return an engine that keeps no connection from one step to the next."""
-    return create_async_engine(url, poolclass=sa.NullPool)
+    engine = create_async_engine(checked_url(url), poolclass=sa.NullPool)
+    if not IS_ASYNC:
+        require_sync_driver(engine.sync_engine)
+    return engine
+
+
+def connection_error(url: str) -> str | None:
+    """Return the reason if connecting fails. pytest's traceback shows the password."""
+
+    async def connect() -> None:
+        async with new_engine(url).connect():
+            pass
+
+    async def find_engine() -> sa.Engine:
+        return new_engine(url).sync_engine
+
+    try:
+        run_to_end(connect, find_engine)
+    except Exception as error:  # Drivers also raise OSError and their own classes.
+        return describe(error)
+    return None
 
 
 class Trial(Generic[_K]):

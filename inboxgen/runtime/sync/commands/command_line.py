@@ -13,6 +13,7 @@ from sqlalchemy import Engine, exc
 from ...commands.command import OfflineCommand, TransactionCommand
 from ...commands.disabled import explain_disabled
 from ...commands.output import escape_unencodable_output, print_note, print_result
+from ...commands.parser import Parser, mask_arguments
 from ...commands.results import (
     EXIT_INTERRUPTED,
     EXIT_OK,
@@ -83,7 +84,7 @@ class CommandLine:
 
     def parser(self) -> ArgumentParser:
         """Return the parser for all commands."""
-        parser = ArgumentParser(
+        parser = Parser(
             prog=f"python -m {self._package}",
             description=f"Inspect and maintain the {self.connector.inbox.name} inbox.",
             epilog=f"{self.connector.usage}\n{_EXIT_CODES}",
@@ -150,7 +151,7 @@ class CommandLine:
             return parser.parse_args()  # This reports them, and exits.
         # An option ends a list of positional arguments, as in `replay 16 --yes 17`.
         # Only a parser without subcommands can continue the list.
-        command_parser = ArgumentParser(
+        command_parser = Parser(
             prog=f"{parser.prog} {command.name}",
             parents=[self.connector.common_options()],
         )
@@ -159,4 +160,4 @@ class CommandLine:
         return command_parser.parse_intermixed_args(sys.argv[2:])
 
     def _print_error(self, message: str) -> None:
-        print_note(f"{self._package}: {message}")
+        print_note(f"{self._package}: {mask_arguments(message)}")

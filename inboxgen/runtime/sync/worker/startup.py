@@ -14,6 +14,7 @@ from ...outages import Outage
 from ...text import describe
 from ...worker.arguments import touch_file
 from ...worker.health import Health
+from ...worker.split_password import hide_split_password
 from . import flavor as tasks
 
 _MIN_PAUSE_SECONDS = 0.5
@@ -28,6 +29,7 @@ class Startup:
     def __init__(self, classifier: Classifier, options: Namespace, log: Logger) -> None:
         self._classifier = classifier
         self._deadline: float = monotonic() + options.startup_wait
+        self._broker_url = options.broker
         self._liveness_file = options.liveness_file
         self._health = Health("startup", options.stall_timeout, log)
         self._outage = Outage(log, "startup: outage")
@@ -74,7 +76,8 @@ class Startup:
     def pause_after(self, error: Exception) -> None:
         """Log the error unless it is a repetition, and wait for the next attempt."""
         if isinstance(error, Unreachable):
-            self._outage.record_failure(f"waiting for the broker: {error}")
+            reason = hide_split_password(error, self._broker_url)
+            self._outage.record_failure(f"waiting for the broker: {reason}")
         else:
             self._outage.record_failure(f"waiting for the database: {describe(error)}")
         remaining = max(0, self._deadline - monotonic())

@@ -29,7 +29,11 @@ if find_spec("app_async_inbox") is None:
 from app_async_inbox import MessageKey, Outcome, consumers
 from app_async_inbox._core.aio.application.rebound import Rebound
 from app_async_inbox._core.aio.self_test import deliveries
-from app_async_inbox._core.aio.self_test.trial import Trial, new_engine
+from app_async_inbox._core.aio.self_test.trial import (
+    Trial,
+    connection_error,
+    new_engine,
+)
 from app_async_inbox._core.aio.sessions import check_binds
 from app_async_inbox.runtime import INBOX, Sessions, app_sessions
 
@@ -58,6 +62,8 @@ def sessions(
         Trial(INBOX, connect(), key_of).create_table()
     if URL_VARIABLE not in os.environ:
         pytest.skip(f"{URL_VARIABLE} is not set")
+    if error := connection_error(os.environ[URL_VARIABLE]):
+        pytest.fail(f"Cannot connect to {URL_VARIABLE}: {error}", pytrace=False)
     if error := Trial(INBOX, connect(), key_of).table_error():
         fix = "Run `alembic upgrade head`."
         pytest.fail(f"{error}\nIs the database migrated? {fix}", pytrace=False)

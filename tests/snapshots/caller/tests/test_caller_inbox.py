@@ -23,7 +23,7 @@ if find_spec("caller_inbox") is None:
 
 from caller_inbox import MessageKey, deduplicate_credit
 from caller_inbox._core.sync.self_test import blocks
-from caller_inbox._core.sync.self_test.trial import Trial, new_engine
+from caller_inbox._core.sync.self_test.trial import Trial, connection_error, new_engine
 from caller_inbox._core.sync.sessions import sessions_for
 from caller_inbox.runtime import INBOX
 
@@ -50,6 +50,8 @@ def sessions(
         Trial(INBOX, connect(), key_of).create_table()
     if URL_VARIABLE not in os.environ:
         pytest.skip(f"{URL_VARIABLE} is not set")
+    if error := connection_error(os.environ[URL_VARIABLE]):
+        pytest.fail(f"Cannot connect to {URL_VARIABLE}: {error}", pytrace=False)
     if error := Trial(INBOX, connect(), key_of).table_error():
         fix = "Run `alembic upgrade head`."
         pytest.fail(f"{error}\nIs the database migrated? {fix}", pytrace=False)

@@ -29,7 +29,11 @@ if find_spec("debezium_inbox") is None:
 
 from debezium_inbox import MessageKey, Outcome, consumers
 from debezium_inbox._core.sync.self_test import deliveries
-from debezium_inbox._core.sync.self_test.trial import Trial, new_engine
+from debezium_inbox._core.sync.self_test.trial import (
+    Trial,
+    connection_error,
+    new_engine,
+)
 from debezium_inbox._core.sync.sessions import sessions_for
 from debezium_inbox.runtime import INBOX, Sessions
 
@@ -56,6 +60,8 @@ def sessions() -> Sessions:
     """Return a session factory for your database."""
     if URL_VARIABLE not in os.environ:
         pytest.skip(f"{URL_VARIABLE} is not set")
+    if error := connection_error(os.environ[URL_VARIABLE]):
+        pytest.fail(f"Cannot connect to {URL_VARIABLE}: {error}", pytrace=False)
     if error := Trial(INBOX, connect(), key_of).table_error():
         fix = "Run `alembic upgrade head`."
         pytest.fail(f"{error}\nIs the database migrated? {fix}", pytrace=False)

@@ -31,7 +31,7 @@ from library_inbox import MessageKey, Outcome, consumers
 # The import above checks the installed runtime, so it must come first.
 # isort: split
 from inboxgen_runtime.sync.self_test import deliveries
-from inboxgen_runtime.sync.self_test.trial import Trial, new_engine
+from inboxgen_runtime.sync.self_test.trial import Trial, connection_error, new_engine
 from inboxgen_runtime.sync.sessions import sessions_for
 
 from library_inbox.runtime import INBOX, Sessions
@@ -59,6 +59,8 @@ def sessions(
         Trial(INBOX, connect(), key_of).create_table()
     if URL_VARIABLE not in os.environ:
         pytest.skip(f"{URL_VARIABLE} is not set")
+    if error := connection_error(os.environ[URL_VARIABLE]):
+        pytest.fail(f"Cannot connect to {URL_VARIABLE}: {error}", pytrace=False)
     if error := Trial(INBOX, connect(), key_of).table_error():
         fix = "Run `alembic upgrade head`."
         pytest.fail(f"{error}\nIs the database migrated? {fix}", pytrace=False)

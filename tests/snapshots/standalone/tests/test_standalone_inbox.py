@@ -2,6 +2,7 @@
 """Tests that the inbox accepts only one of two concurrent deliveries."""
 
 import os
+import re
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -12,6 +13,7 @@ from uuid import uuid4
 import pytest
 import sqlalchemy as sa
 from sqlalchemy import create_engine
+from sqlalchemy.exc import ArgumentError
 from sqlalchemy.orm import sessionmaker
 
 # pytest adds only this file's folder to sys.path. Add the package's parent folder too,
@@ -21,12 +23,26 @@ if find_spec("standalone_inbox") is None:
 
 from standalone_inbox import Marker, MessageKey, claim_credit
 
-URL = os.environ.get("STANDALONE_INBOX_TEST_URL", "")  # A migrated test database.
+# A migrated test database.
+URL = re.sub(
+    r"^postgres\b", "postgresql", os.environ.get("STANDALONE_INBOX_TEST_URL", "")
+)
+UNESCAPED_AT = r"[^/]*//[^:/]*:[^@]*@(?=.+@)(?!@?[^@/?]*(/[^:/?]*)?(\?[^@=]*=|$))"
 
 
 @pytest.mark.skipif(not URL, reason="STANDALONE_INBOX_TEST_URL is not set")
 def test_concurrent_deliveries() -> None:
-    engine = create_engine(URL, poolclass=sa.NullPool)
+    if re.match(UNESCAPED_AT, URL):
+        pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
+    try:  # A traceback would show the password.
+        engine = create_engine(URL, poolclass=sa.NullPool)
+        if engine.dialect.is_async and "async_fallback" not in URL:
+            pytest.fail("Name a synchronous driver in the URL.", pytrace=False)
+        engine.connect().close()
+    except Exception as error:  # noqa: BLE001, RUF100
+        may_quote_url = type(error) in (ArgumentError, ValueError)
+        reason = "The URL is malformed." if may_quote_url else str(error)
+        raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
     sessions = sessionmaker(engine)
     table = Marker.metadata.tables["inbox"]
     message = uuid4()

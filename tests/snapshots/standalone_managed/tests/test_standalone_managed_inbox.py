@@ -3,6 +3,7 @@
 
 import asyncio
 import os
+import re
 import sys
 from importlib.util import find_spec
 from pathlib import Path
@@ -10,7 +11,9 @@ from typing import Any
 from unittest.mock import patch
 from uuid import uuid4
 
+import pytest
 import sqlalchemy as sa
+from sqlalchemy.exc import ArgumentError
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 # pytest adds only this file's folder to sys.path. Add the package's parent folder too,
@@ -20,23 +23,35 @@ if find_spec("standalone_managed_inbox") is None:
 
 from standalone_managed_inbox import Marker, MessageKey, consume_credit
 
-URL = os.environ.get(
-    "STANDALONE_MANAGED_INBOX_TEST_URL", ""
-)  # A migrated test database.
+# A migrated test database.
+URL = re.sub(
+    r"^postgres\b",
+    "postgresql",
+    os.environ.get("STANDALONE_MANAGED_INBOX_TEST_URL", ""),
+)
+UNESCAPED_AT = r"[^/]*//[^:/]*:[^@]*@(?=.+@)(?!@?[^@/?]*(/[^:/?]*)?(\?[^@=]*=|$))"
 
 
 def test_concurrent_deliveries(tmp_path: Path) -> None:
-    url = URL or f"sqlite+aiosqlite:///{tmp_path / 'inbox.sqlite'}"
+    default_url = f"sqlite+aiosqlite:///{tmp_path / 'inbox.sqlite'}"
     # psycopg cannot use the default event loop of Windows.
     is_psycopg = "+psycopg" in URL
     new_loop: Any = asyncio.SelectorEventLoop if is_psycopg else asyncio.new_event_loop
     # Unlike asyncio.run(), this keeps the event loop of the other tests.
     with asyncio.Runner(loop_factory=new_loop) as runner:
-        runner.run(race(url))
+        runner.run(race(default_url))
 
 
-async def race(url: str) -> None:
-    engine = create_async_engine(url, poolclass=sa.NullPool)
+async def race(default_url: str) -> None:
+    if re.match(UNESCAPED_AT, URL):
+        pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
+    try:  # A traceback would show the password.
+        engine = create_async_engine(URL or default_url, poolclass=sa.NullPool)
+        await (await engine.connect()).close()
+    except Exception as error:  # noqa: BLE001, RUF100
+        may_quote_url = type(error) in (ArgumentError, ValueError)
+        reason = "The URL is malformed." if may_quote_url else str(error)
+        raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
     sessions = async_sessionmaker(engine)
     table = Marker.metadata.tables["inbox"]
     if not URL:

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 import io
 import os
+import re
 import sys
+from configparser import InterpolationError
 from logging.config import fileConfig
 
 from alembic import context
 from alembic.util import CommandError
 from sqlalchemy import URL, Connection, create_engine, make_url
-from sqlalchemy.exc import ArgumentError
+from sqlalchemy.exc import ArgumentError, NoSuchModuleError
 from sqlalchemy.pool import NullPool
 
 from three_consumers_inbox.models import Base
@@ -21,23 +23,35 @@ target_metadata = [Base.metadata]
 
 def database_url() -> URL:
     """Read the URL from `-x url=...`, DATABASE_URL or alembic.ini, in that order."""
-    url = (
-        context.get_x_argument(as_dictionary=True).get("url")
-        or os.environ.get("DATABASE_URL")
-        or context.config.get_main_option("sqlalchemy.url")
-    )
+    # Each `from None` suppresses an error that may contain the password.
+    try:
+        url = (
+            context.get_x_argument(as_dictionary=True).get("url")
+            or os.environ.get("DATABASE_URL")
+            or context.config.get_main_option("sqlalchemy.url")
+        )
+    except InterpolationError:
+        raise CommandError("In alembic.ini, write each % of the URL as %%") from None
     if not url:
         raise CommandError(
             "No database URL. Pass `alembic -x url=...`, set DATABASE_URL, "
             "or set sqlalchemy.url in alembic.ini"
         )
+    # The driver would look up the rest of such a password as a host.
+    unescaped_at = r"[^/]*//[^:/]*:[^@]*@(?=.+@)(?!@?[^@/?]*(/[^:/?]*)?(\?[^@=]*=|$))"
+    if re.match(unescaped_at, url) and not context.is_offline_mode():
+        raise CommandError("Write an @ in the database URL's password as %40")
     try:
-        return make_url(url)
-    except ArgumentError:
-        # Suppress the original error, which may contain the password.
+        parsed = make_url(re.sub(r"^postgres\b", "postgresql", url))
+        parsed.get_dialect()
+    except NoSuchModuleError:
+        scheme = url.partition(":")[0]
+        raise CommandError(f"Unknown database or driver in {scheme}://") from None
+    except (ArgumentError, ValueError):
         raise CommandError(
             "The database URL is not of the form driver://user@host/database"
         ) from None
+    return parsed
 
 
 def run_offline() -> None:
@@ -73,6 +87,8 @@ def run_migrations(connection: Connection) -> None:
 def run_online() -> None:
     """Connect to the database and run the migrations."""
     url = database_url()
+    if url.get_dialect().is_async and "async_fallback" not in url.query:
+        raise CommandError(f"Use a synchronous driver instead of {url.drivername}")
     engine = create_engine(url, poolclass=NullPool)
     with engine.connect() as connection:
         run_migrations(connection)

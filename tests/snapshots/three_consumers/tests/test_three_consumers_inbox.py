@@ -28,7 +28,11 @@ if find_spec("three_consumers_inbox") is None:
 
 from three_consumers_inbox import MessageKey, Outcome, consumers
 from three_consumers_inbox._core.sync.self_test import deliveries
-from three_consumers_inbox._core.sync.self_test.trial import Trial, new_engine
+from three_consumers_inbox._core.sync.self_test.trial import (
+    Trial,
+    connection_error,
+    new_engine,
+)
 from three_consumers_inbox._core.sync.sessions import sessions_for
 from three_consumers_inbox.runtime import INBOX, Sessions
 
@@ -55,6 +59,8 @@ def sessions(
         Trial(INBOX, connect(), key_of).create_table()
     if URL_VARIABLE not in os.environ:
         pytest.skip(f"{URL_VARIABLE} is not set")
+    if error := connection_error(os.environ[URL_VARIABLE]):
+        pytest.fail(f"Cannot connect to {URL_VARIABLE}: {error}", pytrace=False)
     if error := Trial(INBOX, connect(), key_of).table_error():
         fix = "Run `alembic upgrade head`."
         pytest.fail(f"{error}\nIs the database migrated? {fix}", pytrace=False)

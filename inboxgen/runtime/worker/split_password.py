@@ -1,0 +1,28 @@
+"""Hides a password that a broker's client has split at an unescaped /, ?, # or [.
+
+The client takes a part of it for the host or port, and quotes that in its errors. Such
+a URL cannot be rejected, because a virtual host or a socket's path may contain an @.
+"""
+
+import re
+
+# NATS and Celery accept a list of URLs.
+_URL_SEPARATOR = re.compile(r"[,;](?=\s*[\w+]+://)")
+# The password can reach up to the last @ before the query's first value.
+_QUERY = re.compile(r"\?[\w.]+=.*")
+_SPLIT_PASSWORD = re.compile(r"://[^:/]*:(.*[/?#\[].*)@")
+_FIX = "Percent-encode the broker URL's password, such as @ as %40 and / as %2F."
+
+
+def hide_split_password(error: object, broker_url: str | None) -> str:
+    """Return the text of a connection error without the parts of such a password."""
+    text = str(error)
+    passwords: list[str] = []
+    for url in _URL_SEPARATOR.split(broker_url or ""):
+        passwords += _SPLIT_PASSWORD.findall(_QUERY.sub("", url))
+    if not passwords:
+        return text
+    for word in re.findall(r"\w+", " ".join(passwords)):
+        # Clients convert a host to lowercase.
+        text = re.sub(rf"\b{word}\b", "***", text, flags=re.IGNORECASE)
+    return f"{text.rstrip('.')}. {_FIX}"

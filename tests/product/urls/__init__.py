@@ -1,0 +1,1 @@
+"""Every place that takes a URL."""

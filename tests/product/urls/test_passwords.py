@@ -1,0 +1,238 @@
+"""Every place that takes a URL names the cause of a failure, and prints no part of the password."""
+
+import re
+import socket
+from functools import cache
+from urllib.parse import urlsplit
+
+import pytest
+from sqlalchemy import make_url
+
+from inboxgen.runtime.database_urls import UNESCAPED_AT, UnusableURL, checked_url
+from inboxgen.runtime.worker.split_password import hide_split_password
+from tests.brokers.transport import rabbitmq, redis
+from tests.conftest import missing
+from tests.product.urls.programs import LOOPBACK, run
+from tests.support.repositories import Repository
+
+# Every part of every password contains this.
+SECRET = "zq7"
+
+SPEC = "inbox: orders\ndialects: [postgresql, mariadb, sqlite]\nconsumers: [credit]\nretention: 30d\n"
+OUTBOX = "messages: {Credited: {amount: int}}\noutbox: {publishes: {Credited: {to: credits}}}\n"
+PROJECTS = {
+    "standalone": "runtime: none",
+    "async standalone": "runtime: none\napi: async",
+    "pika": OUTBOX + "broker: {kind: rabbitmq, client: pika}",
+    "async aio-pika": OUTBOX + "api: async\nbroker: {kind: rabbitmq, client: faststream}",
+    "async nats": "api: async\nbroker: {kind: nats, client: nats-py}",
+    "async redis": "api: async\nbroker: {kind: redis, client: faststream}",
+}
+
+VERIFY = "inboxgen verify --url $URL"
+ADOPT = "inboxgen adopt --table seen --url $URL"
+ALEMBIC = "DATABASE_URL=$URL alembic upgrade head"
+PYTEST = "ORDERS_INBOX_TEST_URL=$URL pytest -qx --tb=long --showlocals --assert=plain -k 'not SQLite'"
+STATS = "orders_inbox stats --url $URL"
+WORKER = "BROKER_URL=$URL orders_inbox run credit --url {sqlite}"
+RELAY = "orders_inbox relay --broker $URL --url {sqlite}"
+
+# A place is a project and a command line. A fault is a URL and a pattern for its cause.
+SYNC_PLACES = [("standalone", ALEMBIC), ("standalone", PYTEST), ("pika", PYTEST), ("pika", STATS)]
+ASYNC_PLACES = [
+    ("async standalone", ALEMBIC),
+    ("async standalone", PYTEST),
+    ("async aio-pika", PYTEST),
+    ("async aio-pika", STATS),
+]
+OWN_PLACES = [("standalone", VERIFY), ("standalone", ADOPT)]
+RABBITMQ_PLACES = [(project, line) for project in ("pika", "async aio-pika") for line in (WORKER, RELAY)]
+REFUSED = "refused|Connect call failed"
+
+
+def broker_faults(scheme):
+    return [
+        (scheme + "://app:zq7a@zq7b@{closed}", REFUSED),  # These clients accept an unescaped @.
+        (scheme + "://app:zq7a/zq7b@{closed}", "%2F"),
+    ]
+
+
+TABLE = [
+    (
+        SYNC_PLACES + ASYNC_PLACES + OWN_PLACES,
+        [
+            ("postgres+{postgresql_driver}://app:zq7@{closed}/shop", REFUSED),
+            ("mariadb+{mariadb_driver}://app:zq7@{mariadb}/shop", "Access denied"),
+            ("postgresql+{postgresql_driver}://app:zq7a@zq7b@{closed}/shop", "%40"),
+        ],
+    ),
+    (
+        SYNC_PLACES,
+        [
+            ("postgres://app:zq7@{closed}/shop", REFUSED),
+            ("postgresql+psycopg://app:zq7/shop", "not of the form|malformed"),
+            ("postgresql//app:zq7@{closed}/shop", "not of the form|malformed"),
+            ("postgresql+psycopg3://app:zq7@{closed}/shop", "psycopg3"),
+            ("postgresql+asyncpg://app:zq7@{closed}/shop", "synchronous driver"),
+        ],
+    ),
+    (RABBITMQ_PLACES, [*broker_faults("amqp"), ("amqp://app:zq7@{rabbitmq}", "ACCESS_REFUSED")]),
+    ([("async nats", WORKER)], broker_faults("nats")),
+    ([("async redis", WORKER)], [*broker_faults("redis"), ("redis://app:zq7@{redis}", "invalid username-password")]),
+    (
+        [
+            ("standalone", f"inboxgen {words}")
+            for words in ("verify $URL", "lint $URL", "init $URL", "--url=$URL verify")
+        ],
+        [("postgresql://app:zq7a@zq7b@{closed}/shop", "--url")],
+    ),
+    (
+        [
+            ("standalone", "alembic -x $URL upgrade head"),
+            ("pika", "orders_inbox stats $URL"),
+            ("pika", "orders_inbox --url $URL stats"),
+            ("pika", "orders_inbox --url=$URL stats"),
+            ("pika", "orders_inbox stats --sessions $URL"),
+            ("pika", "orders_inbox run $URL"),
+            ("pika", "orders_inbox relay $URL"),
+        ],
+        [
+            (
+                r"postgresql://app:zq7a@zq7b\ =zq7c@{closed}/shop?password=zq7d",
+                "belongs in|-x url=|import --sessions",
+            )
+        ],
+    ),
+]
+CASES = [(*place, *fault) for places, faults in TABLE for place in places for fault in faults]
+
+
+@pytest.fixture(scope="module")
+def folder_of(tmp_path_factory):
+    @cache
+    def generate(project):
+        folder = tmp_path_factory.mktemp("urls")
+        answer = Repository(folder).new(SPEC + PROJECTS[project], "--init-alembic")
+        assert answer.code == 0, answer.output
+        code, output = run(folder, ALEMBIC, "sqlite:///shop.db")
+        assert code == 0, output
+        return folder
+
+    return generate
+
+
+@pytest.fixture
+def closed():
+    """Provide an address that refuses connections."""
+    with socket.socket() as reserved:
+        reserved.bind((LOOPBACK, 0))
+        yield f"{LOOPBACK}:{reserved.getsockname()[1]}"
+
+
+def server_for(url, request):
+    """Return the host of the test server that a URL of the table names, and the value of its placeholder."""
+    if "{mariadb}" in url:
+        server = request.getfixturevalue("mariadb_url")
+        return server.host, {"mariadb": f"{server.host}:{server.port or 3306}"}
+    for name, broker_url, default_port in (("rabbitmq", rabbitmq.URL, 5672), ("redis", redis.URL, 6379)):
+        if f"{{{name}}}" in url:
+            parts = urlsplit(broker_url)
+            host, port = parts.hostname, parts.port or default_port
+            try:
+                socket.create_connection((host, port), timeout=5).close()
+            except OSError as error:
+                missing(f"no {name} at {host}:{port}: {error}")
+            return host, {name: f"{host}:{port}"}
+    return LOOPBACK, {}
+
+
+def assert_reported(result, cause):
+    code, output = result
+    assert code != 0, output
+    assert SECRET not in output, output
+    assert re.search(cause, output), output
+
+
+@pytest.mark.parametrize(("project", "line", "url", "cause"), CASES)
+def test_failure_names_its_cause_without_the_password(project, line, url, cause, folder_of, closed, request):
+    is_async = project.startswith("async")
+    host, addresses = server_for(url, request)
+    url = url.format(
+        closed=closed,
+        postgresql_driver="asyncpg" if is_async else "psycopg",
+        mariadb_driver="aiomysql" if is_async else "pymysql",
+        **addresses,
+    )
+    line = line.format(sqlite="sqlite+aiosqlite:///shop.db" if is_async else "sqlite:///shop.db")
+    assert_reported(run(folder_of(project), line, url, host), cause)
+
+
+@pytest.mark.parametrize("project", ["standalone", "async standalone"])
+def test_generated_test_hides_the_password_until_it_passes(project, folder_of, postgresql_url):
+    password = postgresql_url.password or SECRET
+    scheme = "postgres+asyncpg" if project.startswith("async") else "postgres"
+    url = postgresql_url.set(drivername=scheme, password=password).render_as_string(hide_password=False)
+    assert_reported(run(folder_of(project), PYTEST, url, postgresql_url.host), "does not exist")
+    for line in (ALEMBIC, PYTEST):
+        code, output = run(folder_of(project), line, url, postgresql_url.host)
+        assert code == 0, output
+
+
+def test_percent_sign_in_alembic_ini(folder_of, closed):
+    folder = folder_of("standalone")
+    settings = (folder / "alembic.ini").read_text()
+    for escape, cause in (("%40", "as %%"), ("%%40", REFUSED)):
+        setting = f"sqlalchemy.url = postgresql+psycopg://app:zq7a{escape}zq7b@{closed}/shop"
+        (folder / "other.ini").write_text(re.sub("# sqlalchemy.url = .*", setting, settings))
+        assert_reported(run(folder, "alembic -c other.ini upgrade head", ""), cause)
+
+
+def test_offline_migration_needs_no_usable_password_or_driver(folder_of, closed):
+    code, output = run(folder_of("standalone"), f"{ALEMBIC} --sql", f"postgres+asyncpg://app:a@b@{closed}/shop")
+    assert (code, "CREATE TABLE" in output) == (0, True)
+
+
+@pytest.mark.parametrize("line", [WORKER, RELAY])
+def test_part_of_a_password_that_became_the_brokers_address(line, folder_of, closed):
+    line = line.format(sqlite="sqlite:///shop.db") + " --startup-wait 0.2"
+    code, output = run(folder_of("pika"), line, f"amqp://app:zq7a@{closed}/zq7b@{closed}")
+    assert_reported((code, output), "%2F")
+    assert LOOPBACK not in output
+
+
+@pytest.mark.parametrize(
+    "url", ["amqp://app:p@ss@host/shop", "nats://a:b@host:1,nats://a:b@host:2", "kafka://host:1?sasl.username=a@b"]
+)
+def test_error_for_another_broker_url_is_unchanged(url):
+    assert hide_split_password("host:1 is down", url) == "host:1 is down"
+
+
+@pytest.mark.parametrize("file", ["migrations/env.py", "tests/test_orders_inbox.py"])
+def test_generated_files_have_the_same_rule(file, folder_of):
+    assert f'r"{UNESCAPED_AT.pattern}"' in (folder_of("standalone") / file).read_text()
+
+
+@pytest.mark.parametrize("password", ["p@s", "@s", "p@@s", "p@s:s", "p@s/s", "p@s?s", "p@s=s", "p@/s", "p@s/s?s"])
+@pytest.mark.parametrize("address", ["host/shop", "host:5432", "[::1]/shop?sslmode=require", "/shop?host=/run"])
+def test_unescaped_at_is_rejected(password, address):
+    with pytest.raises(UnusableURL, match="%40"):
+        checked_url(f"postgresql://app:{password}@{address}")
+
+
+@pytest.mark.parametrize(
+    ("url", "password"),
+    [
+        ("postgresql://app@server:pw@host/shop", "pw"),
+        ("postgresql://app@server@host/shop", None),
+        ("postgresql://app:p%40w@host/shop", "p@w"),
+        ("postgresql://app:postgres://?@host/shop", "postgres://?"),
+        ("postgresql://app:pw@host/shop@eu", "pw"),
+        ("postgresql://app:pw@/shop?host=/run/postgresql@16/main", "pw"),
+        ("postgresql://app:pw@@abstract/shop", "pw"),
+        ("mssql+pyodbc://app:pw@dsn?App+Name=a@b", "pw"),
+        ("sqlite:///C:/a@b@c/shop.db", None),
+    ],
+)
+def test_other_urls_are_unchanged(url, password):
+    assert checked_url(url) == url
+    assert make_url(url).password == password
