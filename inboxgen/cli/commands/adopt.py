@@ -147,14 +147,14 @@ def _cutover_steps(first_step: str) -> str:
     steps = (
         f"{first_step} and apply its migration",
         "move the mail and jobs out of the old code, before you add the claim. "
-        "A crash loses what you send after the commit, so follow docs/sends.md",
+        "A crash loses what you send after the commit, so follow `inboxgen explain docs/sends.md`",
         "claim each message in front of the old code, and run that code in service_session(session). "
         "Roll back unless it reports a new, successful delivery: a bare claim loses events",
         "keep the old check and table until the sender's longest resend time has passed since the last old instance "
         "stopped. Then delete them, but keep service_session",
     )
     numbered = "".join(f"  {number}. {step}\n" for number, step in enumerate(steps, 1))
-    return f"Next:\n{numbered}For the code and its limits, see {GUIDE}\n"
+    return f"Next:\n{numbered}For the code and its limits, see `inboxgen explain {GUIDE}`\n"
 
 
 def _from_file(file: str, dialect: str, table: str | None, choices: Choices, *, standalone: bool) -> Proposal:
