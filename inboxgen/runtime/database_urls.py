@@ -14,6 +14,7 @@ UNESCAPED_AT = re.compile(
     r"(/[^:/?]*)?"  # a database
     r"(\?[^@=]*=|$))"  # a query
 )
+ESCAPE_AT = "the database URL has more than one @. Write an @ in the password as %40."
 MALFORMED = "the database URL is not of the form dialect+driver://user@host/database"
 
 
@@ -24,9 +25,7 @@ class UnusableURL(Exception):
 def checked_url(url: str) -> str:
     """Return the URL as SQLAlchemy expects it, or raise UnusableURL."""
     if UNESCAPED_AT.match(url):
-        raise UnusableURL(
-            "the database URL has more than one @. Write an @ in the password as %40."
-        )
+        raise UnusableURL(ESCAPE_AT)
     try:
         make_url(url)
     except (exc.ArgumentError, ValueError):

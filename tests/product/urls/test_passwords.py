@@ -76,6 +76,7 @@ TABLE = [
             ("postgresql+asyncpg://app:zq7@{closed}/shop", "synchronous driver"),
         ],
     ),
+    (OWN_PLACES, [("postgresql://app:zq7a@{closed}/zq7b@db", "%40")]),
     (RABBITMQ_PLACES, [*broker_faults("amqp"), ("amqp://app:zq7@{rabbitmq}", "ACCESS_REFUSED")]),
     ([("async nats", WORKER)], broker_faults("nats")),
     ([("async redis", WORKER)], [*broker_faults("redis"), ("redis://app:zq7@{redis}", "invalid username-password")]),
