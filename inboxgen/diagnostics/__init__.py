@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -16,6 +16,14 @@ class Location:
 
     def __str__(self) -> str:
         return f"{self.path}:{self.line}:{self.column}" if self.line else self.path
+
+
+@dataclass(frozen=True, slots=True)
+class Footer:
+    """Help that several diagnostics share. Text ends with it once, and the other formats add `advice` to each fix."""
+
+    model: str
+    advice: str
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -32,6 +40,7 @@ class Diagnostic:
     why: str = ""
     fix: str = ""
     source: str = ""
+    footer: Footer | None = field(default=None, compare=False)
 
 
 @dataclass(frozen=True, slots=True)

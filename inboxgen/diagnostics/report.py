@@ -64,7 +64,10 @@ def text(diagnostics: Iterable[Diagnostic], color: bool = False) -> str:
     if not ordered:
         return ""
     total = "1 problem" if len(ordered) == 1 else f"{len(ordered)} problems"
-    return "".join(format_diagnostic(diagnostic, color) for diagnostic in ordered) + paint(total, "bold", color) + "\n"
+    parts = [format_diagnostic(diagnostic, color) for diagnostic in ordered]
+    footers = dict.fromkeys(diagnostic.footer for diagnostic in ordered if diagnostic.footer)
+    parts += [f"\n{footer.model}{footer.advice}\n\n" for footer in footers]
+    return "".join(parts) + paint(total, "bold", color) + "\n"
 
 
 def up_to_date(spec: str) -> str:
@@ -85,7 +88,7 @@ def to_json(diagnostics: Iterable[Diagnostic]) -> str:
             "code": diagnostic.code,
             "what": diagnostic.what,
             "why": diagnostic.why,
-            "fix": diagnostic.fix,
+            "fix": _fix_with_advice(diagnostic),
         }
         for diagnostic in sorted(set(diagnostics))
     ]
@@ -100,7 +103,7 @@ def github(diagnostics: Iterable[Diagnostic]) -> str:
     annotations = []
     for diagnostic in sorted(set(diagnostics)):
         level = "warning" if severity(diagnostic.code) in ("unknown", "warning") else "error"
-        message = "\n".join(part for part in (diagnostic.what, diagnostic.why, diagnostic.fix) if part)
+        message = "\n".join(part for part in (diagnostic.what, diagnostic.why, _fix_with_advice(diagnostic)) if part)
         annotations.append(_annotation(level, diagnostic.location, message, title=diagnostic.code))
     return "".join(annotations)
 
@@ -126,6 +129,10 @@ def format_diagnostic(diagnostic: Diagnostic, color: bool) -> str:
         if value:
             lines.append(f"  {paint(name, 'cyan', color)}: {printable(value)}")
     return "".join(f"{line}\n" for line in lines)
+
+
+def _fix_with_advice(diagnostic: Diagnostic) -> str:
+    return f"{diagnostic.fix}\n{diagnostic.footer.advice}" if diagnostic.footer else diagnostic.fix
 
 
 def _excerpt(diagnostic: Diagnostic, color: bool) -> list[str]:

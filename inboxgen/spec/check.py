@@ -14,9 +14,12 @@ from pydantic_core import ErrorDetails
 
 from inboxgen.spec import shape
 from inboxgen.spec.formats import FORMATS
-from inboxgen.spec.hints.examples import missing_key_fix, suggest_syntax
-from inboxgen.spec.hints.fixes import Fixes, truncate, yaml_spelling
+from inboxgen.spec.hints import fixes
+from inboxgen.spec.hints.examples import MODEL, UNINDENT
+from inboxgen.spec.hints.names import is_mere_typo, is_wrapper, nearest_setting
 from inboxgen.spec.report import Loc, Report
+from inboxgen.spec.slots import top_level
+from inboxgen.spec.spelling.table import fold
 
 _TAGS = (shape.TEXT, shape.LIST, shape.MAP, shape.BOOLEAN)
 _EXPECTED_TYPES = {
@@ -63,11 +66,9 @@ def _reject_nulls(value: Any, loc: Loc, report: Report) -> None:
         if child is None and loc[:1] == ("messages",) and _is_rest_of_type(step, value):
             continue
         if child is None:
-            named = f"`{step}:`" if isinstance(step, str) else f"an item of `{_last_key(child_loc)}`"
-            form = suggest_syntax(child_loc) if isinstance(step, str) else ""
-            is_needed = child_loc[0] == "key" or child_loc[:2] in (("seed", "processed"), ("seed", "key"))
-            alternative = "" if is_needed else ", or remove the line"
-            report.key(child_loc, "E204", f"{named} has no value", fix=f"{form or 'add a value'}{alternative}")
+            name = report.spelling(child_loc)
+            named = f"`{name}:`" if isinstance(step, str) else f"an item of `{name}`"
+            report.key(child_loc, "E204", f"{named} has no value", fix=fixes.for_null(child_loc))
             report.invalid_parts.add(child_loc)
         else:
             _reject_nulls(child, child_loc, report)
@@ -86,7 +87,8 @@ def _is_rest_of_type(step: str | int, parent: Any) -> bool:
 def _error_location(problem: ErrorDetails) -> tuple[Loc, bool]:
     """Return the error's path in the spec, and whether it refers to the key instead of the value."""
     loc = tuple(step for step in problem["loc"] if step not in _TAGS)
-    if loc and loc[-1] == "[key]":
+    # pydantic appends `[key]` to an invalid key, but a spec can also have a key of that name.
+    if loc[-2:] == (problem["input"], "[key]") and problem["type"] != "extra_forbidden":
         return loc[:-1], True
     return loc, False
 
@@ -111,27 +113,60 @@ def _remove(locs: set[Loc], data: dict[str, Any], report: Report) -> None:
 
 def _report_problems(problems: list[ErrorDetails], data: dict[str, Any], report: Report) -> set[Loc]:
     """Convert pydantic's errors to diagnostics, and return the paths of the invalid parts."""
-    fixes = Fixes(data, report)
     invalid: set[Loc] = set()
-    restructured: set[Loc] = set()
-    # Missing keys come last, because the fix of another problem may supply them.
+    misshapen = dict(filter(None, (_misshapen_setting(problem, data) for problem in problems)))
+    for whole, what in misshapen.items():
+        value: Any = data
+        for step in whole:
+            value = value[step]
+        fix = fixes.for_shape(whole, value) or "write a list of plain values, as in `[FIRST, SECOND]`"
+        report.key(whole, "E203", f"`{report.spelling(whole)}` {what}", fix=fix)
+        _add_model(whole, report)
+    # Missing keys come last, because an unknown key may stand for one.
     for problem in sorted(problems, key=lambda problem: problem["type"] == "missing"):
         loc, _ = _error_location(problem)
-        if any(loc[:length] in restructured for length in range(len(loc))):
-            continue
-        if found := fixes.for_structure_around(loc):
-            whole, fix = found
-            report.key(whole, "E203", f"`{whole[-1]}` cannot be written in this form", fix=fix)
-            restructured.add(whole)
-        else:
-            _report_problem(problem, report, fixes)
+        if not any(loc[:length] in misshapen for length in range(len(loc) + 1)):
+            _report_problem(problem, report)
             invalid.add(_invalid_part(problem))
-        # A setting that a fix supplies must not get a second error, for being absent.
-        report.invalid_parts |= fixes.supplied_settings()
-    return invalid | restructured
+    return invalid | misshapen.keys()
 
 
-def _report_problem(problem: ErrorDetails, report: Report, fixes: Fixes) -> None:
+def _misshapen_setting(problem: ErrorDetails, data: dict[str, Any]) -> tuple[Loc, str] | None:
+    """Return the path and the fault of a setting that gets one error, instead of one for each part."""
+    loc, _ = _error_location(problem)
+    value = problem["input"]
+    if isinstance(loc[-1], int) and isinstance(value, dict):
+        return loc[:-1], "cannot be a list of mappings"
+    # Correcting the parts of `{name: ref, type: uuid}` or `{columns: [ref]}` would make columns of those words.
+    if loc[0] == "key" and len(loc) == 2:
+        describes_column = not {"name", "type"}.isdisjoint(map(fold, data["key"]))
+        if describes_column or isinstance(value, list):
+            return ("key",), "must map each column's name to its type"
+    return None
+
+
+def _add_model(loc: Loc, report: Report) -> None:
+    if fixes.is_covered_by_model(loc):
+        report.add_footer(MODEL)
+
+
+def _report_wrapper(loc: Loc, report: Report) -> None:
+    code = "E203" if loc == ("inbox",) else "E201"
+    report.key(loc, code, f"the settings cannot be nested under `{report.spelling(loc)}`", fix=UNINDENT)
+    _add_model(loc, report)
+    # Any setting that seems to be missing may be inside.
+    report.invalid_parts.update((name,) for name in top_level().keys if not report.has(name))
+
+
+def _report_unknown_key(loc: Loc, value: object, report: Report) -> None:
+    report.key(loc, "E201", f"unknown key `{loc[-1]}`", fix=fixes.for_unknown_key(loc, value, report))
+    if not is_mere_typo(loc):
+        _add_model(loc, report)
+    if (meant := nearest_setting(loc)) and not report.has(*meant):
+        report.invalid_parts.add(meant)  # It must not get a second error, for being absent.
+
+
+def _report_problem(problem: ErrorDetails, report: Report) -> None:
     """Convert one pydantic error to a diagnostic."""
     loc, is_key = _error_location(problem)
     kind = problem["type"]
@@ -139,54 +174,63 @@ def _report_problem(problem: ErrorDetails, report: Report, fixes: Fixes) -> None
     context: dict[str, Any] = problem.get("ctx", {})
     if value is None and loc in report.invalid_parts:
         return
-    if kind == "extra_forbidden":
-        report.key(loc, "E201", f"unknown key `{loc[-1]}`", fix=fixes.for_unknown_key(loc, value))
+    if len(loc) == 1 and is_wrapper(str(loc[0]), report):
+        _report_wrapper(loc, report)
+    elif kind == "extra_forbidden":
+        _report_unknown_key(loc, value, report)
     elif kind == "missing":
         if loc not in report.invalid_parts:
-            fix = missing_key_fix(loc, report.path)
+            fix = fixes.for_missing_key(loc)
             report.key(loc[:-1], "E202", f"required key `{loc[-1]}` is missing", fix=fix)
     elif kind == "choice":
-        what = f"`{truncate(yaml_spelling(value))}` is not a valid value for `{_last_key(loc)}`"
-        why = _INVALID_CHOICE_REASONS.get((_last_key(loc), yaml_spelling(value)), "")
-        report.value(loc, "E205", what, why, fixes.for_choice(loc, value))
+        what = f"`{_truncate(_yaml_spelling(value))}` is not a valid value for `{report.spelling(loc)}`"
+        why = _INVALID_CHOICE_REASONS.get((str(loc[-1]), _yaml_spelling(value)), "")
+        report.value(loc, "E205", what, why, fixes.for_choice(loc, _yaml_spelling(value), report))
     elif kind == "string_pattern_mismatch":
         value_format = FORMATS[context["pattern"]]
         report_at = report.key if is_key else report.value
-        setting = _last_key(loc[:-1] if is_key else loc)
-        what = f"`{truncate(value)}` in `{setting}` is not {value_format.what}"
+        setting = report.spelling(loc[:-1] if is_key else loc)
+        what = f"`{_truncate(value)}` in `{setting}` is not {value_format.what}"
         fix = value_format.fix if is_key else fixes.for_format(loc, str(value), value_format)
         report_at(loc, value_format.code, what, value_format.why, fix)
     elif kind in ("too_short", "string_too_short"):
         if report.is_invalid(*loc):  # It is empty only because its invalid entries were removed.
             return
         fix = "add at least one entry" if kind == "too_short" else "add a value"
-        report.value(loc, "E211", f"{_describe_location(loc)} is empty", fix=fix)
+        report.value(loc, "E211", f"{_describe_location(loc, report)} is empty", fix=fix)
     elif kind in ("greater_than_equal", "less_than_equal"):
         limit = f"at least {context['ge']}" if "ge" in context else f"at most {context['le']}"
-        what = f"`{truncate(value)}` is out of range for {_describe_location(loc)}"
+        what = f"`{_truncate(value)}` is out of range for {_describe_location(loc, report)}"
         report.value(loc, "E210", what, fix=f"use a value of {limit}")
     else:
         expected = _EXPECTED_TYPES.get(kind, problem["msg"])
-        what = f"{_describe_location(loc)} must be {expected}, got {_describe_value(value)}"
+        what = f"{_describe_location(loc, report)} must be {expected}, got {_describe_value(value)}"
         report.value(loc, "E203", what, fix=fixes.for_type(loc, value, expected))
+        if isinstance(value, dict | list) or "mapping" in expected:
+            _add_model(loc, report)
 
 
-def _last_key(loc: Loc) -> str:
-    """Return the last mapping key in the path `loc`."""
-    return next((step for step in reversed(loc) if isinstance(step, str)), "")
+def _yaml_spelling(value: object) -> str:
+    """Return a scalar as the spec writes it: `true`, not Python's `True`."""
+    return str(value).lower() if isinstance(value, bool) else str(value)
 
 
-def _describe_location(loc: Loc) -> str:
-    item = "an item of " if loc and isinstance(loc[-1], int) else ""
-    return f"{item}`{_last_key(loc)}`" if _last_key(loc) else "the spec"
+def _truncate(value: object) -> str:
+    text = str(value)
+    return text if len(text) <= 60 else text[:57] + "..."
+
+
+def _describe_location(loc: Loc, report: Report) -> str:
+    item = "an item of " if isinstance(loc[-1], int) else ""
+    return f"{item}`{report.spelling(loc)}`"
 
 
 def _describe_value(value: Any) -> str:
     names: Mapping[type, str] = {dict: "a mapping", list: "a list"}
     if isinstance(value, str):
-        return f"the string `{truncate(value)}`"
+        return f"the string `{_truncate(value)}`"
     if isinstance(value, bool):
-        return f"the boolean {yaml_spelling(value)}"
+        return f"the boolean {_yaml_spelling(value)}"
     if isinstance(value, (int, float)):
-        return f"the number {truncate(value)}"
+        return f"the number {_truncate(value)}"
     return names.get(type(value), "an unsupported value")

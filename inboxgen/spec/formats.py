@@ -158,8 +158,6 @@ FORMATS = {
     )
 }
 
-# For advice only: a spec cannot use these units, because their length varies.
-DAYS_PER_UNIT = {"month": 30, "year": 365}
 _MAX_DURATION_COUNT = 999_999
 _SECONDS_PER_UNIT = {"s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
 _BYTES_PER_UNIT = {"B": 1, "KB": 10**3, "MB": 10**6, "GB": 10**9, "KiB": 2**10, "MiB": 2**20, "GiB": 2**30}

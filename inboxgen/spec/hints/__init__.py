@@ -1,1 +1,1 @@
-"""Writes the fix for a setting that is rejected, with the meaning and the values that its author gave it."""
+"""Fixes for rejected settings: the nearest name and a fixed example, never a rewrite of the values."""

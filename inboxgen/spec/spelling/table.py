@@ -1,7 +1,7 @@
 """The table of other words for our keys, choices, types and units.
 
 A word is *accepted* only if it has one possible meaning. A word with a likely meaning is *suggested*: the spec is
-rejected, and the error prints the line to write. Both kinds match in any letter case, with or without separators.
+rejected, and the error names the setting. Both kinds match in any letter case, with or without separators.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ KEYS: dict[tuple[str, ...], Vocabulary] = {
     (): {
         "inbox": Words(suggested="name inbox_name service service_name project"),
         "dialects": Words("dialect", "database databases db dbms engine backend sql_dialect sql_dialects"),
-        "consumers": Words("consumer consumer_names", "consumer_name consumer_groups handler handlers subscribers"),
+        "consumers": Words("consumer consumer_names", "consumer_name consumer_groups handlers subscribers"),
         # A wrong key drops messages, so even a suggested word must mean nothing else. `index`, for one, can.
         "key": Words("key_columns", "key_column dedup_key dedupe_key deduplication_key dedup_on dedupe_on"),
         "table": Words("table_name", "inbox_table"),
@@ -86,8 +86,6 @@ UNITS: Vocabulary = {
     "h": Words("hour hours hr hrs"),
     "d": Words("day days"),
     "w": Words("week weeks"),
-    "month": Words(suggested="months mo"),
-    "year": Words(suggested="years yr yrs y"),
 }
 
 

@@ -11,7 +11,7 @@ from inboxgen.spec.formats import DURATION, EXTRA_TYPE, FIELD_TYPE, FOREVER, KEY
 from inboxgen.spec.slots import Slot
 from inboxgen.spec.spelling.table import CHOICES, TYPES, UNITS, accepted
 
-COUNT_AND_UNIT = re.compile(r"([0-9]{1,6}) ?([A-Za-z]+)")
+_COUNT_AND_UNIT = re.compile(r"([0-9]{1,6}) ?([A-Za-z]+)")
 
 # This limits the recursion and the backtracking in a type such as `list[list[...]]`.
 _MAX_LENGTH = 200
@@ -32,7 +32,7 @@ def respell(text: str, slot: Slot, messages: Container[str]) -> Any:
         field_type = _field_type(text, messages)
         return field_type if field_type != text and slot.accepts(field_type) else text
     if slot.format in (KEY_TYPE, EXTRA_TYPE):
-        respelled = column_type(text)
+        respelled = _column_type(text)
     elif slot.format in (DURATION, LIFETIME):
         respelled = _duration(text)
     elif slot.items and (slot.choices or not slot.takes_text):
@@ -42,7 +42,7 @@ def respell(text: str, slot: Slot, messages: Container[str]) -> Any:
     return respelled if slot.format and re.match(slot.format.pattern, respelled) else text
 
 
-def column_type(text: str) -> str:
+def _column_type(text: str) -> str:
     """Return a key's type with our name for it. The result is invalid if, for example, it lacks a length."""
     word, length = _split_arguments(_MODULE.sub("", text))
     name = accepted(word, (*map(str, KEY_KINDS), *FIELD_TYPES), TYPES) or word
@@ -59,7 +59,7 @@ def _single_item(text: str, slot: Slot) -> str | list[str]:
 def _duration(text: str) -> str:
     if text.lower() == FOREVER:
         return FOREVER
-    found = COUNT_AND_UNIT.fullmatch(text)
+    found = _COUNT_AND_UNIT.fullmatch(text)
     if not found or found[2] in ("m", "M"):  # The author may mean months.
         return text
     return found[1] + (accepted(found[2], UNITS, UNITS) or found[2])
