@@ -16,9 +16,11 @@ from inboxgen.targets.rendering import render
 from tests.generator.changes.trees import ALL_TREES, named_tree
 from tests.generator.golden_files.shared_sql import INDEX, render_index
 from tests.generator.golden_files.snapshots import (
+    AS_DIFF,
     CORE,
     SELECTION,
     WHOLE_TREES,
+    WITH_FOLDER,
     check_snapshot,
     check_statements,
     current_links,
@@ -89,7 +91,7 @@ def select(coverage: dict[str, set[str]], previous: set[str]) -> list[str]:
     """Cover the branches that the whole trees miss, greedily. Ties go to `previous`, to keep the diff small."""
     uncovered = set().union(*coverage.values())
     for path, branches in coverage.items():
-        if path.partition("/")[0] in WHOLE_TREES:
+        if path.partition("/")[0] in (*WHOLE_TREES, AS_DIFF):
             uncovered -= branches
     candidates = sorted(coverage, key=lambda path: (path not in previous, path))
     selected = []
@@ -108,7 +110,7 @@ def main() -> None:
     golden = Golden(update=True)
     golden.check_file(INDEX, render_index(current_links()))
     check_statements(golden)
-    for name in ALL_TREES:
+    for name in WITH_FOLDER:
         check_snapshot(golden, name, snapshot(name), current_links())
     print(f"Selected {len(selected)} of {len(coverage)} Python files, in addition to the whole trees.")
 

@@ -14,8 +14,11 @@ from tests.support.golden import SHOWCASE, SNAPSHOTS, Golden
 from tests.support.trees import EXAMPLES, text_files
 
 # golden/ is for reading, so it has only these trees, and shares none of their files.
-IN_SHOWCASE = ("orders", "orders-add_column", "unique_index", "unique_constraint", "rabbitmq")
-IN_SNAPSHOTS = tuple(name for name in ALL_TREES if name not in IN_SHOWCASE)
+IN_SHOWCASE = ("orders", "unique_index", "unique_constraint", "rabbitmq")
+# golden/ has this tree as its difference from `orders`.
+AS_DIFF = "orders-add_column"
+IN_SNAPSHOTS = tuple(name for name in ALL_TREES if name not in (*IN_SHOWCASE, AS_DIFF))
+WITH_FOLDER = (*IN_SHOWCASE, *IN_SNAPSHOTS)
 WHOLE_TREES = (*IN_SHOWCASE, "smallest", "three_consumers")
 # The generator writes most of a revision without templates, so covering their branches would keep too few.
 WITH_REVISIONS = ("changes/three_consumers", "changes/scaling", "existing_table")

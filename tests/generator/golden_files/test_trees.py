@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import shutil
+
 import pytest
 
-from tests.generator.changes.trees import ALL_TREES
 from tests.generator.golden_files.reselect import select
 from tests.generator.golden_files.shared_sql import INDEX, find_links, parse_index, render_index
 from tests.generator.golden_files.snapshots import (
+    AS_DIFF,
     IN_SHOWCASE,
     IN_SNAPSHOTS,
+    WITH_FOLDER,
     check_snapshot,
     check_statements,
     current_links,
@@ -19,9 +22,11 @@ from tests.generator.golden_files.snapshots import (
 from tests.generator.golden_files.statements import render_statements
 from tests.support.generated import SYNC, package_sources
 from tests.support.golden import SHOWCASE, SNAPSHOTS, Golden
+from tests.support.repositories import Repository
+from tests.support.trees import SPEC_PATHS, tree
 
 
-@pytest.mark.parametrize("name", ALL_TREES)
+@pytest.mark.parametrize("name", WITH_FOLDER)
 def test_snapshot(name, golden):
     files = snapshot(name)
     selected = {path.removeprefix(f"{name}/") for path in selected_paths() if path.startswith(f"{name}/")}
@@ -29,6 +34,12 @@ def test_snapshot(name, golden):
     # With the stored index, testing one example does not generate the others.
     links = current_links() if golden.update else parse_index(golden.read_file(INDEX))
     check_snapshot(golden, name, files, links)
+
+
+def test_diff_of_an_added_column(golden, tmp_path):
+    project = Repository(shutil.copytree(tree("orders"), tmp_path / "orders"))
+    shutil.copy(SPEC_PATHS[AS_DIFF], project.root / "orders.yaml")
+    Golden(golden.update, SHOWCASE).check_file(f"{AS_DIFF}.diff", project.inboxgen("diff", "orders.yaml").output)
 
 
 def test_the_index_lists_exactly_the_repeated_sql(golden):
@@ -86,7 +97,7 @@ def test_every_snapshot_has_an_example():
     folders = (*SNAPSHOTS.glob("*/"), *SNAPSHOTS.glob("changes/*/"))
     names = {path.relative_to(SNAPSHOTS).as_posix() for path in folders}
     assert names <= {*IN_SNAPSHOTS, "invalid", "changes", "explained", "statements"}
-    assert {path.name for path in SHOWCASE.iterdir()} == {*IN_SHOWCASE, "README.md"}
+    assert {path.name for path in SHOWCASE.iterdir()} == {*IN_SHOWCASE, f"{AS_DIFF}.diff", "README.md"}
 
 
 def test_selection_covers_what_the_whole_trees_miss():

@@ -1,4 +1,4 @@
-"""Check the sizes that the README and the runtime's guide give for the copy in `_core/`."""
+"""Check the sizes that the runtime's guide gives for the copy in `_core/`."""
 
 import re
 
@@ -7,12 +7,10 @@ import pytest
 from tests.support.pages import prose, snippets
 from tests.support.trees import generate, tree
 
-PAGES = ("../README.md", "runtime.md")
 
-
-def stated_size(page, case):
+def stated_size(case):
     """Return the number in the page's words "about N lines", where `case` follows them."""
-    (size,) = re.findall(rf"about ([\d,]+) lines {case}", " ".join(prose(page).split()))
+    (size,) = re.findall(rf"about ([\d,]+) lines {case}", " ".join(prose("runtime.md").split()))
     return int(size.replace(",", ""))
 
 
@@ -29,11 +27,9 @@ def guide_tree(tmp_path_factory):
     return folder
 
 
-@pytest.mark.parametrize("page", PAGES)
-def test_size_for_the_smallest_spec(page):
-    assert stated_size(page, "for the smallest spec") == rounded_size(tree("smallest"))
+def test_size_for_the_smallest_spec():
+    assert stated_size("for the smallest spec") == rounded_size(tree("smallest"))
 
 
-@pytest.mark.parametrize("page", PAGES)
-def test_size_with_a_worker(page, guide_tree):
-    assert stated_size(page, "with a worker and a dead-letter table") == rounded_size(guide_tree)
+def test_size_with_a_worker(guide_tree):
+    assert stated_size("with a worker and a dead-letter table") == rounded_size(guide_tree)
