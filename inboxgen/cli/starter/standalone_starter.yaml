@@ -7,7 +7,7 @@ runtime: none
 # The databases of production and of your tests: postgresql, mssql, sqlite, mysql, mariadb.
 dialects: [postgresql, sqlite]
 
-# A consumer is a name for one thing that you do with a message, such as crediting an account, and has its own markers.
+# A consumer is one job that you do for each message, such as crediting an account.
 consumers: [orders_consumer]
 
 # extras: []                      # omit service_session, scoped_session and simulate_commits; default: all three
