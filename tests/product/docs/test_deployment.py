@@ -13,7 +13,7 @@ from sqlalchemy import NullPool, create_engine, inspect
 
 from tests.brokers.transport.workers import wait_until
 from tests.product.docs.terminal import Terminal
-from tests.support.pages import ROOT, blocks, read_page, snippets
+from tests.support.pages import ROOT, blocks, read_page, section, snippets
 from tests.support.printed import commit_all, printed_command, run_command
 
 pytestmark = pytest.mark.slow
@@ -111,14 +111,19 @@ def test_the_monitoring_query_counts_each_consumers_markers(deployed):
     assert query(engine, statement) == [("credit", 1, received_at, received_at)]
 
 
-def test_a_second_inbox_is_migrated_and_checked_with_the_first(project):
-    spec, commands = blocks(GUIDE.split("## Add a second inbox")[1].split("\n## ")[0])
+def add_second_inbox(project):
+    """Follow the section, and return the output of its last command."""
+    init, spec, commands = blocks(section("deployment.md", "Add a second inbox"))
+    run_command(init.text, cwd=project)
     Terminal(project).write(spec.text)
     *setup, check = commands.text.splitlines()
     for command in setup:
         run_command(command, cwd=project, env=SQLITE if command.startswith("alembic") else None)
+    return run_command(check, cwd=project)
 
-    report = run_command(check, cwd=project)
+
+def test_a_second_inbox_is_migrated_and_checked_with_the_first(project):
+    report = add_second_inbox(project)
 
     assert "billing.yaml" in report and "orders.yaml" in report
     assert query(sqlite_engine(project), "SELECT event_id FROM billing_inbox") == []
@@ -157,6 +162,27 @@ def test_removing_a_standalone_inbox_keeps_the_applications_rows(project):
     assert inspect(sqlite_engine(project)).get_table_names() == ["account", "alembic_version"]
     assert query(sqlite_engine(project), "SELECT id, balance FROM account") == [(7, 10)]
     run_command(migrate, cwd=project, env={"DATABASE_URL": "sqlite:///new.db"})  # The history works from its start.
+
+
+def test_removing_one_of_two_inboxes_checks_which_table_is_dropped(project):
+    add_second_inbox(project)
+    steps = REMOVAL.replace("orders", "billing")
+    run_command(printed_command(steps, "rm -r"), cwd=project)
+    env = project / "migrations/env.py"
+    replace_in(env, "from billing_inbox.models import with_inbox as with_billing_inbox\n", "")
+    replace_in(env, *re.search("`(.+)` becomes `(.+?)`", steps).groups())
+    add_revision(project, printed_command(steps, "alembic revision"), STANDALONE_UPGRADE)
+    check, migrate = re.findall(r"^\d\. .*?[Rr]un `(.+?)`", steps, re.MULTILINE)[-2:]
+
+    with pytest.raises(AssertionError, match=r"\[S309\]: this revision drops the inbox's table inbox"):
+        run_command(check, cwd=project)
+    (revision,) = project.glob("migrations/versions/*_remove_the_billing_inbox.py")
+    replace_in(revision, '"inbox"', '"billing_inbox"')
+    run_command(check, cwd=project)
+    run_command(migrate, cwd=project, env=SQLITE)
+
+    assert inspect(sqlite_engine(project)).get_table_names() == ["account", "alembic_version", "inbox"]
+    assert query(sqlite_engine(project), "SELECT consumer FROM inbox") == [("credit",)]
 
 
 RUNTIME_SPEC = """\
