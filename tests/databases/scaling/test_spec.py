@@ -50,7 +50,7 @@ def test_rejected_change(old, new, code):
 @pytest.mark.parametrize(
     ("table", "fix"),
     [
-        ("partition: 16", "partition: {by: message_id, count: 16}"),
+        ("partition: 16", "partition: {by: COLUMN, count: 16}"),
         ("partition: {by: tenant, modulus: 4}", "by, count"),
         ("distribute: {by: tenant, colocated_with: effects}", "colocate_with"),
     ],
