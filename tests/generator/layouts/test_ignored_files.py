@@ -57,8 +57,11 @@ def test_new_asks_git_once_and_only_in_a_repository(tmp_path, monkeypatch):
     write(tmp_path, {".gitignore": "*\n"})
     assert WARNING not in tree.generate("--init-alembic", spec=SPEC)
     run_command("git init", cwd=tmp_path)
-    assert tree.inboxgen("check").code == 0
+    assert tree.inboxgen("check", "orders.yaml").code == 0
     assert [command for command in commands if command[0] == "git"] == []
+    assert tree.inboxgen("check").code == 0  # A search asks for the specs in hidden folders.
+    assert [command[1] for command in commands if command[0] == "git"] == ["ls-files"]
+    commands.clear()
     assert WARNING in tree.generate("--configure")
     assert [command[1] for command in commands if command[0] == "git"] == ["check-ignore"]
 
