@@ -23,12 +23,15 @@ format_option = click.option(
 )
 
 
+def is_terminal(stream: TextIO) -> bool:
+    """Return whether a stream is a terminal. A program's replacement for one may have only `write` and `flush`."""
+    return hasattr(stream, "isatty") and stream.isatty()
+
+
 def has_color(err: bool = False) -> bool:
     """Return whether the stream is a color terminal and NO_COLOR (https://no-color.org) is not set."""
     stream = sys.stderr if err else sys.stdout
-    # A program's replacement for a stream may have only `write` and `flush`.
-    is_terminal = hasattr(stream, "isatty") and stream.isatty()
-    return is_terminal and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
+    return is_terminal(stream) and not os.environ.get("NO_COLOR") and os.environ.get("TERM") != "dumb"
 
 
 def use_utf8_when_redirected() -> None:
