@@ -1,14 +1,33 @@
-"""The edits that a changed `package` requires."""
+"""The edits that a misplaced or changed `package` requires."""
 
 from __future__ import annotations
 
 import re
 
 from inboxgen.model import Inbox
+from inboxgen.repository.application.settings import read_application
 from inboxgen.repository.plan.planner import Plan
 from inboxgen.repository.revisions.env_script import ENV
 from inboxgen.repository.tree import read_file
+from inboxgen.runtime.shell import quote
 from inboxgen.spec.normal import from_normal_form
+
+
+def location_steps(inbox: Inbox, plan: Plan) -> list[str]:
+    """Name a better `package` if a new one is next to the spec, but the application is imported from elsewhere."""
+    if plan.before or plan.environment is None or len(inbox.package.parts) > 1:
+        return []
+    application = read_application(plan.repository.root)
+    if application.import_root in ("", "."):
+        return []
+    settings = f"`package: {application.package or application.import_root}/{inbox.package}`"
+    if application.import_name:
+        settings += f" and `import_name: {application.import_name}.{inbox.package}`"
+    return [
+        f"set {settings} in the spec and run `inboxgen new {quote(plan.spec)}` again, unless Alembic and your "
+        f"application can import {inbox.module}: your own code is imported from "
+        f"{plan.repository.shown(application.import_root)}"
+    ]
 
 
 def package_steps(inbox: Inbox, plan: Plan) -> list[str]:

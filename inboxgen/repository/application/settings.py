@@ -49,6 +49,7 @@ class Application:
     Attributes:
         unused_dialects: The databases that have a driver among the dependencies, but no other sign of use.
         import_name: The dotted name of `package`, if its `__init__.py` files do not give it.
+        import_root: The directory from which most of the application is imported.
         unnamed_module: A module whose import name is unknown, if that is why there is no `package`.
         app: The `app` settings for the sessions.
         metadata: The value of `app.metadata`.
@@ -61,6 +62,7 @@ class Application:
     is_async: bool = False
     package: str = ""
     import_name: str = ""
+    import_root: str = ""
     unnamed_module: str = ""
     tests: str = ""
     alembic_folders: tuple[str, ...] = ()
@@ -100,12 +102,14 @@ def read_application(spec_folder: Path) -> Application:
     modules = (text or read_file(path).text for path, text in sources.items())
     package, import_name = _main_package(root, orm_sources or sources, tops)
     unnamed = [names[path] for path in orm_sources or sources if path not in tops]
+    roots = Counter(tops[path].parent for path in orm_sources or sources if path in tops)
     return Application(
         dialects=dialects.used,
         unused_dialects=dialects.unused,
         is_async=is_async,
         package=package,
         import_name=import_name,
+        import_root=next(iter(_spec_paths(root, (folder for folder, _ in roots.most_common(1)))), ""),
         unnamed_module=unnamed[0] if unnamed and not package else "",
         tests=next(iter(_spec_paths(root, pytest_folders(project))), ""),
         alembic_folders=alembic_folders,
