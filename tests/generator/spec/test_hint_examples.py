@@ -17,6 +17,7 @@ PLACEHOLDERS = {
     "DIALECT": "postgresql",
     "KIND": "alternate-key",
     "MESSAGE": "Paid",
+    "NAMING": "snake-case",
     "Nd": "30d",
     "TYPE": "uuid",
 }
