@@ -5,8 +5,7 @@ import re
 from tests.support.pages import DOCS, FENCED_BLOCK, ROOT, blocks
 
 EXPLANATIONS = ROOT / "inboxgen/diagnostics/explanations"
-# The first page repeats the explanations, and the second has only the commands' help.
-GENERATED = (DOCS / "reference/errors.md", DOCS / "reference/cli.md")
+COMMAND_HELP = DOCS / "reference/cli.md"
 RISKY_COMMAND = re.compile(
     r"""
     (?:\balembic|\bflask\ db)\ (?:\S+\ )*?(?:downgrade|stamp)\b.*
@@ -33,6 +32,6 @@ def documented_commands():
     return {
         (page.relative_to(EXPLANATIONS if page.parent == EXPLANATIONS else ROOT).as_posix(), command)
         for page in pages
-        if page not in GENERATED
+        if page != COMMAND_HELP
         for command in risky_commands(page.read_text(encoding="utf-8"))
     }
