@@ -1,4 +1,4 @@
-# orders.yaml: copy this file into your own project, and run inboxgen there.
+# orders.yaml, for a new project. In an existing one, run `inboxgen init`.
 inbox: orders
 runtime: none  # standalone: the package needs only SQLAlchemy
 extras: []  # leave out the optional parts
