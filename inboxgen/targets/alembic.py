@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from pathlib import PurePosixPath
 
 from inboxgen.model import Api, FileKind, Inbox, RenderedFile
 from inboxgen.targets.rendering.render import render
@@ -36,10 +37,15 @@ def import_suffices(inbox: Inbox) -> bool:
     return bool(inbox.app_metadata) and not needs_wrapper(inbox)
 
 
+def search_path(folder: str) -> str:
+    """Return the `prepend_sys_path` for a directory that is relative to alembic.ini."""
+    return "/".join(("%(here)s", *PurePosixPath(folder).parts))
+
+
 def init_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
     """Render the environment. The version directory is created with the first revision."""
     context = AlembicContext(
-        import_root="/".join(("%(here)s", *inbox.import_root.parts)),
+        import_root=search_path(str(inbox.import_root)),
         is_async=inbox.api is Api.ASYNC,
         import_suffices=import_suffices(inbox),
     )

@@ -8,7 +8,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from os.path import commonpath
 from pathlib import Path
+from typing import NamedTuple
 
+from inboxgen.diagnostics import RepositoryError
 from inboxgen.model import Dialect
 from inboxgen.repository.application.create_all_revisions import create_all_calls, revision_files
 from inboxgen.repository.application.dialects import detect_dialects
@@ -25,7 +27,7 @@ from inboxgen.repository.project import (
     read_section,
     source_files,
 )
-from inboxgen.repository.revisions.discovery import environment_folders
+from inboxgen.repository.revisions.discovery import environment_folders, find_config
 from inboxgen.repository.tree import read_file
 from inboxgen.spec.paths import absolute, parent_package, relative, stays_inside
 
@@ -47,9 +49,10 @@ class Application:
     """What was detected. An empty value is unknown. Paths are relative to the spec's directory.
 
     Attributes:
+        package: The directory in which to put the inbox's package.
         unused_dialects: The databases that have a driver among the dependencies, but no other sign of use.
         import_name: The dotted name of `package`, if its `__init__.py` files do not give it.
-        import_root: The directory from which most of the application is imported.
+        import_root: The directory that must be on `sys.path` to import `package`, or else most of the modules.
         unnamed_module: A module whose import name is unknown, if that is why there is no `package`.
         app: The `app` settings for the sessions.
         metadata: The value of `app.metadata`.
@@ -72,6 +75,12 @@ class Application:
     metadata_candidates: tuple[str, ...] = ()
     create_all_calls: tuple[str, ...] = ()
     only_plain_sessions: bool = False
+
+
+class _Location(NamedTuple):
+    package: str = ""
+    import_name: str = ""
+    import_root: str = ""
 
 
 def read_application(spec_folder: Path) -> Application:
@@ -100,17 +109,16 @@ def read_application(spec_folder: Path) -> Application:
     dialects = detect_dialects(requirements, texts, test_texts)
     # `sources` does not distinguish an empty module from an unreadable one.
     modules = (text or read_file(path).text for path, text in sources.items())
-    package, import_name = _main_package(root, orm_sources or sources, tops)
+    location = _locate_application(root, orm_sources or sources, tops, alembic_folders)
     unnamed = [names[path] for path in orm_sources or sources if path not in tops]
-    roots = Counter(tops[path].parent for path in orm_sources or sources if path in tops)
     return Application(
         dialects=dialects.used,
         unused_dialects=dialects.unused,
         is_async=is_async,
-        package=package,
-        import_name=import_name,
-        import_root=next(iter(_spec_paths(root, (folder for folder, _ in roots.most_common(1)))), ""),
-        unnamed_module=unnamed[0] if unnamed and not package else "",
+        package=location.package,
+        import_name=location.import_name,
+        import_root=location.import_root,
+        unnamed_module=unnamed[0] if unnamed and not location.package else "",
         tests=next(iter(_spec_paths(root, pytest_folders(project))), ""),
         alembic_folders=alembic_folders,
         app=app,
@@ -158,16 +166,34 @@ def _is_async(texts: Collection[str]) -> bool:
     return async_modules > sync_modules
 
 
-def _main_package(root: Path, modules: Iterable[Path], tops: Mapping[Path, Path]) -> tuple[str, str]:
-    """Return the path of the package that has the most of `modules`, and its import name if a spec must state it."""
-    counts = Counter(tops[module] for module in modules if module in tops and tops[module].is_dir())
-    for top, _ in counts.most_common():
+def _locate_application(
+    root: Path, modules: Iterable[Path], tops: Mapping[Path, Path], alembic_folders: Iterable[str]
+) -> _Location:
+    """Find the package that has the most of `modules`, or else the directory that has the most."""
+    known_tops = [tops[module] for module in modules if module in tops]
+    for top, _ in Counter(filter(Path.is_dir, known_tops)).most_common():
         # Skip a namespace that only holds the package, such as acme in acme.shop. Other projects may share it.
         folder = Path(commonpath([module.parent for module in tops if tops[module] == top]))
         name = dotted_name(folder, top)
         if paths := _spec_paths(root, [folder]):
-            return paths[0], "" if name == parent_package(folder / "__init__.py", root) else name
-    return "", ""
+            import_name = "" if name == parent_package(folder / "__init__.py", root) else name
+            return _Location(paths[0], import_name, relative(root, top.parent))
+    if not known_tops:
+        return _Location()
+    ((folder, _),) = Counter(top.parent for top in known_tops).most_common(1)
+    import_root = relative(root, folder)
+    # Otherwise Alembic may import a package next to the spec, and fail to import one among these modules.
+    suits_alembic = any(import_root in _alembic_search_path(root, scripts) for scripts in alembic_folders)
+    return _Location(import_root if suits_alembic and stays_inside(import_root, root) else "", "", import_root)
+
+
+def _alembic_search_path(root: Path, script_folder: str) -> tuple[str, ...]:
+    """Return the directory in which Alembic runs, and those of its `prepend_sys_path`."""
+    try:
+        config = find_config(root, script_folder, "")
+    except RepositoryError:  # `new` reports it.
+        return ()
+    return (config.working_directory, *config.search_paths) if config else ()
 
 
 def pytest_folders(project: Path) -> list[Path]:

@@ -19,6 +19,7 @@ from inboxgen.repository.configure.env_wrapper import (
     wrapper_import,
     wrapper_name,
 )
+from inboxgen.repository.configure.old_import import import_change, old_import
 from inboxgen.repository.diagnostics import metadata_diagnostic, wrapper_diagnostic
 from inboxgen.repository.project import project_folders, source_files
 from inboxgen.repository.revisions.env_script import ENV, mentions_package
@@ -38,12 +39,14 @@ def missing_metadata(
     needs_wrapper: bool = False,
     sections: Sequence[str] = (),
     database: str | None = None,
+    old_names: Sequence[str] = (),
 ) -> Diagnostic | None:
     """Return a diagnostic if env.py does not mention the package `module`.
 
     `separate_schema` means that the inbox is in a separate schema, which Alembic inspects only with `include_schemas`.
     `mentions_package` explains `import_suffices` and `needs_wrapper`.
     The fix adds the inbox only for the INI `sections`, if there are any, and only for `database`, if there is one.
+    If the package is imported by one of its `old_names`, the fix only changes that import.
     """
     path = f"{script_folder}/{ENV}"
     diagnostic = wrapper_diagnostic if needs_wrapper else metadata_diagnostic
@@ -56,12 +59,15 @@ def missing_metadata(
             diagnostic,
             separate_schema=separate_schema,
             import_suffices=import_suffices,
+            old_names=old_names,
         )
     text = read_file(repository.locate(path)).text
     if text is None or mentions_package(text, module, import_suffices=import_suffices, needs_wrapper=needs_wrapper):
         return None
     if separate_schema and "include_schemas" not in text:
         return None
+    if old := old_import(text, module, old_names):
+        return diagnostic(Location(repository.shown(path)), "", import_change(old, module))
     if import_suffices:
         return diagnostic(Location(repository.shown(path)), "", f"add `{models_import(module)}`")
     statement = wrapper_import(module)
@@ -89,6 +95,7 @@ def _missing_without_script(
     *,
     separate_schema: bool,
     import_suffices: bool,
+    old_names: Sequence[str],
 ) -> Diagnostic | None:
     """Search the application for the wrapper, because any of its modules may configure Alembic.
 
@@ -105,6 +112,8 @@ def _missing_without_script(
         return None
     extension = extension_module(root)
     location = Location(repository.shown(relative(root, extension) if extension else script_folder))
+    if old := old_import(text, module, old_names):
+        return diagnostic(location, "", import_change(old, module))
     if import_suffices:
         if re.search(rf"\bimport [\w.]*\b{package_name}\.models\b", text):
             return None

@@ -25,7 +25,10 @@ class Action(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """The action for one path. `old` and `new` have LF line endings, and are None if there is no content."""
+    """The action for one path. `old` and `new` have LF line endings, and are None if there is no content.
+
+    A file with `moved_from` is created by moving that one, so the step that deletes it must come later.
+    """
 
     path: str
     action: Action
@@ -33,6 +36,7 @@ class Step:
     old: str | None = None
     new: str | None = None
     crlf: bool = False
+    moved_from: str = ""
 
     @property
     def is_change(self) -> bool:

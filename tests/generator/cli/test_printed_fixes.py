@@ -123,8 +123,8 @@ def test_uncommitted_handler_moves_into_a_new_folder(generated, spec, reported, 
     (FOLDER / "orders_inbox/handlers/credit.py").write_text("mine\n")
     rewrite(spec, package="shop/orders_inbox")
     output = reported("R409", "new")
-    for handler in ("credit.py", "email.py"):
-        run_printed(output, "mkdir", handler)
+    assert "email.py" not in output
+    run_printed(output, "mkdir", "credit.py")
     assert inboxgen("new", SPEC).code == 0
     assert (FOLDER / "shop/orders_inbox/handlers/credit.py").read_text() == "mine\n"
 

@@ -160,6 +160,8 @@ def test_a_removed_consumers_handler_is_reported_once_and_stays(project: Path, p
 
 def test_package_rename_deletes_generated_files_and_asks_to_move_handlers(project: Path, planned: Planner) -> None:
     apply(planned())
+    for handler in project.glob("orders_inbox/handlers/*.py"):
+        handler.write_text("EDITED = True\n")
     rewrite(project / "orders.yaml", package="inboxes/orders")
     plan = planned()
     assert [(diagnostic.code, diagnostic.location.path) for diagnostic in plan.rejections] == [
