@@ -22,6 +22,7 @@ COMMITS = {
     "0.9": "916c5d4c4",
     "0.10": "dbea156fd",
     "0.11": "eef02c8f8",
+    "0.12": "6551b7354",
 }
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 

@@ -18,7 +18,14 @@ from tests.support.archives import SUFFIX, pack, unpack
 from tests.support.shared_folders import shared_folder
 
 # The oldest first.
-RELEASES = {"0.7": "83791d3d0", "0.8": "93e8f9b8e", "0.9": "916c5d4c4", "0.10": "dbea156fd", "0.11": "eef02c8f8"}
+RELEASES = {
+    "0.7": "83791d3d0",
+    "0.8": "93e8f9b8e",
+    "0.9": "916c5d4c4",
+    "0.10": "dbea156fd",
+    "0.11": "eef02c8f8",
+    "0.12": "6551b7354",
+}
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"
 

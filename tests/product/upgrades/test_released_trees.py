@@ -66,6 +66,7 @@ def upgrade(tree, url):
             (COLUMN_RENAME, ["return_table", "drop_old_name"], "mysql"),
             (recorded("0.10", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (recorded("0.11", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
+            (recorded("0.12", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (KEY_CHANGE, ["settle_tenant"], "postgresql"),
             (KEY_CHANGE, ["settle_tenant"], "mariadb"),
             (KEY_CHANGE, ["settle_tenant"], "sqlite"),
@@ -82,6 +83,7 @@ def upgrade(tree, url):
             (recorded("0.9", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.10", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.11", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.12", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
@@ -89,9 +91,11 @@ def upgrade(tree, url):
             (recorded("0.8", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.10", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.11", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.12", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (TABLE_RENAME, ["drop_old_name"], "mariadb"),
             (recorded("0.10", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.11", "table_rename"), ["drop_old_name"], "mariadb"),
+            (recorded("0.12", "table_rename"), ["drop_old_name"], "mariadb"),
         ]
     ),
     indirect=["url"],
@@ -123,6 +127,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
             (recorded("0.8", "all_tables"), True),
             (recorded("0.10", "all_tables"), True),
             (recorded("0.11", "all_tables"), True),
+            (recorded("0.12", "all_tables"), True),
         ]
     ),
 )
@@ -150,6 +155,7 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
             recorded("0.8", "caller"),
             recorded("0.10", "caller"),
             recorded("0.11", "caller"),
+            recorded("0.12", "caller"),
         ]
     ),
 )
@@ -180,6 +186,9 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
             recorded("0.11", "extra_column_added"),
             recorded("0.11", "standalone_extra_column"),
             recorded("0.11", "standalone_extra_column_added"),
+            recorded("0.12", "extra_column_added"),
+            recorded("0.12", "standalone_extra_column"),
+            recorded("0.12", "standalone_extra_column_added"),
         ]
     ),
 )
@@ -209,6 +218,7 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
             recorded("0.9", "standalone_extra_column_removed"),
             recorded("0.10", "standalone_extra_column_removed"),
             recorded("0.11", "standalone_extra_column_removed"),
+            recorded("0.12", "standalone_extra_column_removed"),
         ]
     ),
 )
@@ -252,6 +262,7 @@ def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, ur
             (recorded("0.8", "webhook_each"), "sqlite"),
             (recorded("0.10", "webhook_each"), "sqlite"),
             (recorded("0.11", "webhook_each"), "sqlite"),
+            (recorded("0.12", "webhook_each"), "sqlite"),
         ]
     ),
     indirect=["url"],
@@ -296,6 +307,7 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
             recorded("0.6", "webhook_own_decoder"),
             recorded("0.10", "webhook_own_decoder"),
             recorded("0.11", "webhook_own_decoder"),
+            recorded("0.12", "webhook_own_decoder"),
         ]
     ),
 )
@@ -329,6 +341,7 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
             recorded("0.8", "outbox"),
             recorded("0.10", "outbox"),
             recorded("0.11", "outbox"),
+            recorded("0.12", "outbox"),
         ]
     ),
 )
@@ -345,7 +358,7 @@ def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path)
 
 
 @pytest.mark.parametrize(
-    "released", oldest_and_latest([recorded(version, "outbox_traced") for version in ("0.6", "0.10", "0.11")])
+    "released", oldest_and_latest([recorded(version, "outbox_traced") for version in ("0.6", "0.10", "0.11", "0.12")])
 )
 def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, tmp_path):
     pytest.importorskip("opentelemetry.trace")
@@ -372,6 +385,7 @@ def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, t
             recorded("0.9", "library"),
             recorded("0.10", "library"),
             recorded("0.11", "library"),
+            recorded("0.12", "library"),
         ]
     ),
     ids=version_of,
@@ -406,6 +420,8 @@ def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
             recorded("0.10", "standalone_spellings"),
             recorded("0.11", "spellings"),
             recorded("0.11", "standalone_spellings"),
+            recorded("0.12", "spellings"),
+            recorded("0.12", "standalone_spellings"),
         ]
     ),
 )
