@@ -55,6 +55,8 @@ def test_the_model_is_accepted(tmp_path):
     _, _, model = MODEL.model.partition("\n")
     inbox = load_text(tmp_path, fill_in(dedent(model)))
     assert [column.column for column in inbox.key] == ["id_column", "other_column"]
+    assert inbox.standalone
+    assert (inbox.table.consumer, inbox.table.dedup_key) == ("consumer_column", "index_or_constraint")
 
 
 @pytest.mark.parametrize(("path", "example"), [*EXAMPLES.items(), ("key", KAFKA_KEY)], ids=[*EXAMPLES, "kafka"])
