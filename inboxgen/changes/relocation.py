@@ -46,8 +46,21 @@ def _move_rejections(old: Inbox, new: Inbox) -> tuple[Diagnostic, ...]:
     if before.schema != after.schema and (side_tables := old.side_tables or new.side_tables):
         return (rejection("R619", new, _describe_schema(after), " and ".join(table.name for table in side_tables)),)
     if after.was != before.name:
-        return (rejection("R605", new, after.name, before.name),)
+        return (rejection("R605", new, _describe_move(before, after), _declare_move(before, after)),)
     return ()
+
+
+def _describe_move(before: Table, after: Table) -> str:
+    if before.schema == after.schema:
+        return f"from {before.name} to {after.name}"
+    return f"from {before.name} in {_describe_schema(before)} to {after.name} in {_describe_schema(after)}"
+
+
+def _declare_move(before: Table, after: Table) -> str:
+    """Describe the edit that adds `was`. A whole `table` line must keep the spec's other settings."""
+    if after.schema or after.per_tenant or after.hash_column:
+        return f"set `was: {before.name}` in `table`, and keep its other settings"
+    return f"set `table: {{name: {after.name}, was: {before.name}}}`"
 
 
 def _describe_schema(table: Table) -> str:

@@ -66,7 +66,7 @@ def waiting_message_notes(old: Inbox, new: Inbox) -> Iterator[str]:
         elif old.letters and after and (fields := _stricter_fields(before, after)):
             yield (
                 f"replay the dead letters of {before.name} before you deploy: their bodies may not have a valid "
-                f"{', '.join(fields)}"
+                f"{', '.join(fields)}. Replay those that the old definition rejected after you deploy"
             )
     if old.letters and (columns := removed(old, new)):
         names = ", ".join(column.field for column in columns)

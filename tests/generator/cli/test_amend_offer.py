@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import pytest
+from sqlalchemy import NullPool, create_engine, inspect
 
-from tests.support.repositories import Repository
+from tests.support.repositories import Repository, execute
+from tests.support.servers import POSTGRESQL_DRIVER
 
 SPEC = "inbox: orders\nruntime: none\ndialects: [postgresql]\nconsumers: [credit]\n"
 CONDITION = "If no database has the table inbox yet, whether from Alembic, the SQL files or `create_all()`"
@@ -43,6 +45,19 @@ def test_printed_command_replaces_the_first_revision(repository, code):
     assert repository.new(SPEC, "--init-alembic").code == 0
     follow_offer(repository, SPEC + EDITS[code], code)
     assert len(list(repository.root.glob("migrations/versions/*.py"))) == 1
+
+
+def test_printed_command_creates_every_table_in_the_new_schema(repository, postgresql_url):
+    url = postgresql_url.set(drivername=POSTGRESQL_DRIVER)
+    spec = SPEC.replace("runtime: none", "dead_letters: {max_failures: 2}")
+    assert repository.new(spec, "--init-alembic").code == 0
+
+    follow_offer(repository, spec + "table: {schema: messaging}\n", "R619")
+
+    execute(url, "CREATE SCHEMA messaging")
+    repository.alembic(url, "upgrade head")
+    tables = inspect(create_engine(url, poolclass=NullPool)).get_table_names
+    assert (sorted(tables("messaging")), tables()) == (["inbox", "orders_dead_letters"], ["alembic_version"])
 
 
 def test_offer_for_sql_files_after_a_change_without_a_revision(repository):
