@@ -22,12 +22,16 @@ class Grants(ABC):
         """Return whether the consumers update existing markers."""
         return any(column.field in ("result", "state") for column in inbox.optional_columns)
 
-    def consumer_grants(self, inbox: Inbox) -> tuple[str, ...]:
-        """Return the minimal grants for the consumers' database user."""
+    def marker_grant(self, inbox: Inbox) -> str:
+        """Return the consumers' grant on the marker table."""
         privileges = "SELECT, INSERT"
         if self.updates(inbox):
             privileges += ", UPDATE"
-        grants = [self._grant(privileges, inbox, inbox.table.name)]
+        return self._grant(privileges, inbox, inbox.table.name)
+
+    def consumer_grants(self, inbox: Inbox) -> tuple[str, ...]:
+        """Return the minimal grants for the consumers' database user."""
+        grants = [self.marker_grant(inbox)]
         grants += [self._grant(table.privileges, inbox, table.name) for table in inbox.side_tables]
         return tuple(grants)
 

@@ -41,6 +41,7 @@ class Tree:
 
     `order` holds the new revision's deployment notes, and `notes` the messages to print. `absent` has the schema hashes
     of removed dialects. `leading` lists the upgrade revision and all but the last change revision among the files.
+    `manual_steps` has those of all the new revisions.
     """
 
     files: tuple[RenderedFile, ...]
@@ -56,6 +57,7 @@ class Tree:
     leading: tuple[PendingRevision, ...] = ()
     history: tuple[str, ...] = ()
     protected: str = ""
+    manual_steps: tuple[str, ...] = ()
 
 
 def render_tree(
@@ -109,6 +111,7 @@ def render_tree(
         revision.leading,
         format_history(inbox.history),
         revision.id if revision.is_protected else "",
+        revision.manual_steps,
     )
 
 

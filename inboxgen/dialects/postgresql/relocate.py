@@ -8,6 +8,7 @@ from inboxgen.dialects.literals import text
 from inboxgen.dialects.postgresql import citus
 from inboxgen.dialects.postgresql.alter import Alter
 from inboxgen.dialects.postgresql.blocks import block, inside_block, when
+from inboxgen.dialects.steps import BEFORE_MIGRATING
 from inboxgen.model import Inbox
 
 
@@ -46,7 +47,7 @@ class Relocate(Alter):
         if not new.table.schema or old.table.schema == new.table.schema:
             return ""
         grant = f"GRANT USAGE ON SCHEMA {self.quoted(new.table.schema)} TO consumer_user;"
-        return f"Before migrating, grant the application's role access to the schema:\n{grant}"
+        return f"{BEFORE_MIGRATING}, grant the application's role access to the schema:\n{grant}"
 
     def _unless_one_table(self, old: Inbox, new: Inbox, *statements: str) -> list[str]:
         """Skip the statements if the table's new schema is the default one. SET SCHEMA then does nothing by itself."""

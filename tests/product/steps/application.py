@@ -22,7 +22,7 @@ def deliver(url, release, consumers, key_fields, messages):
     inbox, sessions = _start(release, url)
     outcomes = []
     for tenant, message_id in messages:
-        values = {"tenant": tenant, "topic": "orders", "message_id": message_id}
+        values = {"tenant": tenant, "topic": "orders", "message_id": message_id, "ref": message_id}
         key = inbox.MessageKey(**{field: values[field] for field in key_fields})
         body = {"name": f"{tenant}/{message_id}"}
         outcomes.append({name: _outcome(inbox, name, sessions, key, body) for name in consumers})

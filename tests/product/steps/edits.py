@@ -155,6 +155,12 @@ EDITS = {
     "rename the table behind an alias": Edit(
         {"table": {"name": "seen"}}, engine="postgresql", check=only_the_new_table_remains
     ),
+    "rename the table within its schema": Edit(
+        {"table": {"name": "seen", "schema": "public"}},
+        before=inbox_with({"table": {"schema": "public"}}),
+        engine="postgresql",
+        check=only_the_new_table_remains,
+    ),
     "switch to SQL scripts": Edit({"migrations": "none"}, check=autogenerate_leaves_the_inbox_alone),
     "undo an edit that no database has": Edit(
         {"uniqueness": "index"}, ("--amend",), before=generated({"uniqueness": "constraint"})

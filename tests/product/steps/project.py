@@ -34,6 +34,7 @@ class Project:
     def __init__(self, folder, url, settings):
         self.url = url
         self.url_text = url.render_as_string(hide_password=False)
+        self.consumer_url = url  # A test can replace it with that of a restricted user.
         self.spec = {
             "inbox": "orders",
             "dialects": [url.get_backend_name()],
@@ -127,7 +128,7 @@ class Project:
 
     def deliver(self, *messages):
         """Deliver messages to the running release, and return the outcomes of each, by consumer."""
-        outcomes = call(deliver, self.url_text, *self._releases[-1], messages)
+        outcomes = call(deliver, self.consumer_url, *self._releases[-1], messages)
         self._processed += sum(list(by_consumer.values()).count("PROCESSED") for by_consumer in outcomes)
         return outcomes
 
@@ -136,7 +137,11 @@ class Project:
         return TENANT, f"new-{self._new_messages}"
 
     def evaluate(self, expression):
-        call(evaluate, self.url_text, self._releases[-1].folder, expression)
+        call(evaluate, self.consumer_url, self._releases[-1].folder, expression)
+
+    def grant(self, statements):
+        """Run GRANT statements as the owner, with the consumers' user in place of the placeholder."""
+        execute(self.url, *(line.replace("consumer_user", self.consumer_url.username) for line in statements))
 
     def has_table(self, name):
         """Return whether a table or view has that name."""

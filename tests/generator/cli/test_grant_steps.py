@@ -1,0 +1,76 @@
+"""`new` prints the GRANT statements of the new revisions. tests/product/steps/test_grants.py follows them."""
+
+import ast
+import re
+
+import pytest
+
+from tests.support.repositories import Repository
+
+HEAD = "inbox: orders\ndialects: [postgresql, mysql, mssql]\n"
+SPEC = HEAD + "consumers: [credit]\n"
+EXTERNAL = HEAD + "consumers: {credit: {effect: external, lease: 30s}}\nbroker: {kind: rabbitmq, lock_duration: 5m}\n"
+DEAD_LETTERS = "dead_letters: {max_failures: 2}\n"
+OUTBOX = "messages: {Paid: {amount: int}}\noutbox: {broker: own, publishes: {Paid: {to: paid}}}\n"
+
+
+@pytest.fixture
+def repository(tmp_path):
+    return Repository(tmp_path)
+
+
+def generate(repository, spec, *options):
+    """Return the output of `new`, and the docstring of each revision that it adds."""
+    earlier = set(repository.root.glob("migrations/versions/*.py"))
+    answer = repository.new(spec, *options)
+    assert answer.code == 0, answer.output
+    added = set(repository.root.glob("migrations/versions/*.py")) - earlier
+    return answer.output, [ast.get_docstring(ast.parse(path.read_text())) for path in added]
+
+
+def grants(*texts):
+    return sorted(grant for text in texts for grant in re.findall(r"GRANT .*", text))
+
+
+@pytest.mark.parametrize(
+    ("edited", "revisions"),
+    [
+        (SPEC + DEAD_LETTERS, 1),
+        (SPEC + OUTBOX, 1),
+        (EXTERNAL, 1),
+        (SPEC + "table: {name: seen, was: inbox}\n", 1),
+        (SPEC + "table: {schema: messaging, was: inbox}\n", 1),
+        (SPEC.replace("mssql", "mssql, mariadb") + DEAD_LETTERS, 2),
+    ],
+    ids=["dead letters", "outbox", "claims", "rename", "move", "several revisions"],
+)
+def test_the_output_has_the_grants_of_the_docstrings(repository, edited, revisions):
+    output, docstrings = generate(repository, SPEC, "--init-alembic")
+    assert grants(output) == grants(*docstrings) == []
+
+    output, docstrings = generate(repository, edited)
+
+    assert len(docstrings) == revisions
+    assert grants(output) == grants(*docstrings) != []
+    assert grants(generate(repository, edited)[0]) == []
+
+
+def test_sql_files_get_the_same_steps(repository):
+    spec = SPEC + "migrations: none\n"
+    generate(repository, spec)
+    output, _ = generate(repository, spec + DEAD_LETTERS)
+    scripts = [path.read_text() for path in repository.root.glob("golden/orders/*/0002*.sql")]
+    assert grants(output) == grants(*scripts) != []
+
+
+def test_each_grant_is_printed_when_it_must_run(repository):
+    generate(repository, SPEC, "--init-alembic")
+    output, _ = generate(repository, SPEC + "table: {schema: messaging, was: inbox}\n")
+    steps = ["CREATE SCHEMA", "PostgreSQL: Before migrating", "To migrate:", "MySQL: Before deploying"]
+    assert sorted(steps, key=output.index) == steps
+
+
+def test_a_renamed_table_gets_every_privilege_that_the_consumers_need(repository):
+    generate(repository, EXTERNAL, "--init-alembic")
+    output, _ = generate(repository, EXTERNAL + "table: {name: seen, was: inbox}\n")
+    assert grants(output) == ["GRANT SELECT, INSERT, UPDATE ON `seen` TO consumer_user;"]
