@@ -9,7 +9,7 @@ from pathlib import Path, PurePosixPath
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.repository.lock.file import Lock
 from inboxgen.repository.lock.up_to_date import recorded_env_script, recorded_settings
-from inboxgen.repository.revisions.generated_revisions import is_generated
+from inboxgen.repository.revisions.generated_revisions import former_names, is_generated
 from inboxgen.repository.tree import Repository, read_file
 from inboxgen.spec.paths import absolute, folders_up_to_root, relative
 
@@ -30,12 +30,17 @@ def may_drop_inbox(lock: Lock, repository: Repository) -> bool:
     if not (lock.head and table and key):
         return False
     side_tables = "".join(settings.get(setting, "") for setting in _SETTINGS_WITH_SIDE_TABLES)
-    tables = "|".join(map(re.escape, (table, *re.findall(r'"name":"([^"]+)"', side_tables))))
-    drop = re.compile(rf"""drop_(table\([^)]*["']({tables})|(index|constraint)\([^)]*["']{re.escape(key)})["']""")
+    texts = [
+        text for folder in _revision_folders(lock, repository) for text in repository.module_texts(folder).values()
+    ]
+    former = [names for text in texts if (names := former_names(text, settings.get("name", "")))]
+    other_tables = (*re.findall(r'"name":"([^"]+)"', side_tables), *(names.table for names in former))
+    tables = "|".join(map(re.escape, (table, *other_tables)))
+    keys = "|".join(map(re.escape, (key, *(names.key for names in former if names.key))))
+    drop = re.compile(rf"""drop_(table\([^)]*["']({tables})|(index|constraint)\([^)]*["']({keys}))["']""")
     return any(
         drop.search(_DOWNGRADE.sub("", text))
-        for folder in _revision_folders(lock, repository)
-        for text in repository.module_texts(folder).values()
+        for text in texts
         if drop.search(text) and not is_exempt_from_drop_check(text)
     )
 
