@@ -20,7 +20,14 @@ from inboxgen.cli.output import print_warnings
 from inboxgen.diagnostics import Location, Notice
 from inboxgen.diagnostics.report import Format, printable
 from inboxgen.repository.git import hidden_locks
-from inboxgen.repository.lock.pairing import YAML_SUFFIXES, is_lock, locks_under, spec_next_to
+from inboxgen.repository.lock.pairing import (
+    YAML_SUFFIXES,
+    is_foreign_lock,
+    is_lock,
+    locks_under,
+    spec_next_to,
+    spec_with_name_of,
+)
 from inboxgen.spec.paths import absolute, display_path, lacks_git, repository_root
 
 
@@ -51,8 +58,12 @@ def named_spec(argument: str) -> str:
     path = Path(argument)
     if is_lock(path):
         return _spec_of(path)
+    if is_foreign_lock(path):
+        raise click.UsageError(printable(f"{argument} is not a lock file of inboxgen. Pass the path of a spec."))
     if os.path.isfile(path):
-        return argument
+        # A lock file whose header is damaged is reported with its spec.
+        spec = spec_with_name_of(path) if path.suffix == ".lock" else None
+        return display_path(spec) if spec else argument
     return _only_spec(_specs_named(path) or [argument])
 
 

@@ -12,6 +12,7 @@ from inboxgen.repository.tree import is_third_party, read_file
 
 YAML_SUFFIXES = (".yaml", ".yml")
 _RECORDED_SPEC = re.compile(r'^spec spec_path="(.+)"$', re.MULTILINE)
+_INBOX_SETTING = re.compile(r"""(^|[{,\ufeff])\s*["']?inbox["']?\s*:""", re.MULTILINE)
 
 
 def is_lock(path: Path) -> bool:
@@ -23,6 +24,19 @@ def is_lock(path: Path) -> bool:
             return file.readline().removeprefix(codecs.BOM_UTF8).rstrip(b"\r\n") == HEADER.encode()
     except OSError:
         return False
+
+
+def is_foreign_lock(path: Path) -> bool:
+    """Return whether a lock file is another tool's: it lacks our header, and no spec has its name."""
+    if path.suffix != ".lock" or not os.path.isfile(path):  # noqa: PTH113 - Path.is_file raises for a long name.
+        return False
+    return HEADER not in (read_file(path).text or "") and spec_with_name_of(path) is None
+
+
+def spec_with_name_of(lock: Path) -> Path | None:
+    """Return the file with a lock file's name that sets `inbox`. A YAML suffix is no proof: buf.lock has buf.yaml."""
+    candidates = map(lock.with_suffix, (*YAML_SUFFIXES, ".json", ""))
+    return next((path for path in candidates if _INBOX_SETTING.search(read_file(path).text or "")), None)
 
 
 def locks_under(root: Path) -> list[Path]:
