@@ -27,6 +27,21 @@ from tests.support.trees import EXAMPLES, RUNNABLE, inbox, text_files, tree
 
 CORE_IMPORT = re.compile(r"from ([\w.]*\._core|inboxgen_runtime)\b")
 WITH_OWN_CORE = ("smallest", "caller_async", "each")
+# The names of the runtime that users import from a generated module.
+REEXPORTED = {
+    "batches": "MarkersCommitted Postponed",
+    "classifier": "Verdict",
+    "dead_letters": "Failure public_failure",
+    "decoding": "Delivery Undecodable",
+    "external": "LeaseLost",
+    "operations.offsets": "Unusable",
+    "operations.purge": "Purged",
+    "operations.seed": "Seeded",
+    "outbox": "OutgoingMessage",
+    "runtime": "AtomicityError RefusedWithoutMarker",
+    "transport": "Verify",
+    "webhook.settings": "required_list required_setting",
+}
 # The cache starts empty, so each distinct module is compiled once, and the compiler's warnings count too.
 IMPORT_MODULES = """
 import gc, importlib, pathlib, sys
@@ -68,10 +83,21 @@ def sharing_the_runtime(example: str, files: dict[str, str]) -> dict[str, str]:
     }
 
 
+def importing_runtime_names(package: str, files: dict[str, str]) -> str:
+    """Return a user's module that imports each of `REEXPORTED` which the package has."""
+    return "".join(
+        f"from {package}.{module} import {name}\n"
+        for module, names in REEXPORTED.items()
+        for name in names.split()
+        if re.search(rf"\b{name}\b", files.get(f"{package}/{module.replace('.', '/')}.py", ""))
+    )
+
+
 def test_mypy_strict(mypy_cache: str, tmp_path: Path) -> None:
     for example in RUNNABLE:
         module = inbox(example).module
         files = {f"{module}/{path}": text for path, text in text_files(source_folder(example) / module).items()}
+        files[f"uses_{module}.py"] = importing_runtime_names(module, files)
         files |= text_files(tree(example) / "tests")
         write(tmp_path, sharing_the_runtime(example, files))
     for number, script in enumerate({file.read_text() for file in migrations(RUNNABLE)}):
@@ -112,6 +138,15 @@ def test_ruff() -> None:
         if (major, minor) > (3, 11):
             options += ("--extend-exclude", "_core")  # as its ruff.toml does, which --isolated ignores
         check("-m", "ruff", "check", *options, "--config", own, *map(tree, examples), cwd=shared_root())
+
+
+@pytest.mark.parametrize("example", EXAMPLES)
+def test_ruff_without_configuration(example: str) -> None:
+    """A project without Ruff's settings gets no exclusions. `--isolated` would also ignore `_core/ruff.toml`."""
+    pytest.importorskip("ruff")
+    version = "py{}{}".format(*inbox(example).python)
+    package = source_folder(example) / inbox(example).module
+    check("-m", "ruff", "check", "--no-cache", f"--target-version={version}", package, cwd=tree(example))
 
 
 def test_comments_and_docstrings_fit_the_line_length() -> None:
