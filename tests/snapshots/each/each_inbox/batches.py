@@ -5,6 +5,8 @@ A failed batch is retried in smaller batches. A message is reported as Failed on
 fails as the first message of a transaction.
 """
 
+# ruff: noqa: PLC0414, RUF100
+
 from collections.abc import Sequence
 
 from . import messages

@@ -5,6 +5,8 @@ Such an effect cannot be rolled back. If its result is unknown, for example afte
 crash, the consumer's `on_unknown` setting decides what happens.
 """
 
+# ruff: noqa: PLC0414, RUF100
+
 from datetime import timedelta
 
 from ._core.features.external.effects import ExternalEffects

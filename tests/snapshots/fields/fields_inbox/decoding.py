@@ -4,6 +4,8 @@
 Fields that the spec does not declare are ignored, so producers can add new ones.
 """
 
+# ruff: noqa: PLC0414, RUF100
+
 import logging
 from decimal import Decimal
 

@@ -4,6 +4,8 @@
 app.register_blueprint(webhooks(sessions, verify=verify))
 """
 
+# ruff: noqa: PLC0414, RUF100
+
 import logging
 from dataclasses import replace
 

@@ -4,6 +4,8 @@
 app.include_router(webhooks(sessions, verify=verify))
 """
 
+# ruff: noqa: PLC0414, RUF100
+
 import logging
 from dataclasses import replace
 

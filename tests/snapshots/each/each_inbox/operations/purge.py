@@ -7,6 +7,8 @@ A marker is kept for as long as a dead letter needs it.
 Unfinished claims are kept regardless of age, because they need manual review.
 """
 
+# ruff: noqa: PLC0414, RUF100
+
 from collections.abc import Callable, Sequence
 
 from .._core.aio.maintenance.purge import run_purge

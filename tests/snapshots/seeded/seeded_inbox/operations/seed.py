@@ -10,6 +10,8 @@ To switch consumers without processing a message twice:
 5. Start the new consumers.
 """
 
+# ruff: noqa: PLC0414, RUF100
+
 from collections.abc import Callable, Sequence
 
 from .._core.commands.seed.seeder import PAGE_SIZE, Seeder

@@ -4,6 +4,9 @@
 Fields that the spec does not declare are ignored, so producers can add new ones.
 """
 
+# ruff: noqa: PLC0414, RUF100
+
+
 from . import messages
 from ._core.decoding.decoder import Decoder
 from ._core.decoding.delivery import Delivery as Delivery

@@ -5,6 +5,8 @@
 Only the spec's present and former consumers are purged, unless you name others.
 """
 
+# ruff: noqa: PLC0414, RUF100
+
 from collections.abc import Callable, Sequence
 
 from .._core.commands.purge.citus import CitusPurger
