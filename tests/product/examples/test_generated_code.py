@@ -89,7 +89,9 @@ def importing_runtime_names(package: str, files: dict[str, str]) -> str:
         f"from {package}.{module} import {name}\n"
         for module, names in REEXPORTED.items()
         for name in names.split()
-        if re.search(rf"\b{name}\b", files.get(f"{package}/{module.replace('.', '/')}.py", ""))
+        if re.search(
+            rf"(?m)^(from .* | +){name}( as {name})?(,|$)", files.get(f"{package}/{module.replace('.', '/')}.py", "")
+        )
     )
 
 
