@@ -6,6 +6,7 @@ from functools import cache
 from urllib.parse import urlsplit
 
 import pytest
+import sqlalchemy
 from sqlalchemy import make_url
 
 from inboxgen.runtime.database_urls import UNESCAPED_AT, UnusableURL, checked_url
@@ -237,3 +238,11 @@ def test_unescaped_at_is_rejected(password, address):
 def test_other_urls_are_unchanged(url, password):
     assert checked_url(url) == url
     assert make_url(url).password == password
+
+
+@pytest.mark.parametrize(("project", "line"), SYNC_PLACES)
+def test_async_fallback_lets_a_sync_inbox_use_an_async_driver(project, line, folder_of, closed):
+    result = run(folder_of(project), line, f"postgresql+asyncpg://app:{SECRET}@{closed}/shop?async_fallback=true")
+    # SQLAlchemy 2.0 tries to connect. 2.1 removed the option, and reports its own error.
+    assert_reported(result, REFUSED if sqlalchemy.__version__.startswith("2.0.") else "async_fallback|greenlet")
+    assert "synchronous driver" not in result[1]
