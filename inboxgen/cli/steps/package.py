@@ -41,6 +41,13 @@ def old_name_in_env(inbox: Inbox, plan: Plan) -> str | None:
     return old_import(text, inbox.module, plan.after.renamed)
 
 
+def is_new_inbox_moved(inbox: Inbox, plan: Plan) -> bool:
+    """Return whether this run moves the package of an inbox that has only its first revision."""
+    if not plan.generated_spec or plan.after.earlier.head:
+        return False
+    return from_normal_form(plan.generated_spec).package != inbox.package
+
+
 def _before_rename(inbox: Inbox, plan: Plan) -> Inbox | None:
     """Return the previously generated inbox if `package` has changed, and the import name with it."""
     if not plan.generated_spec:

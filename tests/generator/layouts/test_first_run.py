@@ -93,20 +93,20 @@ def spec_of(repository):
 
 
 def follow_the_advice(repository, output):
-    """Make the edits of step 1 and run its command. Return both runs' output."""
+    """Make the edits of step 1 and run its command. Return that run's output."""
     (step,) = re.findall(r"(?m)^  1\. (set `package: .*)", output)
     with (repository.root / "orders.yaml").open("a") as spec:
         spec.writelines(f"{line}\n" for line in re.findall(r"`((?:package|import_name): .*?)`", step))
     for name, value, ini in re.findall(r"`(\w+) = (.*?)` in (\S+),", step):
         set_options(repository.root / ini, {name: value})
-    return output + run_printed(step, "inboxgen new", cwd=repository.root)
+    return run_printed(step, "inboxgen new", cwd=repository.root)
 
 
 def assert_deduplicates(repository, layout, output):
     """Fill in the handler, and deliver one message twice with the import path of the application."""
-    handler = repository.root / re.findall(r"fill in (\S+)", output)[-1]
+    handler = repository.root / re.search(r"fill in (\S+)", output)[1]
     handler.write_text("def handle(session, message):\n    print('handled')\n")
-    function, module = re.findall(r"call (\w+) \(from (\S+)\)", output)[-1]
+    function, module = re.search(r"call (\w+) \(from (\S+)\)", output).groups()
     script = DELIVER_TWICE.format(
         import_root=layout.code, module=module, function=function, database_module=layout.database_module
     )
