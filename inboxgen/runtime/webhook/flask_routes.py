@@ -11,7 +11,7 @@ from werkzeug import Response
 
 from ..sync.webhook.endpoint import Endpoint
 from . import requests
-from .replies import Reply, unanswered, unverified
+from .replies import Reply, unanswered, unreadable, unverified
 from .settings import WebhookSettings
 
 Verify = Callable[[Request], bool | Response]
@@ -91,6 +91,13 @@ def _read_body(
     settings: WebhookSettings, _endpoint: str | None, _url_values: object
 ) -> None:
     """Cache the body in the request. Abort if it is too large or incomplete."""
+    if "wsgi.input_terminated" not in request.environ:
+        if request.environ.get("CONTENT_LENGTH"):
+            # nginx joins the chunks for uWSGI, but still passes this header on.
+            request.environ.pop("HTTP_TRANSFER_ENCODING", None)
+        elif _may_have_body():
+            # Werkzeug would return an empty body, which would pass for the event.
+            abort(_response(unreadable(settings.log, request.path)))
     limit = settings.max_body_bytes
     # Werkzeug silently truncates a chunked body, so the extra byte reveals an excess.
     request.max_content_length = limit + 1
@@ -99,6 +106,14 @@ def _read_body(
         abort(_response(settings.body_too_large(request.path)))
     if len(request.get_data()) < (request.content_length or 0):
         abort(Response(status=400))
+
+
+def _may_have_body() -> bool:
+    """Return whether a request without a length can be an event with a body."""
+    # From HTTP/2 on, no header announces such a body.
+    is_http_1 = request.environ.get("SERVER_PROTOCOL", "").startswith("HTTP/1")
+    is_announced = "transfer-encoding" in request.headers
+    return request.method not in ("GET", "HEAD") and (is_announced or not is_http_1)
 
 
 def _response(reply: Reply) -> Response:

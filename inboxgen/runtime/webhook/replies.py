@@ -51,6 +51,17 @@ def unanswered(log: Logger, path: str) -> Reply:
     return Reply(401)
 
 
+def unreadable(log: Logger, path: str) -> Reply:
+    """Log and postpone a request whose body the WSGI server withholds."""
+    log.error(
+        "%s: responding with 503: the request has no Content-Length, and the WSGI "
+        "server does not set wsgi.input_terminated. Use one that does, such as "
+        "gunicorn.",
+        printable(path),
+    )
+    return retry_after(60)
+
+
 def too_large(log: Logger, path: str, reason: str) -> Reply:
     """Log and reject a request that exceeds a limit."""
     log.error(
