@@ -35,4 +35,5 @@ def receive(event: dict[str, Any]) -> None:
         with suppress(SoftTimeLimitExceeded):
             time.sleep(settings.RETRY_SECONDS)
         # Any other exception drops the task, even with the options above.
-        raise Reject(error, requeue=True) from error
+        # So does a reason that the pool cannot pickle, such as the error itself.
+        raise Reject(type(error).__name__, requeue=True) from error
