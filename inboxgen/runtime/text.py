@@ -25,10 +25,19 @@ def as_text(value: object) -> str:
     return str(value)
 
 
+def error_text(error: object) -> str:
+    """Return an error's text. A faulty __str__ must not keep it from being counted."""
+    try:
+        return str(error)
+    except Exception:
+        return "<str() failed>"
+
+
 def describe(error: BaseException) -> str:
     """Format an error for a log record or a message header."""
     # Use the driver's text: SQLAlchemy's includes the statement's parameters.
-    return printable(f"{type(error).__name__}: {getattr(error, 'orig', error)}")
+    text = error_text(getattr(error, "orig", error))
+    return printable(f"{type(error).__name__}: {text}")
 
 
 def printable_traceback(error: BaseException) -> str:

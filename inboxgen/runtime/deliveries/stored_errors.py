@@ -4,6 +4,7 @@ from typing import NamedTuple
 
 from sqlalchemy.exc import StatementError
 
+from ..text import error_text
 from .locations import error_location
 from .related_errors import describe_related
 
@@ -28,7 +29,8 @@ def stored_error(error: BaseException) -> StoredError:
         error = error.orig
     class_name = f"{type(error).__module__}.{type(error).__qualname__}"
     # Text columns reject lone surrogates, and on PostgreSQL also NUL.
-    text = str(error).encode(errors="backslashreplace").decode().replace("\0", "\\0")
+    text = error_text(error).encode(errors="backslashreplace").decode()
+    text = text.replace("\0", "\\0")
     # The text can quote a message, whose sender must not be able to forge a location.
     text = text.replace(_LOCATION_PREFIX, _LOCATION_PREFIX.replace("\n", " "))
     if related and not text:  # `list` shows the first line.
