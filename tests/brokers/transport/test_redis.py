@@ -22,7 +22,7 @@ from tests.support.databases import database
 
 def test_configuration_errors_are_reported_in_one_line() -> None:
     refused = partial(refusal, package(*QUICK, spec=SPEC))
-    assert "must specify one of the following schemes" in refused("orders", "amqp://guest:secret@localhost")
+    assert "must have the form redis://" in refused("orders", "amqp://guest:secret@localhost")
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         address = f"127.0.0.1:{closed.getsockname()[1]}"

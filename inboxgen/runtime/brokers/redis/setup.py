@@ -20,8 +20,14 @@ def connect(url: str, user_settings: dict[str, Any]) -> Any:
     timeouts = dict.fromkeys(
         ("socket_timeout", "socket_connect_timeout"), TIMEOUT_SECONDS
     )
-    # Redis.from_url() would let the URL override the user's settings.
-    settings: dict[str, Any] = {**timeouts, **parse_url(url), **user_settings}
+    try:
+        # Redis.from_url() would let the URL override the user's settings.
+        settings: dict[str, Any] = {**timeouts, **parse_url(url), **user_settings}
+    except ValueError:  # the error's text may contain the password
+        raise Unusable(
+            "the broker URL must have the form redis://user:password@host:6379/0, "
+            "rediss://... or unix://..., with valid settings"
+        ) from None
     check_scheme(settings)
     redis: Any = Redis.from_pool(ConnectionPool(**tls_defaults(settings) | settings))
     if redis.get_encoder().decode_responses:
