@@ -14,7 +14,16 @@ UNESCAPED_AT = re.compile(
     r"(/[^:/?]*)?"  # a database
     r"(\?[^@=]*=|$))"  # a query
 )
+# A password setting that SQLAlchemy has read as part of something else, such as the
+# host. A driver would look that up, or quote it. The generated env.py has a copy.
+MISPLACED_PASSWORD = re.compile(r"(?i)[?&;, ]\w*(password|pwd)=")
+# The values of these settings are whole connection strings.
+_CONNECTION_STRINGS = ("conninfo", "dsn", "odbc_connect")
 ESCAPE_AT = "the database URL has more than one @. Write an @ in the password as %40."
+MISPLACED = (
+    "the database URL has a password setting outside its query. Start the query with "
+    "?, separate its settings with &, and write an @ in a value as %40."
+)
 MALFORMED = "the database URL is not of the form dialect+driver://user@host/database"
 
 
@@ -27,9 +36,12 @@ def checked_url(url: str) -> str:
     if UNESCAPED_AT.match(url):
         raise UnusableURL(ESCAPE_AT)
     try:
-        make_url(url)
+        parsed = make_url(url)
     except (exc.ArgumentError, ValueError):
         raise UnusableURL(MALFORMED) from None
+    parts = tuple(parsed.difference_update_query(_CONNECTION_STRINGS))
+    if MISPLACED_PASSWORD.search(str(parts)):
+        raise UnusableURL(MISPLACED)
     # Hosting platforms supply postgres://.
     return re.sub(r"^postgres\b", "postgresql", url)
 

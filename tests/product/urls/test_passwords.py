@@ -9,7 +9,7 @@ import pytest
 import sqlalchemy
 from sqlalchemy import make_url
 
-from inboxgen.runtime.database_urls import UNESCAPED_AT, UnusableURL, checked_url
+from inboxgen.runtime.database_urls import MISPLACED_PASSWORD, UNESCAPED_AT, UnusableURL, checked_url
 from inboxgen.runtime.worker.split_password import hide_split_password
 from tests.brokers.transport import rabbitmq, redis
 from tests.conftest import missing
@@ -214,6 +214,19 @@ def test_generated_files_have_the_same_rule(file, folder_of):
     assert f'r"{UNESCAPED_AT.pattern}"' in (folder_of("standalone") / file).read_text()
 
 
+def test_env_py_has_the_same_rule_for_password_settings(folder_of):
+    assert f'r"{MISPLACED_PASSWORD.pattern}"' in (folder_of("standalone") / "migrations/env.py").read_text()
+
+
+@pytest.mark.parametrize(
+    "rest",
+    ["&password=x", ";Pwd=x", "?sslmode=disable?password=x", "?password=x@y", "?user=a@b&password=x"],
+)
+def test_misplaced_password_setting_is_rejected(rest):
+    with pytest.raises(UnusableURL, match="outside its query"):
+        checked_url(f"postgresql://host:5432/shop{rest}")
+
+
 @pytest.mark.parametrize("password", ["p@s", "@s", "p@@s", "p@s:s", "p@s/s", "p@s?s", "p@s=s", "p@/s", "p@s/s?s"])
 @pytest.mark.parametrize("address", ["host/shop", "host:5432", "[::1]/shop?sslmode=require", "/shop?host=/run"])
 def test_unescaped_at_is_rejected(password, address):
@@ -233,6 +246,9 @@ def test_unescaped_at_is_rejected(password, address):
         ("postgresql://app:pw@@abstract/shop", "pw"),
         ("mssql+pyodbc://app:pw@dsn?App+Name=a@b", "pw"),
         ("sqlite:///C:/a@b@c/shop.db", None),
+        ("postgresql://host:5432/shop?user=a%40b&password=x&sslpassword=y", None),
+        ("mssql+pyodbc:///?odbc_connect=DSN%3Dshop%3BPWD%3Dx", None),
+        ("postgresql:///?dsn=host%3Dh+password%3Dx", None),
     ],
 )
 def test_other_urls_are_unchanged(url, password):
