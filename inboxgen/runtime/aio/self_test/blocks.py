@@ -11,7 +11,7 @@ from ...classifier import Verdict
 from ...definition import Key
 from ...errors import AtomicityError
 from ..deduplication import Deduplication
-from .trial import SHORT_LOCK_TIMEOUT, Trial, expect, expect_error
+from .trial import Trial, expect, expect_error, short_lock_timeout
 
 _K = TypeVar("_K", bound=Key)
 Deduplicate = Callable[[AsyncSession, _K], Deduplication]
@@ -25,9 +25,8 @@ def race(
     async def deliver() -> bool:
         async with trial.sessions() as first, trial.sessions() as second:
             expect(await _claim(deduplicate(first, trial.key)), True)
-            await second.execute(
-                sa.text(SHORT_LOCK_TIMEOUT[second.get_bind().dialect.name])
-            )
+            for statement in short_lock_timeout(second.get_bind().dialect):
+                await second.execute(sa.text(statement))
             try:
                 await _claim(deduplicate(second, trial.key))
             except DBAPIError as timeout:

@@ -20,7 +20,7 @@ from ...errors import AtomicityError
 from ...outcomes import Status
 from ..consume import Marking
 from ..sessions import engine_of
-from .trial import SHORT_LOCK_TIMEOUT, Trial, expect, expect_error
+from .trial import Trial, expect, expect_error, short_lock_timeout
 
 Check = Callable[[Trial[Any]], None]
 _Handler = Callable[[Trial[Any], AsyncSession], Awaitable[None]]
@@ -65,7 +65,8 @@ def deliver_second(trial: Trial[Any]) -> None:
 
 
 def _shorten_lock_timeout(connection: sa.Connection) -> None:
-    connection.exec_driver_sql(SHORT_LOCK_TIMEOUT[connection.dialect.name])
+    for statement in short_lock_timeout(connection.dialect):
+        connection.exec_driver_sql(statement)
 
 
 def each_consumer_applies_the_message(trial: Trial[Any]) -> None:
@@ -111,8 +112,10 @@ def a_duplicate_requires_a_stored_marker(trial: Trial[Any]) -> None:
 
     def assign_transaction_id(connection: sa.Connection) -> None:
         # Without a transaction id, the marker would be read back before the rollback.
+        # The condition sends the call to the Citus node that has the marker.
         if connection.dialect.name == "postgresql":
-            connection.exec_driver_sql("SELECT txid_current()")
+            query = sa.select(sa.func.txid_current()).where(*trial.matches_key)
+            connection.execute(query)
 
     def delete_marker(connection: sa.Connection) -> None:
         table = trial.inbox.table

@@ -20,13 +20,22 @@ _K = TypeVar("_K", bound=Key)
 _T = TypeVar("_T")
 
 # Makes a second delivery give up quickly instead of blocking.
-SHORT_LOCK_TIMEOUT = {
+_SHORT_LOCK_TIMEOUT = {
     "mariadb": "SET innodb_lock_wait_timeout = 1",
     "mssql": "SET LOCK_TIMEOUT 100",
     "mysql": "SET innodb_lock_wait_timeout = 1",
-    "postgresql": "SET lock_timeout = '100ms'",
+    "postgresql": "SET LOCAL lock_timeout = '100ms'",
     "sqlite": "PRAGMA busy_timeout = 100",
 }
+
+
+def short_lock_timeout(dialect: sa.Dialect) -> list[str]:
+    """Return the statements that shorten the waits of the current transaction."""
+    timeout = _SHORT_LOCK_TIMEOUT[dialect.name]
+    if dialect.name != "postgresql":
+        return [timeout]
+    # On Citus, the wait is on a worker node. Other servers ignore this setting.
+    return ["SET LOCAL citus.propagate_set_commands = local", timeout]
 
 
 def new_engine(url: str) -> AsyncEngine:

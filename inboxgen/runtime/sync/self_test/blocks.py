@@ -12,7 +12,7 @@ from ...classifier import Verdict
 from ...definition import Key
 from ...errors import AtomicityError
 from ..deduplication import Deduplication
-from .trial import SHORT_LOCK_TIMEOUT, Trial, expect, expect_error
+from .trial import Trial, expect, expect_error, short_lock_timeout
 
 _K = TypeVar("_K", bound=Key)
 Deduplicate = Callable[[Session, _K], Deduplication]
@@ -26,7 +26,8 @@ def race(
     def deliver() -> bool:
         with trial.sessions() as first, trial.sessions() as second:
             expect(_claim(deduplicate(first, trial.key)), True)
-            second.execute(sa.text(SHORT_LOCK_TIMEOUT[second.get_bind().dialect.name]))
+            for statement in short_lock_timeout(second.get_bind().dialect):
+                second.execute(sa.text(statement))
             try:
                 _claim(deduplicate(second, trial.key))
             except DBAPIError as timeout:
