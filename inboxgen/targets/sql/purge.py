@@ -19,7 +19,7 @@ from inboxgen.dialects.purge import (
     procedure_name,
     rules_stamp,
 )
-from inboxgen.model import FileKind, Inbox, RenderedFile
+from inboxgen.model import Dialect, FileKind, Inbox, RenderedFile
 from inboxgen.targets.package.operations.purge import BATCH
 from inboxgen.targets.rendering.render import render
 from inboxgen.targets.sql.scripts import comment
@@ -109,9 +109,11 @@ class PurgeScriptContext:
         if keeps_former_keys(self.inbox):
             # The old key rejects a message even if its marker has expired, so the time of failure is not enough.
             is_needed = is_former_key_of_letter(self.inbox, self.database, "marker")
-            conditions.append(
-                f"CASE WHEN /* the former key of a dead letter */\n{indent(is_needed, '    ')}\nTHEN 0 ELSE 1 END = 1"
-            )
+            is_needed = f"/* the former key of a dead letter */\n{indent(is_needed, '    ')}\n"
+            if self.inbox.table.distribution and self.database.dialect is Dialect.POSTGRESQL:
+                conditions.append(f"({is_needed}) IS NOT TRUE")  # Citus rejects these subqueries inside CASE.
+            else:
+                conditions.append(f"CASE WHEN {is_needed}THEN 0 ELSE 1 END = 1")
         return "\n".join(f"AND {condition}" for condition in conditions)
 
     def _consumer(self, alias: str) -> str:
