@@ -23,6 +23,8 @@ from sqlalchemy.schema import CreateSchema
 
 metadata = MetaData()
 _INNODB: Any = {"mysql_engine": "InnoDB", "mariadb_engine": "InnoDB"}
+# By default, a read on SQL Server waits for uncommitted rows, which a test may be holding.
+_COMMITTED_ROWS = "WITH (READPAST)"
 credits = Table("credits", metadata, Column("id", Integer, primary_key=True), Column("message", String(200)), **_INNODB)
 orders = Table(
     "orders",
@@ -53,14 +55,16 @@ def credit(message: str) -> Insert:
 
 def count_credits(engine: Engine, message: str) -> int:
     """Count the message's committed effects."""
+    query = select(func.count()).select_from(credits).where(credits.c.message == message)
     with engine.connect() as connection:
-        found = connection.scalar(select(func.count()).select_from(credits).where(credits.c.message == message))
+        found = connection.scalar(query.with_hint(credits, _COMMITTED_ROWS, "mssql"))
     return int(found or 0)
 
 
 def count_markers(engine: Engine, package: ModuleType, message: str) -> int:
     """Count the message's committed markers, across all consumers."""
     marker = package.Marker
+    query = select(func.count(marker.id)).where(marker.message_id == message)
     with engine.connect() as connection:
-        found = connection.scalar(select(func.count(marker.id)).where(marker.message_id == message))
+        found = connection.scalar(query.with_hint(marker, _COMMITTED_ROWS, "mssql"))
     return int(found or 0)
