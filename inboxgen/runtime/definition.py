@@ -20,6 +20,7 @@ from .classifier import Classifier
 from .databases import Database, Driver, require_sqlalchemy
 from .errors import AtomicityError
 from .outcomes import Report
+from .parameters import KeyParameter
 from .sqlalchemy_internals import has_binds
 
 if TYPE_CHECKING:  # inboxgen compiles these statements without loading the ORM
@@ -199,7 +200,8 @@ class InboxDefinition:
 
         self.unique_key = [self.table.c[name] for name in unique_key]
         self.matches_key = [
-            column == sa.bindparam(column.name) for column in self.unique_key
+            column == KeyParameter(column.name, required=True)
+            for column in self.unique_key
         ]
         # Arguments for Session.get_bind(). They describe a write, so that a session
         # that routes reads to a replica chooses the primary.

@@ -7,6 +7,7 @@ import sqlalchemy as sa
 
 from .definition import Codec, InboxDefinition
 from .outcomes import Report
+from .parameters import KeyParameter
 
 _R = TypeVar("_R")
 
@@ -53,5 +54,8 @@ def store_result(
     inbox: InboxDefinition, values: Mapping[str, object], text: str
 ) -> sa.Update:
     """Return the UPDATE that stores a result in the marker whose key is in `values`."""
-    matches_key = (column == values[column.name] for column in inbox.unique_key)
+    matches_key = (
+        column == KeyParameter(column.name, values[column.name], unique=True)
+        for column in inbox.unique_key
+    )
     return sa.update(inbox.table).where(*matches_key).values({inbox.result: text})

@@ -12,6 +12,7 @@ from inboxgen.dialects.postgresql.standalone import HAS_NO_TRIGGER, IS_OLDER, VI
 from inboxgen.model import Dialect, Inbox
 from inboxgen.runtime.databases.mssql import TRANCOUNT
 from inboxgen.runtime.features.extra_columns import USES_UTF8
+from inboxgen.runtime.parameters import KeyParameter
 from inboxgen.targets.sql.compiler import readable_sql
 from inboxgen.targets.sql.runtime_objects import build_inbox
 
@@ -30,7 +31,8 @@ def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     insert = sa.insert(table).returning(table.c[names.id]) if dialect is Dialect.MSSQL else database.insert(table, key)
     insert = insert.values({names.received_at: database.now(), names.processed_at: database.now()}).inline()
     claim = readable_sql(insert, dialect, fields | extra, [*inbox.dedup_columns, *extra])
-    matches = [column == sa.bindparam(column.name) for column in key]
+    parameter = KeyParameter if "pymssql" in inbox.drivers else sa.BindParameter
+    matches = [column == parameter(column.name, required=True) for column in key]
     query: sa.Select[Any] = sa.select(table.c[names.id]).where(*matches)
     if dialect is Dialect.POSTGRESQL:
         query = query.with_only_columns(sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER))).with_hint(table, "ONLY")
