@@ -7,7 +7,7 @@ import sqlalchemy as sa
 
 from .definition import Codec, InboxDefinition
 from .outcomes import Report
-from .parameters import KeyParameter
+from .parameters import has_key
 
 _R = TypeVar("_R")
 
@@ -54,8 +54,6 @@ def store_result(
     inbox: InboxDefinition, values: Mapping[str, object], text: str
 ) -> sa.Update:
     """Return the UPDATE that stores a result in the marker whose key is in `values`."""
-    matches_key = (
-        column == KeyParameter(column.name, values[column.name], unique=True)
-        for column in inbox.unique_key
-    )
+    key = {column.name: values[column.name] for column in inbox.unique_key}
+    matches_key = has_key(inbox.table, key)
     return sa.update(inbox.table).where(*matches_key).values({inbox.result: text})

@@ -12,6 +12,7 @@ import sqlalchemy as sa
 
 from ..definition import InboxDefinition, Key
 from ..markers import differ
+from ..parameters import has_key
 from . import failure
 from .failure import Noted
 from .letter import Row
@@ -111,8 +112,7 @@ class LetterFingerprints:
         """Return a row with the marker's fingerprint, or None if there is no marker."""
         inbox = self._inbox
         assert inbox.fingerprint is not None  # a consumer has a fingerprint
-        marker_key = inbox.values(consumer, key)
-        matches = [inbox.table.c[name] == value for name, value in marker_key.items()]
+        matches = has_key(inbox.table, inbox.values(consumer, key))
         query = sa.select(inbox.table.c[inbox.fingerprint]).where(*matches)
         return connection.execute(query).first()
 

@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from ...database_urls import checked_url, require_sync_driver
 from ...definition import InboxDefinition, Key
+from ...parameters import has_key
 from ...text import describe
 from ..flavor import IS_ASYNC, run_to_end
 from ..sessions import Factory, engine_of, open_session
@@ -77,8 +78,7 @@ class Trial(Generic[_K]):
         self.sessions = sessions
         self.message = UUID(message) if message else uuid4()
         self.key = key_of(self.message)
-        values = self.key.columns().items()
-        self.matches_key = [inbox.table.c[name] == value for name, value in values]
+        self.matches_key = has_key(inbox.table, self.key.columns())
 
     def create_table(self) -> None:
         """Create the inbox table in a temporary database."""

@@ -9,6 +9,7 @@ from typing import Any, NamedTuple
 import sqlalchemy as sa
 
 from ...definition import InboxDefinition, Key
+from ...parameters import KeyParameter
 from ...queries import ago
 from .source import Position, Source
 from .values import to_string, to_time
@@ -117,9 +118,12 @@ class Seeder:
         self, connection: sa.Connection, keys: list[_MarkerKey]
     ) -> set[_MarkerKey]:
         query = sa.select(*self.inbox.unique_key)
+        values = {}
         for number, column in enumerate(self.inbox.unique_key):
-            query = query.where(column.in_({key[number] for key in keys}))
-        return {tuple(row) for row in connection.execute(query)}
+            parameter = KeyParameter(column.name, required=True, expanding=True)
+            query = query.where(column.in_(parameter))
+            values[column.name] = list({key[number] for key in keys})
+        return {tuple(row) for row in connection.execute(query, values)}
 
     def _insert(
         self, connection: sa.Connection, times: dict[_MarkerKey, datetime]

@@ -7,6 +7,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from ...definition import InboxDefinition
+from ...parameters import has_key
 from ...queries import read, skip_uncommitted
 from .state import KeyValues, MarkerRow
 
@@ -41,8 +42,7 @@ class Markers:
 
     def matches(self, key: KeyValues) -> sa.ColumnElement[bool]:
         """Return the condition for the markers that have this key."""
-        column = self.inbox.table.c
-        return sa.and_(*(column[name] == value for name, value in key.items()))
+        return sa.and_(*has_key(self.inbox.table, key))
 
     def read(
         self, connection: sa.Connection, condition: sa.ColumnElement[bool]
