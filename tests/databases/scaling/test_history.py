@@ -103,6 +103,17 @@ def test_adding_a_key_column(history, url, layout):
     assert count(url, "pg_tables WHERE tablename ~ '^(inbox|orders_)'") == 0
 
 
+def test_the_purge_script_keeps_the_former_key_of_a_dead_letter(history, url, layout):
+    history.new(spec(layout, WITH_REGION))
+    add_markers(url, 2, "40 days")
+    assert history.up() == ""
+    key = '{"tenant": "t1", "message_id": "m1", "region": "us"}'
+    sql(url, DEAD_LETTER.replace('{"message_id":"m1"}', key))
+    script = (history.repository.root / "golden/orders/postgresql/purge.sql").read_text()
+    sql(url, script[script.index("DO $purge$") :])
+    assert sql(url, "SELECT message_id FROM inbox") == [("m1",)]
+
+
 def test_removing_a_key_column(history, url, layout):
     add_markers(url, 10)
     history.new(spec(layout, "tenant: string(40)"))

@@ -8,6 +8,7 @@ from sqlalchemy import NullPool, create_engine
 
 from tests.databases.topology.private_servers import PgBouncer, postgresql_server
 from tests.databases.topology.workload import CONSUMERS, create_tables, effects
+from tests.product.examples.concurrency_test_runner import run_concurrency_test
 from tests.support.repositories import Repository
 
 
@@ -40,6 +41,17 @@ def test_raced_deliveries_are_applied_once(pooler, workload):
         outcomes = list(pool.map(lambda name: workload.deliver(sessions, name), sorted(2 * names)))
     assert outcomes.count("PROCESSED") == len(names)
     assert sorted(effects(pooler) + workload.calls) == names
+
+
+@pytest.mark.parametrize("transaction", ["managed", "caller"])
+def test_the_generated_test_leaves_no_lock_timeout_behind(server, pooler, transaction, tmp_path):
+    repository = Repository(tmp_path)
+    spec = f"inbox: trial\ndialects: [postgresql]\ntable: trial_{transaction}\nconsumers: [credit]\n"
+    assert repository.new(f"{spec}transaction: {transaction}\nmigrations: none\n").code == 0
+    server.sql((tmp_path / "golden/trial/postgresql/schema.sql").read_text())
+    completed = run_concurrency_test(repository.inbox(), tmp_path, pooler.url(), only="(second or concurrent)")
+    assert "2 passed" in completed.stdout, completed.stdout
+    assert lock_timeouts(pooler) == {"100s"}
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "pg8000"])
