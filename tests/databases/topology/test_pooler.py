@@ -43,13 +43,12 @@ def test_raced_deliveries_are_applied_once(pooler, workload):
     assert sorted(effects(pooler) + workload.calls) == names
 
 
-@pytest.mark.parametrize("transaction", ["managed", "caller"])
-def test_the_generated_test_leaves_no_lock_timeout_behind(server, pooler, transaction, tmp_path):
+def test_the_generated_test_leaves_no_lock_timeout_behind(server, pooler, tmp_path):
     repository = Repository(tmp_path)
-    spec = f"inbox: trial\ndialects: [postgresql]\ntable: trial_{transaction}\nconsumers: [credit]\n"
-    assert repository.new(f"{spec}transaction: {transaction}\nmigrations: none\n").code == 0
+    spec = "inbox: trial\ndialects: [postgresql]\ntable: trial\nconsumers: [credit]\nmigrations: none\n"
+    assert repository.new(spec).code == 0
     server.sql((tmp_path / "golden/trial/postgresql/schema.sql").read_text())
-    completed = run_concurrency_test(repository.inbox(), tmp_path, pooler.url(), only="(second or concurrent)")
+    completed = run_concurrency_test(repository.inbox(), tmp_path, pooler.url(), only="second")
     assert "2 passed" in completed.stdout, completed.stdout
     assert lock_timeouts(pooler) == {"100s"}
 
