@@ -36,14 +36,18 @@ def test_crash_at_each_step_is_recovered(inbox: ExternalInbox, caplog: pytest.Lo
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=ROOT, env=environment()) as workers:
         assert workers.stdout
         stopped = int(workers.stdout.readline())
-        time.sleep(1)  # let the lease expire
-        for policy, results in EXPECTED_RESULTS.items():
-            for step, (outcome, calls) in zip(STEPS, results, strict=True):
-                message = f"{policy} {step}"
-                assert (inbox.outcome_of(policy, message), len(inbox.ledger.keys(message))) == (outcome, calls), message
-                assert len(set(inbox.ledger.keys(message))) <= 1
-                assert (f"'{message}'" in caplog.text) == (step in ("claimed", "worked", "completion sent"))
-        assert inbox.outcome_of("retry", STOPPED) == "PROCESSED"
-        os.kill(stopped, signal.SIGCONT)
+        try:
+            time.sleep(1)  # let the lease expire
+            for policy, results in EXPECTED_RESULTS.items():
+                for step, (outcome, calls) in zip(STEPS, results, strict=True):
+                    message = f"{policy} {step}"
+                    redelivery = inbox.outcome_of(policy, message)
+                    assert (redelivery, len(inbox.ledger.keys(message))) == (outcome, calls), message
+                    assert len(set(inbox.ledger.keys(message))) <= 1
+                    assert (f"'{message}'" in caplog.text) == (step in ("claimed", "worked", "completion sent"))
+            assert inbox.outcome_of("retry", STOPPED) == "PROCESSED"
+        finally:
+            # Leaving the block waits for the stopped worker, even after a failure.
+            os.kill(stopped, signal.SIGCONT)
         assert workers.stdout.read() == "LEASE_LOST\n"
     assert inbox.state(STOPPED) == "done"

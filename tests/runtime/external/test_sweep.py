@@ -79,7 +79,7 @@ def test_sweep_skips_locked_rows(inbox_on: Callable[[str], ExternalInbox], on: s
 
 
 def test_either_the_worker_completes_or_the_sweep_settles(inbox: ExternalInbox) -> None:
-    barrier = Barrier(2)
+    barrier = Barrier(2, timeout=30)  # A worker whose claim fails never arrives.
 
     def work(message: str, claim: Any) -> None:
         inbox.age(message)
