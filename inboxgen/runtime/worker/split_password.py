@@ -12,6 +12,13 @@ _URL_SEPARATOR = re.compile(r"[,;](?=\s*[\w+]+://)")
 _QUERY = re.compile(r"\?[\w.]+=.*")
 _SPLIT_PASSWORD = re.compile(r"://[^:/]*:(.*[/?#\[].*)@")
 _FIX = "Percent-encode the broker URL's password, such as @ as %40 and / as %2F."
+_NATS_SCHEMES = ("nats://", "tls://", "ws://", "wss://")
+# nats-py does not decode a URL's password.
+_NATS_FIX = (
+    "Remove the user and the password from the broker URL. Set `broker.connection: "
+    "own` in the spec, run `inboxgen new` on it, and return them as `user` and "
+    "`password` from connection_settings() in connection.py."
+)
 
 
 def hide_split_password(error: object, broker_url: str | None) -> str:
@@ -25,4 +32,5 @@ def hide_split_password(error: object, broker_url: str | None) -> str:
     for word in re.findall(r"\w+", " ".join(passwords)):
         # Clients convert a host to lowercase.
         text = re.sub(rf"\b{word}\b", "***", text, flags=re.IGNORECASE)
-    return f"{text.rstrip('.')}. {_FIX}"
+    is_nats = (broker_url or "").startswith(_NATS_SCHEMES)
+    return f"{text.rstrip('.')}. {_NATS_FIX if is_nats else _FIX}"

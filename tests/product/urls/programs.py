@@ -27,7 +27,7 @@ ENVIRONMENT = {
 
 
 def run(folder: Path, line: str, url: str, host: str = LOOPBACK) -> tuple[int, str]:
-    """Run `[NAME=VALUE] MODULE ARGUMENT...` with `url` in place of $URL, and return the exit code and output."""
+    """Run `[NAME=VALUE]... MODULE ARGUMENT...` with `url` in place of $URL, and return the exit code and output."""
     words = [word.replace("$URL", url) for word in shlex.split(line)]
     code, output = forks.call(_run, folder, words, host)
     assert BLOCKED not in output, output
@@ -39,7 +39,7 @@ def _run(folder: Path, words: list[str], host: str) -> tuple[int, str]:
     os.chdir(folder)
     sys.path.insert(0, str(folder))
     os.environ.update(ENVIRONMENT)
-    if "=" in words[0]:
+    while "=" in words[0]:
         name, _, value = words.pop(0).partition("=")
         os.environ[name] = value
     sys.argv = words
