@@ -14,11 +14,18 @@ UNESCAPED_AT = re.compile(
     r"(/[^:/?]*)?"  # a database
     r"(\?[^@=]*=|$))"  # a query
 )
-# A password setting that SQLAlchemy has read as part of something else, such as the
-# host. A driver would look that up, or quote it. The generated env.py has a copy.
-MISPLACED_PASSWORD = re.compile(r"(?i)[?&;, ]\w*(password|pwd)=")
-# The values of these settings are whole connection strings.
-_CONNECTION_STRINGS = ("conninfo", "dsn", "odbc_connect")
+# A password setting that SQLAlchemy would read as part of a name or a keyword, which a
+# driver would look up or quote. Passwords, paths, SQL and connection strings can
+# contain the same text, so they are not searched. The generated env.py has a copy.
+MISPLACED_PASSWORD = re.compile(
+    r"(?i)(?!sqlite)[\w+]+://(?:"
+    r"[^:/]*(:\d+/[^@]*)?[?&]password=[^@&]*@[^/]*$"  # an @ in the query's password
+    r"|(?>([^:/]*:[^@]*@)?)"  # Skip the user and the password.
+    r"([^?]*[&;, ]"  # in the host or the database's name
+    r"|[^?]*\?(.*&)?(user|host|port|dbname|ssl|sslmode|charset|connect_timeout)="
+    r"[^&]*[?;, ])"  # in a setting that is not free text
+    r"\w*(password|pwd)=)"
+)
 ESCAPE_AT = "the database URL has more than one @. Write an @ in the password as %40."
 MISPLACED = (
     "the database URL has a password setting outside its query. Start the query with "
@@ -36,11 +43,10 @@ def checked_url(url: str) -> str:
     if UNESCAPED_AT.match(url):
         raise UnusableURL(ESCAPE_AT)
     try:
-        parsed = make_url(url)
+        make_url(url)
     except (exc.ArgumentError, ValueError):
         raise UnusableURL(MALFORMED) from None
-    parts = tuple(parsed.difference_update_query(_CONNECTION_STRINGS))
-    if MISPLACED_PASSWORD.search(str(parts)):
+    if MISPLACED_PASSWORD.match(url):
         raise UnusableURL(MISPLACED)
     # Hosting platforms supply postgres://.
     return re.sub(r"^postgres\b", "postgresql", url)

@@ -1,9 +1,11 @@
 """Every place that takes a URL names the cause of a failure, and prints no part of the password."""
 
+import ast
 import re
 import socket
 from functools import cache
 from urllib.parse import urlsplit
+from uuid import uuid4
 
 import pytest
 import sqlalchemy
@@ -14,7 +16,7 @@ from inboxgen.runtime.worker.split_password import hide_split_password
 from tests.brokers.transport import rabbitmq, redis
 from tests.conftest import missing
 from tests.product.urls.programs import LOOPBACK, run
-from tests.support.repositories import Repository
+from tests.support.repositories import Repository, execute
 
 # Every part of every password contains this.
 SECRET = "zq7"
@@ -47,14 +49,15 @@ ASYNC_PLACES = [
     ("async aio-pika", STATS),
 ]
 OWN_PLACES = [("standalone", VERIFY), ("standalone", ADOPT)]
+STANDALONE_TESTS = [("standalone", PYTEST), ("async standalone", PYTEST)]
 RABBITMQ_PLACES = [(project, line) for project in ("pika", "async aio-pika") for line in (WORKER, RELAY)]
 REFUSED = "refused|Connect call failed"
 
 
-def broker_faults(scheme):
+def broker_faults(scheme, fix="%2F"):
     return [
         (scheme + "://app:zq7a@zq7b@{closed}", REFUSED),  # These clients accept an unescaped @.
-        (scheme + "://app:zq7a/zq7b@{closed}", "%2F"),
+        (scheme + "://app:zq7a/zq7b@{closed}", fix),
     ]
 
 
@@ -77,9 +80,22 @@ TABLE = [
             ("postgresql+asyncpg://app:zq7@{closed}/shop", "synchronous driver"),
         ],
     ),
+    (
+        [place for place in SYNC_PLACES + ASYNC_PLACES + OWN_PLACES if place not in STANDALONE_TESTS],
+        [
+            ("postgresql+{postgresql_driver}://{closed}/shop;Pwd=zq7", "outside its query"),
+            ("postgresql+{postgresql_driver}://{closed}/shop?sslmode=disable?password=zq7", "outside its query"),
+            ("postgresql+{postgresql_driver}://{closed}/shop?user=a@b&password=zq7", "outside its query"),
+        ],
+    ),
+    (STANDALONE_TESTS, [("postgresql+{postgresql_driver}://{one_connection}", "too many connections")]),
     (OWN_PLACES, [("postgresql://app:zq7a@{closed}/zq7b@db", "%40")]),
     (RABBITMQ_PLACES, [*broker_faults("amqp"), ("amqp://app:zq7@{rabbitmq}", "ACCESS_REFUSED")]),
-    ([("async nats", WORKER)], broker_faults("nats")),
+    ([("async nats", WORKER)], [*broker_faults("nats", "connection: own"), ("nats://app:zq7a,zq7b@{closed}", "NATS")]),
+    (
+        [("async redis", WORKER)],
+        [("rediss://{closed},password=zq7,ssl=True", "must have the form"), ("redis://app:zq7", "must have the form")],
+    ),
     ([("async redis", WORKER)], [*broker_faults("redis"), ("redis://app:zq7@{redis}", "invalid username-password")]),
     (
         [
@@ -131,8 +147,21 @@ def closed():
         yield f"{LOOPBACK}:{reserved.getsockname()[1]}"
 
 
+@pytest.fixture
+def one_connection(postgresql_url):
+    """Provide the URL of a PostgreSQL user whose second connection fails."""
+    admin = postgresql_url.set(drivername="postgresql+psycopg")
+    user = f"inboxgen_{uuid4().hex[:8]}"
+    execute(admin, f"CREATE USER {user} PASSWORD '{SECRET}' CONNECTION LIMIT 1")
+    yield postgresql_url.set(username=user, password=SECRET)
+    execute(admin, f"DROP USER {user}")
+
+
 def server_for(url, request):
     """Return the host of the test server that a URL of the table names, and the value of its placeholder."""
+    if "{one_connection}" in url:
+        server = request.getfixturevalue("one_connection")
+        return server.host, {"one_connection": server.render_as_string(hide_password=False).partition("://")[2]}
     if "{mariadb}" in url:
         server = request.getfixturevalue("mariadb_url")
         return server.host, {"mariadb": f"{server.host}:{server.port or 3306}"}
@@ -215,12 +244,20 @@ def test_generated_files_have_the_same_rule(file, folder_of):
 
 
 def test_env_py_has_the_same_rule_for_password_settings(folder_of):
-    assert f'r"{MISPLACED_PASSWORD.pattern}"' in (folder_of("standalone") / "migrations/env.py").read_text()
+    tree = ast.parse((folder_of("standalone") / "migrations/env.py").read_text())
+    assert MISPLACED_PASSWORD.pattern in [node.value for node in ast.walk(tree) if isinstance(node, ast.Constant)]
 
 
 @pytest.mark.parametrize(
     "rest",
-    ["&password=x", ";Pwd=x", "?sslmode=disable?password=x", "?password=x@y", "?user=a@b&password=x"],
+    [
+        "&password=x",
+        ";Pwd=x",
+        "?sslmode=disable?password=x",
+        "?password=x@y",
+        "?user=a@b&password=x",
+        "?a=b&user=c;password=x",
+    ],
 )
 def test_misplaced_password_setting_is_rejected(rest):
     with pytest.raises(UnusableURL, match="outside its query"):
@@ -249,6 +286,19 @@ def test_unescaped_at_is_rejected(password, address):
         ("postgresql://host:5432/shop?user=a%40b&password=x&sslpassword=y", None),
         ("mssql+pyodbc:///?odbc_connect=DSN%3Dshop%3BPWD%3Dx", None),
         ("postgresql:///?dsn=host%3Dh+password%3Dx", None),
+        ("postgresql://app:a;pwd=b@host/shop", "a;pwd=b"),
+        ("postgresql://app:a%20password%3Db@host/shop", "a password=b"),
+        ("postgresql://app:1/a?password=b@host/shop", "1/a?password=b"),
+        ("mssql+pyodbc://app:a&password=b@dsn", "a&password=b"),
+        ("postgresql://host/shop?user=app&password=a;pwd=b", None),
+        ("postgresql://host/shop?password=a@b", None),
+        ("postgresql://host/shop?application_name=a;password=b", None),
+        ("postgresql://host/shop?options=-c app.remote=host=h,password=b", None),
+        ("postgresql://host/shop?sslrootcert=/a,pwd=b/ca.pem", None),
+        ("postgresql://host/a%3Bpwd%3Db", None),
+        ("mysql://host/shop?init_command=SET @a='b;pwd=c'", None),
+        ("mssql+pyodbc://host/shop?driver=d&APP=a;PWD=b", None),
+        ("sqlite:////data/a,pwd=b/shop.db", None),
     ],
 )
 def test_other_urls_are_unchanged(url, password):
