@@ -31,7 +31,7 @@ consumers: [credit]
 """
 
 
-# aiomysql 0.3 cannot send bytes where PyMySQL is 1.2 or newer, and a UUID is sent as bytes.
+# aiomysql 0.3 cannot send bytes with the newest PyMySQL, and a UUID is sent as bytes.
 WITHOUT_BYTES = "aiomysql"
 
 
