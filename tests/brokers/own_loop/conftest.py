@@ -7,7 +7,7 @@ from functools import cache
 import psycopg
 import pytest
 
-from tests.brokers.own_loop.harness import EXAMPLE, PAYMENTS, Service
+from tests.brokers.own_loop.harness import EXAMPLE, FAULTY_ERROR_LISTENER, PAYMENTS, Service
 from tests.support.generated import environment, python_path
 
 
@@ -37,6 +37,8 @@ def own_loop(generate, postgresql_url, tmp_path):
         folder = shutil.copytree(EXAMPLE, tmp_path / "example")
         for name, text in (files or {}).items():
             (folder / name).write_text(text)
+        for business_code in folder.glob("payments*.py"):
+            business_code.write_text(business_code.read_text() + FAULTY_ERROR_LISTENER)
         script = folder / f"{loop}.py"
         spec_name = "orders_async.yaml" if "payments_async" in script.read_text() else "orders.yaml"
         generated = generate(spec or (folder / spec_name).read_text())

@@ -1,8 +1,9 @@
-"""Run the loops of `examples/own_loop` through duplicates, a failure and two kills, on any broker.
+"""Run the loops of `examples/own_loop` through duplicates, two failures and two kills, on any broker.
 
 Triggers on the table of payments cause the faults, so the loops run unchanged. A message is identified by its amount.
 """
 
+import inspect
 import json
 import subprocess
 import sys
@@ -12,6 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Protocol
 
+from tests.support.faulty_error import FaultyError
 from tests.support.generated import environment
 
 EXAMPLE = Path(__file__).parents[3] / "examples" / "own_loop"
@@ -21,6 +23,7 @@ SENT_TWICE = range(1, 21)
 FAILS_ONCE = 101
 KILLED_BEFORE_COMMIT = 102
 KILLED_AFTER_COMMIT = 103
+RAISES_FAULTY_ERROR = 104
 AFTER_THE_FAILURE = 200
 
 PAYMENTS = f"""
@@ -34,6 +37,14 @@ END $$;
 CREATE TRIGGER fail_once AFTER INSERT ON payment
   FOR EACH ROW WHEN (NEW.amount = {FAILS_ONCE}) EXECUTE FUNCTION fail_once();
 
+CREATE SEQUENCE faulty_attempts;
+CREATE FUNCTION raise_faulty_error_once() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+  IF nextval('faulty_attempts') = 1 THEN RAISE 'replace this error'; END IF;
+  RETURN NEW;
+END $$;
+CREATE TRIGGER raise_faulty_error_once AFTER INSERT ON payment
+  FOR EACH ROW WHEN (NEW.amount = {RAISES_FAULTY_ERROR}) EXECUTE FUNCTION raise_faulty_error_once();
+
 CREATE FUNCTION wait_for_test() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS $$ BEGIN
   PERFORM pg_advisory_xact_lock(NEW.amount);
   RETURN NEW;
@@ -43,6 +54,19 @@ CREATE TRIGGER before_commit AFTER INSERT ON payment
 -- This one runs within COMMIT, which the server completes even if the client has died.
 CREATE CONSTRAINT TRIGGER within_commit AFTER INSERT ON payment INITIALLY DEFERRED
   FOR EACH ROW WHEN (NEW.amount = {KILLED_AFTER_COMMIT}) EXECUTE FUNCTION wait_for_test();
+"""
+# A trigger cannot choose the exception's class, so this is appended to the business code.
+FAULTY_ERROR_LISTENER = f"""
+import os
+
+import sqlalchemy
+
+{inspect.getsource(FaultyError)}
+@sqlalchemy.event.listens_for(sqlalchemy.Engine, "handle_error")
+def replace_error(context):
+    if "replace this error" in str(context.original_exception):
+        os.write(1, b"raising FaultyError\\n")
+        raise FaultyError
 """
 HELD_INSTANCE = "SELECT application_name FROM pg_stat_activity WHERE pg_backend_pid() = ANY(pg_blocking_pids(pid))"
 
@@ -157,12 +181,14 @@ def trial(service):
         broker.publish(event(amount))
         broker.publish(event(amount), copy=1)
 
-    # The failed message must come back without the help of a restart or a second send.
-    faulty = [FAILS_ONCE]
-    broker.publish(event(FAILS_ONCE))
+    # A failed message must come back without the help of a restart or a second send.
+    faulty = [FAILS_ONCE, RAISES_FAULTY_ERROR]
+    for amount in faulty:
+        broker.publish(event(amount))
     broker.publish(event(AFTER_THE_FAILURE))
     service.expect_once([*SENT_TWICE, AFTER_THE_FAILURE, *faulty])
     assert "injected failure" in service.log()
+    assert "raising FaultyError" in service.log()
 
     for amount in (KILLED_BEFORE_COMMIT, KILLED_AFTER_COMMIT):
         with service.holding(amount) as instance:
