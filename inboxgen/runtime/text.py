@@ -26,7 +26,7 @@ def as_text(value: object) -> str:
 
 
 def error_text(error: object) -> str:
-    """Return an error's text. A faulty __str__ must not keep it from being counted."""
+    """Return an error's text, or a placeholder if an application's __str__ raises."""
     try:
         return str(error)
     except Exception:

@@ -8,6 +8,8 @@ from typing import TypeVar
 from sqlalchemy import Connection, Engine
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 
+from ..text import error_text
+
 IS_ASYNC = True
 _IS_WINDOWS = sys.platform == "win32"
 
@@ -56,7 +58,7 @@ async def needs_selector_loop(find_engine: FindEngine) -> bool:
         engine = await find_engine()
     except Exception as error:
         # The application's context or session factory has tried to connect.
-        if "ProactorEventLoop" in str(error):
+        if "ProactorEventLoop" in error_text(error):
             return True
         raise
     return engine is not None and engine.driver == "psycopg"

@@ -7,6 +7,7 @@ from flask import Flask, current_app, has_app_context
 from flask.ctx import AppContext
 
 from ..errors import AtomicityError
+from ..text import error_text
 from .factory_call import literal_arguments
 from .imports import import_setting
 
@@ -52,8 +53,9 @@ class FlaskApplication:
             raise
         except Exception as error:  # the factory is the application's code
             raise self._error(
-                f"raised {type(error).__name__}: {error}. Check the factory's "
-                "settings. To pass arguments, write MODULE:NAME('production')."
+                f"raised {type(error).__name__}: {error_text(error)}. Check the "
+                "factory's settings. To pass arguments, write "
+                "MODULE:NAME('production')."
             ) from error
         finally:
             self._is_creating = False

@@ -4,6 +4,7 @@ from pkgutil import resolve_name
 from typing import Any
 
 from ..errors import AtomicityError
+from ..text import error_text
 
 
 def import_setting(setting: str, path: str) -> Any:
@@ -12,7 +13,8 @@ def import_setting(setting: str, path: str) -> Any:
         return resolve_name(path)
     except Exception as error:  # importing runs the application's code
         raise AtomicityError(
-            f"cannot import {setting} {path}: {type(error).__name__}: {error}. "
+            f"cannot import {setting} {path}: "
+            f"{type(error).__name__}: {error_text(error)}. "
             "Check the name, the working directory and PYTHONPATH.",
             misconfigured=True,
         ) from error

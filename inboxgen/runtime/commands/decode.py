@@ -9,7 +9,7 @@ from ..decoding.decoder import Decoder
 from ..decoding.errors import Undecodable
 from ..decoding.items import Item
 from ..decoding.values import field_names
-from ..text import printable
+from ..text import error_text, printable
 from .command import OfflineCommand
 from .results import CommandResult
 from .samples import Sample
@@ -94,8 +94,8 @@ Exits with 1 if a consumer cannot decode the sample.
 
     def _describe_error(self, error: Exception) -> _Report:
         if not isinstance(error, Undecodable):
-            return {"error": f"{type(error).__name__}: {error}"}
-        report: _Report = {"error": str(error)}
+            return {"error": f"{type(error).__name__}: {error_text(error)}"}
+        report: _Report = {"error": error_text(error)}
         if error.path:
             report["path"] = error.path
         root, _, name = error.path.partition(".")

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ..text import printable
+from ..text import error_text, printable
 from .envelope import Envelope, Headers
 
 # These headers are added when a delivery is split, and are stored in dead letters.
@@ -51,4 +51,4 @@ class Delivery(NamedTuple):
 
 def describe_error(error: BaseException) -> str:
     """Format a client's error for the log. Its repr may contain a whole message."""
-    return printable(f"{type(error).__name__}: {error}")
+    return printable(f"{type(error).__name__}: {error_text(error)}")

@@ -3,6 +3,7 @@
 import re
 from typing import Any
 
+from ..text import error_text
 from . import Undecodable as Undecodable
 
 
@@ -23,7 +24,7 @@ def _unpickle_too_large(*arguments: object) -> TooLarge:
 
 def user_error_text(error: Exception) -> str:
     """Return an error's text on one line, without pydantic's values and links."""
-    text = re.sub(r", input_value=.*", "]", str(error))
+    text = re.sub(r", input_value=.*", "]", error_text(error))
     text = re.sub(r"\n +For further information visit .*", "", text)
     # pydantic indents each problem below the name of its field.
     return re.sub(r"\n +", ": ", text).replace("\n", "; ")

@@ -3,6 +3,7 @@
 from decimal import Decimal
 from uuid import UUID
 
+from ..text import error_text
 from .errors import Undecodable
 from .field_types import as_uuid
 from .items import Item
@@ -21,10 +22,11 @@ def sent_headers(item: Item) -> Value:
 
 def invalid_key(error: Exception, hint: str = "") -> Undecodable:
     """Explain why a key cannot be read or built. `hint` says where it was sought."""
+    text = f"invalid message key: {error_text(error)}"
     if isinstance(error, Undecodable):  # It has the path of the invalid value.
-        error.args = (f"invalid message key: {error}{hint}",)
+        error.args = (text + hint,)
         return error
-    return Undecodable(f"invalid message key: {error}")
+    return Undecodable(text)
 
 
 def key_string(value: Value) -> str:

@@ -7,6 +7,7 @@ from decimal import Decimal
 from typing import Any, Generic, TypeVar
 
 from ..definition import InboxDefinition
+from ..text import describe
 
 _R = TypeVar("_R")
 # The JSON is ASCII, so this fits the 65,535 bytes of a MySQL TEXT column.
@@ -79,6 +80,6 @@ class Codec(Generic[_R]):
             reason = f"the fields of {self.result.__name__} have changed"
         except Exception as error:
             # The message is still a duplicate. Raising would only have it redelivered.
-            reason = repr(error)
+            reason = describe(error)
         inbox.log.warning("cannot read a stored result, returning None: %s", reason)
         return None

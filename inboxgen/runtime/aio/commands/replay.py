@@ -46,7 +46,7 @@ from ...letters.letter import Letter, Row, broke_atomicity
 from ...letters.splitting import split_letter
 from ...letters.status import MISMATCH
 from ...letters.store import DeadLetters
-from ...text import describe, printable
+from ...text import describe, error_text, printable
 from ..letters.past_failures import PastFailures
 from ..letters.writes import write_with_retries
 from ..maintenance import in_transaction
@@ -163,7 +163,7 @@ class _Replay(Generic[_S, _K]):
         if isinstance(error, Undecodable) and is_own_error(error, marker):
             await self._reject_waiting(error)
             return ReplayResult(
-                f"failed again: Undecodable: {printable(error)}. "
+                f"failed again: Undecodable: {printable(error_text(error))}. "
                 "Replay it with a spec that accepts this body, or export it with "
                 "`show --raw`, publish a corrected message and drop this dead letter."
             )
@@ -228,7 +228,8 @@ class _Replay(Generic[_S, _K]):
                 advice = (
                     "Fix the spec, or publish it again with a valid key and drop it."
                 )
-            return ReplayResult(f"it has no key: {printable(error)}. {advice}")
+            reason = printable(error_text(error))
+            return ReplayResult(f"it has no key: {reason}. {advice}")
         key = await self._marked_key(key, item)
         outcome = "mismatch"
         if self._status.state is not State.MISMATCH:

@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 from ...application.imports import import_setting
 from ...definition import InboxDefinition
 from ...errors import AtomicityError
+from ...text import error_text
 from ..sessions import LazyFactory, sessions_for
 
 
@@ -54,7 +55,7 @@ def lazy_session_class(path: str) -> Callable[[], type[Any]]:
 
 def session_error(error: Exception) -> AtomicityError:
     """Explain an error of the application's session factory or context."""
-    reason = str(error).partition("\n")[0].rstrip(".")
+    reason = error_text(error).partition("\n")[0].rstrip(".")
     return AtomicityError(
         f"cannot open a session: {type(error).__name__}: {reason}. The factory must "
         "return an instance of Session. If it needs an application context, name "
