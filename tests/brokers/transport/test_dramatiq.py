@@ -7,13 +7,16 @@ import logging
 import subprocess
 import sys
 from collections.abc import Iterator
+from datetime import UTC, date, datetime, time
+from decimal import Decimal
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 from unittest.mock import Mock
+from uuid import UUID
 
 import pytest
-from dramatiq import actor
+from dramatiq import PickleEncoder, actor
 from dramatiq.brokers.rabbitmq import RabbitmqBroker
 from dramatiq.brokers.stub import StubBroker
 from dramatiq.middleware import Pipelines, TimeLimitExceeded
@@ -174,6 +177,48 @@ def test_a_pipeline_keeps_its_fields(engine, target):
     with working(made):
         wait_until(lambda: target.dead() or shop.count_credits(engine, "second"), "the second step")
     assert (shop.count_credits(engine, "second"), target.dead()) == (1, [])
+
+
+TYPED_SPEC = SPEC.replace("[credit, email]", "{credit: {handles: Credit}, email: {handles: Credit}}") + """
+messages:
+  Credit: {account: uuid, day: date, sent: datetime, local: datetime, opens: text, amounts: [decimal], seal: bytes}
+"""
+
+
+@pytest.fixture
+def pickled(monkeypatch):
+    """Use an encoder that restores objects. Dramatiq's default one rejects them when they are sent."""
+    monkeypatch.setattr("dramatiq.message.global_encoder", PickleEncoder())
+
+
+def test_restored_values_reach_the_handler(engine, target, pickled, monkeypatch):
+    fields = {
+        "account": UUID("407f3fae-fc59-499e-84cb-552fc3c933bc"),
+        "day": date(2024, 2, 29),
+        "sent": datetime(2024, 2, 29, 23, 59, 59, 123456, UTC),
+        "local": datetime(2024, 2, 29, 12),
+        "opens": time(8, 30, 0, 1),
+        "amounts": [Decimal("12345678901234567890.01"), Decimal("1E-30")],
+        "seal": bytes(range(256)),
+    }
+    name, received = package(spec=TYPED_SPEC).__name__, []
+    monkeypatch.setattr(f"{name}.handlers.credit.handle", lambda session, message: received.append(message))
+    target.send(fields, "m")
+    with working(application(URL, target.name, name, sessionmaker(engine))):
+        wait_until(lambda: received, "the handler")
+    (message,) = received
+    values = {field: getattr(message, field) for field in fields}
+    assert values | {"opens": time.fromisoformat(message.opens)} == fields  # A spec has no type for a time.
+    assert (target.count(), target.dead()) == (0, [])
+
+
+@pytest.mark.parametrize("value", [SimpleNamespace(amount=1), {1, 2}], ids=["object", "set"])
+def test_any_other_object_stays_in_the_broker(engine, target, pickled, caplog, value):
+    target.send({"id": "m", "orders": [value]})
+    with working(broker(target, engine)):
+        wait_until(lambda: f"type {type(value).__name__} has no JSON form" in caplog.text, "the error")
+    wait_until(lambda: target.count() == 1, "the message's return")
+    assert (shop.count_credits(engine, "m"), target.dead()) == (0, [])
 
 
 def test_calling_an_actor_directly_is_an_error(engine):
