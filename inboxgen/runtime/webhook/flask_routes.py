@@ -8,6 +8,7 @@ from typing import cast
 from flask import Blueprint, Flask, Request, abort, current_app, request
 from flask.blueprints import BlueprintSetupState
 from werkzeug import Response
+from werkzeug.wsgi import get_content_length
 
 from ..sync.webhook.endpoint import Endpoint
 from . import requests
@@ -104,7 +105,8 @@ def _read_body(
     announced = request.headers.get("content-length", "")
     if settings.announces_too_much(announced) or len(request.get_data()) > limit:
         abort(_response(settings.body_too_large(request.path)))
-    if len(request.get_data()) < (request.content_length or 0):
+    # An earlier hook may have cached `request.content_length` as None, with no body.
+    if len(request.get_data()) < (get_content_length(request.environ) or 0):
         abort(Response(status=400))
 
 
@@ -113,7 +115,7 @@ def _may_have_body() -> bool:
     # From HTTP/2 on, no header announces such a body.
     is_http_1 = request.environ.get("SERVER_PROTOCOL", "").startswith("HTTP/1")
     is_announced = "transfer-encoding" in request.headers
-    return request.method not in ("GET", "HEAD") and (is_announced or not is_http_1)
+    return request.method == "POST" and (is_announced or not is_http_1)
 
 
 def _response(reply: Reply) -> Response:

@@ -98,3 +98,15 @@ def test_long_outage_forgets_the_oldest_event_first():
         memory.record("credit", delivery, Decision(Action.BACK_OFF, 0, counters, is_outage=True))
     restored = [dict(memory.restore("credit", deliveries[index]).headers) for index in (0, 1, -1)]
     assert restored == [{}, counters, counters]
+
+
+def test_joined_chunks_are_not_acknowledged_if_a_hook_has_cached_an_empty_body(deploy):
+    flask = pytest.importorskip("flask")
+    site = deploy(PLAIN, "flask-sync").mount()
+    site.app.url_value_preprocessor(lambda *_: flask.request.values.get("language"))
+    headers = {"message-id": "m", "content-type": "application/json"}
+    # As nginx passes a chunked request to uWSGI.
+    joined = {"HTTP_TRANSFER_ENCODING": "chunked", "CONTENT_LENGTH": "13"}
+    response = site.app.test_client().post("/credit", data='{"amount": 5}', headers=headers, environ_overrides=joined)
+    assert response.status_code == 400
+    assert site.is_untouched()
