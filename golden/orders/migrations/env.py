@@ -51,6 +51,21 @@ def database_url() -> URL:
         raise CommandError(
             "The database URL is not of the form driver://user@host/database"
         ) from None
+    # The driver would quote a password that has become part of the host, for example.
+    misplaced_password = (
+        r"(?i)(?!sqlite)[\w+]+://(?:"
+        r"[^:/]*(:\d+/[^@]*)?[?&]password=[^@&]*@[^/]*$"
+        r"|(?>([^:/]*:[^@]*@)?)"
+        r"([^?]*[&;, ]"
+        r"|[^?]*\?(.*&)?(user|host|port|dbname|ssl|sslmode|charset|connect_timeout)="
+        r"[^&]*[?;, ])"
+        r"\w*(password|pwd)=)"
+    )
+    if re.match(misplaced_password, url) and not context.is_offline_mode():
+        raise CommandError(
+            "The database URL has a password setting outside its query. Start the "
+            "query with ?, separate its settings with &, and write an @ as %40"
+        )
     return parsed
 
 

@@ -7,6 +7,7 @@ from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql, sqlite
+from sqlalchemy.ext.compiler import compiles
 
 from ._types import AtomicityError, MessageKey, RefusedWithoutMarker
 from .classifier import Verdict, classify
@@ -38,7 +39,20 @@ _CLAIMS = {
     for name, insert in _INSERTS.items()
 }
 
-_MATCHES = [column == sa.bindparam(column.name) for column in _KEY]
+
+class _KeyParameter(sa.BindParameter[Any]):
+    inherit_cache = True
+
+
+@compiles(_KeyParameter, "mssql")
+def _compile_key(parameter: _KeyParameter, compiler: Any, **options: Any) -> str:
+    """pymssql sends text as nvarchar, and SQL Server would convert a varchar column."""
+    sql: str = compiler.visit_bindparam(parameter, **options)
+    is_varchar = parameter.type.compile(compiler.dialect).startswith("VARCHAR")
+    return f"CAST({sql} AS VARCHAR(8000))" if is_varchar else sql
+
+
+_MATCHES = [column == _KeyParameter(column.name, required=True) for column in _KEY]
 # On MySQL and MariaDB, a read without a lock can use a snapshot that is too old.
 _FIND = (
     sa.select(TABLE.c["id"])

@@ -4,7 +4,7 @@
 -- Read the marker before the claim, and after a rejected one.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[source] = :source AND [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[source] = CAST(:source AS VARCHAR(8000)) AND [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer;
 
 -- Claim a message.
 INSERT INTO [inbox] ([source], [event_id], [consumer], [received_at], [processed_at]) OUTPUT inserted.[id] VALUES (:source, :event_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
@@ -15,4 +15,4 @@ SELECT @@OPTIONS & 16384;
 -- Before COMMIT. Must return 1.
 SELECT @@TRANCOUNT
 FROM [inbox]
-WHERE [inbox].[source] = :source AND [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer AND [inbox].[id] = :id;
+WHERE [inbox].[source] = CAST(:source AS VARCHAR(8000)) AND [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer AND [inbox].[id] = :id;

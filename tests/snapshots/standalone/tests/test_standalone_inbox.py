@@ -38,7 +38,8 @@ def test_concurrent_deliveries() -> None:
         engine = create_engine(URL, poolclass=sa.NullPool)
         if engine.dialect.is_async and "async_fallback" not in URL:
             pytest.fail("Name a synchronous driver in the URL.", pytrace=False)
-        engine.connect().close()
+        with engine.connect(), engine.connect():  # The race needs two.
+            pass
     except Exception as error:  # noqa: BLE001, RUF100
         may_quote_url = type(error) in (ArgumentError, ValueError)
         reason = "The URL is malformed." if may_quote_url else str(error)

@@ -47,7 +47,8 @@ async def race(default_url: str) -> None:
         pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
     try:  # A traceback would show the password.
         engine = create_async_engine(URL or default_url, poolclass=sa.NullPool)
-        await (await engine.connect()).close()
+        async with engine.connect(), engine.connect():  # The race needs two.
+            pass
     except Exception as error:  # noqa: BLE001, RUF100
         may_quote_url = type(error) in (ArgumentError, ValueError)
         reason = "The URL is malformed." if may_quote_url else str(error)
