@@ -71,8 +71,6 @@ def _check_message(report: Report, loc: Loc, message: Message) -> None:
 def _unencodable_parts(message: Message) -> Iterator[tuple[str, str]]:
     """Describe each part of `message` that has no single encoding, and what to use instead."""
     for part in with_nested([message]):
-        if part.parser:
-            yield f"`{part.name}` is your own class", "that declares its fields in the spec"
         for field in part.fields:
             name = f"`{part.name}.{field.name}`"
             if field.source:

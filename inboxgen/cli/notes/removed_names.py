@@ -75,6 +75,8 @@ def _public_names(files: Mapping[str, str | None], inbox: Inbox, submodule: str)
                 public.update(str(item.value) for item in items if isinstance(item, ast.Constant))
             case ast.ClassDef(name=name) if submodule in MODULES_WITH_PUBLIC_CLASSES:
                 public.add(name)
+            case ast.Assign(targets=[ast.Name(id=name)]) if submodule == "messages":  # The user's own class.
+                public.add(name)
             case ast.ClassDef(name=name) | ast.FunctionDef(name=name) | ast.AsyncFunctionDef(name=name):
                 defined.add(name)
             case ast.Assign(targets=[ast.Name(id=name)]) | ast.AnnAssign(target=ast.Name(id=name)):

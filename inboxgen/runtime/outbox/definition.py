@@ -24,7 +24,7 @@ class Route(NamedTuple):
     # Takes a message and its name, and returns the fields of its body.
     encode: Callable[[object, str], Mapping[str, object]]
     to: str
-    # The field of the body that orders the messages.
+    # The attribute that orders the messages.
     key: str | None = None
 
 

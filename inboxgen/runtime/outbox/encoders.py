@@ -26,11 +26,27 @@ def message(
             raise wrong_type(value, path, message_class.__name__)
         body: dict[str, object] = {}
         for name, encode_field in fields.items():
-            attribute = f"{name}_" if keyword.iskeyword(name) else name
+            attribute = attribute_of(name)
             body[name] = encode_field(getattr(value, attribute), f"{path}.{attribute}")
         return body
 
     return encode
+
+
+def attribute_of(name: str) -> str:
+    """Return the attribute for a name in the spec."""
+    return f"{name}_" if keyword.iskeyword(name) else name
+
+
+def from_key(value: object, path: str) -> str:
+    """Encode the value that orders messages."""
+    if isinstance(value, UUID):
+        return str(value)
+    if isinstance(value, int) and not isinstance(value, bool):
+        return str(int(value))
+    if isinstance(value, str):
+        return from_string(value, path)
+    raise wrong_type(value, path, "str, int or UUID")
 
 
 def optional(encode: Encoder) -> Encoder:

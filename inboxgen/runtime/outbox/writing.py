@@ -11,7 +11,7 @@ from ..callbacks.follow_ups import note_follow_up
 from ..caller.zope_sessions import mark_changed_for_zope
 from ..decoding.json_text import write_json
 from .definition import MAX_KEY_LENGTH, Outbox, Route
-from .encoders import from_uuid
+from .encoders import attribute_of, from_key, from_uuid
 from .headers import event_headers, trace_headers, user_headers
 
 
@@ -28,7 +28,7 @@ def build_row(
     return {
         "id": id_text,
         "aggregatetype": route.to,
-        "aggregateid": _ordering_key(route, fields),
+        "aggregateid": _ordering_key(route, message),
         "type": route.type,
         "payload": _payload(route, fields, outbox.max_size),
         "headers": json.dumps(all_headers) if all_headers else None,
@@ -64,11 +64,11 @@ def _route_of(outbox: Outbox, message: object) -> Route:
     return outbox.routes[message_class]
 
 
-def _ordering_key(route: Route, fields: Mapping[str, object]) -> str | None:
+def _ordering_key(route: Route, message: object) -> str | None:
     if route.key is None:
         return None
-    key = str(fields[route.key])
     subject = f"the key {route.type}.{route.key}"
+    key = from_key(getattr(message, attribute_of(route.key)), subject)
     if "\0" in key:  # PostgreSQL cannot store it.
         raise ValueError(f"{subject} must not contain a NUL character")
     length = len(key.encode("utf-16-le")) // 2  # as SQL Server counts

@@ -39,8 +39,11 @@ class MessagesContext:
 
     @property
     def own_classes(self) -> dict[str, Imported]:
-        """The user's classes by message name."""
-        return {message.name: _own_class(message) for message in self.inbox.messages if message.parser}
+        """The user's classes by message name. The path of a published one names the class, whatever its spelling."""
+        names = {route.message for route in self.inbox.outbox.routes} if self.inbox.outbox else set[str]()
+        published = with_nested(message for message in self.inbox.messages if message.name in names)
+        own = [message for message in self.inbox.messages if message.parser]
+        return {message.name: own_parser(message) if message in published else _own_class(message) for message in own}
 
     def annotation(self, field: MessageField) -> str:
         """Return the field's Python type."""

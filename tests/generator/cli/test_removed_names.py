@@ -92,3 +92,9 @@ def test_names_agree_with_the_manual():
     documented = {part for name in re.findall(r"`([\w.]+)`", section) for part in name.split(".")}
     modules = {part for module in (*PUBLIC_NAMES, *MODULES_WITH_PUBLIC_CLASSES) for part in module.split(".")}
     assert documented - modules - {"errors", "verify", "py"} == set().union(*PUBLIC_NAMES.values())
+
+
+def test_message_that_becomes_an_own_class_is_not_lost(tmp_path):
+    tree = Tree(tmp_path)
+    tree.generate(spec=BASE + CREDIT + "messages: {Paid: {amount: int}}\n")
+    assert losses(tree.generate(spec=BASE + CREDIT + "messages: {Paid: shop:Paid}\n")) == []

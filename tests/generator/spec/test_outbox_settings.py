@@ -42,6 +42,7 @@ def test_defaults(tmp_path):
         outbox(source="https://shop.example/orders?region=eu", max_size="1MB"),
         outbox("shop.tasks.send", broker="celery", celery_app="shop.worker:app"),
         outbox("fanout/", broker="rabbitmq"),
+        outbox() | {"messages": {"Credited": "shop:Credited"}},
         outbox("customer's mail", broker="own"),
         with_field(["Line"], Line={"at": "datetime"}) | {"transaction": "caller"},
         outbox() | {"table": {"partition": {"by": "message_id"}}},
@@ -83,7 +84,6 @@ def test_valid_settings_survive_the_lock_file(tmp_path, spec):
         (with_field("int", publish={}), "E302", "`publish` is reserved"),
         (outbox(publishes={"Credit": {"to": "a"}}) | {"transaction": "caller"}, "E396", "did you mean `Credited`"),
         (outbox(publishes={"A" * 256: {"to": "a"}}) | {"messages": {"A" * 256: {}}}, "E396", "255 characters"),
-        (outbox() | {"messages": {"Credited": "shop:Credited"}}, "E396", "your own class"),
         (with_field({"type": "int", "from": "data.extra"}), "E396", "`from` path"),
         (with_field("reference"), "E396", "is a reference"),
         (with_field(["Line"], Line={"at": ["datetime(s)"]}), "E396", "`Line.at` is a Unix time"),
@@ -118,6 +118,7 @@ def test_names_stay_free_without_an_outbox(tmp_path):
         (outbox(broker="rabbitmq"), "from kafka to rabbitmq"),
         (outbox("ledger"), "still go to credits"),
         (outbox(key="from"), "the key of Credited changes"),
+        (outbox() | {"messages": {"Credited": "shop:Credited"}}, "receivers must read both forms"),
     ],
 )
 def test_changed_route_gets_a_note_and_no_revision(tmp_path, after, text):

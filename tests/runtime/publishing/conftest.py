@@ -1,12 +1,13 @@
 """Gives a generated package a database, and reads what it has committed to the outbox."""
 
 import json
+import re
 from importlib import import_module
 from uuid import uuid4
 
 import pytest
 from sqlalchemy import String, create_engine, event, select
-from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column, sessionmaker
+from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, sessionmaker
 
 from tests.support.generated import generated
 from tests.support.trees import package
@@ -97,6 +98,20 @@ class Shop:
 
     def amounts(self):
         return [json.loads(row.payload)["amount"] for row in self.rows()]
+
+
+def assert_rejected(orders, error, text, message, **options):
+    session = Session()  # It has no database, so a flush or a write would raise another error.
+    session.add(Account(name="a"))
+    with pytest.raises(error, match=re.escape(text)) as raised:
+        orders.publish(session, message, **options)
+    assert "secret" not in str(raised.value)
+
+
+def stored(shop, message, **options):
+    with shop.sessions.begin() as session:
+        shop.package.publish(session, message, **options)
+    return shop.rows()[-1]
 
 
 @pytest.fixture

@@ -1,16 +1,14 @@
 """What `publish` stores is what the generated decoder reads. Anything else raises before a write."""
 
 import json
-import re
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
 from uuid import UUID
 
 import pytest
-from sqlalchemy.orm import Session
 
-from tests.runtime.publishing.conftest import EVERY_TYPE, Account
+from tests.runtime.publishing.conftest import EVERY_TYPE, assert_rejected, stored
 from tests.support.generated import generated
 
 ID = UUID("0b9a1c52-7f0e-4d36-9a51-3c2e8f6d4b17")
@@ -22,20 +20,6 @@ CYCLE.append(CYCLE)
 @pytest.fixture
 def orders():
     return generated(EVERY_TYPE)
-
-
-def assert_rejected(orders, error, text, message, **options):
-    session = Session()  # It has no database, so a flush or a write would raise another error.
-    session.add(Account(name="a"))
-    with pytest.raises(error, match=re.escape(text)) as raised:
-        orders.publish(session, message, **options)
-    assert "secret" not in str(raised.value)
-
-
-def stored(shop, message, **options):
-    with shop.sessions.begin() as session:
-        shop.package.publish(session, message, **options)
-    return shop.rows()[-1]
 
 
 def test_every_field_type_survives_the_database_and_the_decoder(orders, open_shop, engine_url):

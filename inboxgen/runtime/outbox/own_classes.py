@@ -1,0 +1,83 @@
+"""Encodes the application's Pydantic models. An error never contains a value."""
+
+from collections.abc import Callable
+from datetime import datetime
+from decimal import Decimal
+from typing import Any, cast
+
+from ..decoding.json_text import parse_json
+from .encoders import attribute_of, wrong_type
+
+
+def model_encoder(
+    model: Any, name: str, key: str | None = None
+) -> Callable[[object, str], dict[str, object]]:
+    """Return the encoder of the message `name`, or raise TypeError if it has none."""
+    if not hasattr(model, "model_dump_json"):
+        raise TypeError(
+            f"cannot publish {name}: its path in `messages` must name a Pydantic 2 "
+            "model. Otherwise, declare its fields in the spec."
+        )
+    if key and attribute_of(key) not in (*model.model_fields, *dir(model)):
+        raise TypeError(f"the `key` of {name} is {key}, but it has no such attribute")
+
+    def encode(value: Any, path: str) -> dict[str, object]:
+        if type(value) is not model:
+            raise wrong_type(value, path, model.__name__)
+        try:
+            # Pydantic's warnings contain values.
+            text = value.model_dump_json(by_alias=True, round_trip=True, warnings=False)
+            # As a consumer reads it. A validator can alter its input, so parse twice.
+            received = _fields(model.model_validate(parse_json(text, path, Decimal)))
+            sent = _fields(value)
+        except Exception as error:
+            raise ValueError(
+                f"{path} cannot be written as JSON and read back: "
+                f"{_reason(model, error)}"
+            ) from None
+        for field in sent:
+            if sent[field] != received.get(field):
+                raise ValueError(
+                    f"{path}.{field} changes when it is written as JSON and read back"
+                )
+        body = parse_json(text, path, Decimal)
+        if not isinstance(body, dict):
+            raise TypeError(f"{path} must be written as a JSON object")
+        return cast("dict[str, object]", body)
+
+    return encode
+
+
+def _fields(message: Any) -> dict[str, object]:
+    """Return what must arrive. `==` also compares private and excluded attributes."""
+    declared = message.__class__.model_fields
+    names = [name for name in declared if not declared[name].exclude]
+    # getattr() would warn about a deprecated field.
+    fields: dict[str, Any] = {name: vars(message)[name] for name in names}
+    fields.update(message.model_extra or {})
+    return {name: _comparable(value) for name, value in fields.items()}
+
+
+def _comparable(value: Any) -> object:
+    match value:
+        case {**items}:
+            return {key: _comparable(item) for key, item in items.items()}
+        case [*elements]:
+            return [_comparable(element) for element in elements]
+        case float():  # An untyped fraction arrives as a Decimal.
+            return Decimal(str(float(value)))
+        case datetime():  # In the hour that DST repeats, `==` fails across zones.
+            return datetime, value.isoformat()
+        case _ if hasattr(value, "model_dump_json"):
+            return value.__class__, _fields(value)
+        case _:
+            return value
+
+
+def _reason(model: Any, error: Any) -> str:
+    """Name a field and Pydantic's code. Texts and mappings' keys can hold values."""
+    if type(error).__module__.startswith("pydantic") and hasattr(error, "errors"):
+        first = error.errors()[0]
+        field = () if "root" in model.model_fields else first["loc"][:1]
+        return " ".join([*map(str, field), f"[{first['type']}]"])
+    return type(error).__name__
