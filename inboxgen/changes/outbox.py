@@ -8,7 +8,6 @@ from inboxgen.changes.checks import no_rows
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.steps import Check
 from inboxgen.model import Inbox, OutboxTable
-from inboxgen.model.message import with_nested
 from inboxgen.model.outbox import OutboxBroker, OutboxSettings
 
 
@@ -38,12 +37,6 @@ def unsent_message_notes(old: Inbox, new: Inbox) -> Iterator[str]:
         )
     old_routes = {route.message: route for route in old.outbox.routes}
     for after in new.outbox.routes:
-        if after.message in old_routes and _own_parts(old, after.message) != _own_parts(new, after.message):
-            yield (
-                f"{after.message} switches between declared fields and your own class: waiting messages keep their "
-                "bodies, so receivers must read both forms. Compare aliases, and `bytes`, which only declared fields "
-                "always write as base64"
-            )
         before = old_routes.get(after.message, after)
         if before.to != after.to:
             yield (
@@ -52,11 +45,6 @@ def unsent_message_notes(old: Inbox, new: Inbox) -> Iterator[str]:
             )
         elif before.key != after.key:
             yield f"the key of {after.message} changes: newer messages can overtake those published before the change"
-
-
-def _own_parts(inbox: Inbox, name: str) -> set[str]:
-    parts = with_nested(message for message in inbox.messages if message.name == name)
-    return {part.name for part in parts if part.parser}
 
 
 def _added_celery_tasks(old: OutboxSettings, new: OutboxSettings) -> list[str]:

@@ -1,5 +1,6 @@
 """Encodes the application's Pydantic models. An error never contains a value."""
 
+import sys
 from collections.abc import Callable
 from datetime import datetime
 from decimal import Decimal
@@ -13,7 +14,7 @@ def model_encoder(
     model: Any, name: str, key: str | None = None
 ) -> Callable[[object, str], dict[str, object]]:
     """Return the encoder of the message `name`, or raise TypeError if it has none."""
-    if not hasattr(model, "model_dump_json"):
+    if not _is_pydantic_model(model):
         raise TypeError(
             f"cannot publish {name}: its path in `messages` must name a Pydantic 2 "
             "model. Otherwise, declare its fields in the spec."
@@ -31,21 +32,36 @@ def model_encoder(
             received = _fields(model.model_validate(parse_json(text, path, Decimal)))
             sent = _fields(value)
         except Exception as error:
-            raise ValueError(
-                f"{path} cannot be written as JSON and read back: "
-                f"{_reason(model, error)}"
-            ) from None
-        for field in sent:
-            if sent[field] != received.get(field):
-                raise ValueError(
-                    f"{path}.{field} changes when it is written as JSON and read back"
-                )
-        body = parse_json(text, path, Decimal)
-        if not isinstance(body, dict):
-            raise TypeError(f"{path} must be written as a JSON object")
-        return cast("dict[str, object]", body)
+            reason = _reason(model, error)
+        else:
+            return _unchanged_body(text, sent, received, path)
+        # Outside the handler, the error has no __context__ that could reveal a value.
+        raise ValueError(f"{path} cannot be written as JSON and read back: {reason}")
 
     return encode
+
+
+def _unchanged_body(
+    text: str, sent: dict[str, object], received: dict[str, object], path: str
+) -> dict[str, object]:
+    """Return the body in `text`, or raise if a consumer would read other fields."""
+    for field, value in sent.items():
+        if value != received.get(field):
+            raise ValueError(
+                f"{path}.{field} changes when it is written as JSON and read back"
+            )
+    body = parse_json(text, path, Decimal)
+    if not isinstance(body, dict):
+        raise TypeError(f"{path} must be written as a JSON object")
+    return cast("dict[str, object]", body)
+
+
+def _is_pydantic_model(model: Any) -> bool:
+    """Check for a subclass of Pydantic 2's BaseModel, without importing Pydantic."""
+    base = getattr(sys.modules.get("pydantic"), "BaseModel", None)
+    if base is None or not hasattr(base, "model_dump_json"):
+        return False
+    return isinstance(model, type) and issubclass(model, base)
 
 
 def _fields(message: Any) -> dict[str, object]:

@@ -110,6 +110,12 @@ class Plain:
     note: str
 
 
+class Imitation:
+    def model_dump_json(self):
+        return "{}"
+
+
+INSTANCE = Opened()
 SMS = credited = Credited
 Numbers = RootModel[list[int]]
 Scores = RootModel[dict[str, float]]
@@ -173,6 +179,7 @@ def test_value_that_would_not_arrive_is_rejected(annotation, value, text):
     with pytest.raises(ValueError, match=re.escape(text)) as raised:
         own_classes.model_encoder(model, "Credited")(model(value=value), "Credited")
     assert SECRET not in "".join(traceback.format_exception(raised.value))
+    assert raised.value.__context__ is None
 
 
 @pytest.mark.parametrize(
@@ -193,12 +200,14 @@ def test_publish_raises_before_it_writes(path, key, message, error, text):
     ("source", "text"),
     [
         (spec("Plain"), "must name a Pydantic 2 model"),
+        (spec("Imitation"), "must name a Pydantic 2 model"),
+        (spec("INSTANCE"), "must name a Pydantic 2 model"),
         (spec("reject_text"), "must name a Pydantic 2 model"),
         (spec("Credited.model_validate"), "must name a Pydantic 2 model"),
         (spec("Credited", "accountId"), "no such attribute"),
         (spec("Credited", other=f"{__name__}:SMS"), "the same class"),
     ],
-    ids=["dataclass", "function", "class method", "alias as key", "two names"],
+    ids=["dataclass", "imitation", "instance", "function", "class method", "alias as key", "two names"],
 )
 def test_import_fails(source, text):
     with pytest.raises(TypeError, match=text):
