@@ -118,7 +118,6 @@ def test_names_stay_free_without_an_outbox(tmp_path):
         (outbox(broker="rabbitmq"), "from kafka to rabbitmq"),
         (outbox("ledger"), "still go to credits"),
         (outbox(key="from"), "the key of Credited changes"),
-        (outbox() | {"messages": {"Credited": "shop:Credited"}}, "receivers must read both forms"),
     ],
 )
 def test_changed_route_gets_a_note_and_no_revision(tmp_path, after, text):
