@@ -87,13 +87,13 @@ class Sender:
         self._engine = create_engine(f"sqlite:///{folder}/sender.db")
         self._outbox.table.metadata.create_all(self._engine)
 
-    def publish(self, name, message_id):
+    def publish(self, name, message_id, to=None):
         """Commit a message that the receiver's handler records under `name`."""
         writing = import_module(f"{self._package}._core.outbox.writing")
         message = import_module(f"{self._package}.messages").Noted(id=name, behavior=None)
         row = writing.build_row(self._outbox, message, message_id, None)
         # The package is shared, but each test has a destination of its own.
-        row |= {"aggregatetype": self._destination, "created_at": func.now()}
+        row |= {"aggregatetype": to or self._destination, "created_at": func.now()}
         with self._engine.begin() as connection:
             connection.execute(insert(self._outbox.table).values(row))
 
