@@ -3,7 +3,9 @@
 from sqlalchemy import text
 from sqlalchemy.orm import Session
 
-from ..messages import Credited, Paid
+from contracts import Credited
+
+from ..messages import Paid
 from ..outbox import publish
 
 

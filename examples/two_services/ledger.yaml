@@ -4,6 +4,6 @@ dialects: [postgresql]
 broker: {kind: rabbitmq, client: pika}
 dead_letters: true
 messages:
-  Credited: {account: string, cents: bigint}
+  Credited: contracts:Credited
 consumers:
   record: {handles: Credited}

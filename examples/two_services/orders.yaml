@@ -5,7 +5,7 @@ broker: {kind: rabbitmq, client: pika}
 dead_letters: true
 messages:
   Paid: {account: string, cents: bigint}
-  Credited: {account: string, cents: bigint}
+  Credited: contracts:Credited
 consumers:
   credit: {handles: Paid}
 outbox:

@@ -3,7 +3,7 @@
 from sqlalchemy import text
 from sqlalchemy.orm import Session
 
-from ..messages import Credited
+from contracts import Credited
 
 
 def handle(session: Session, message: Credited) -> None:

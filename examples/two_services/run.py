@@ -2,6 +2,7 @@
 
     payments -> orders worker -> outbox -> relay -> RabbitMQ -> ledger worker
 
+Both services take the message `Credited` from contracts.py.
 Every payment is sent twice. The relay starts only after the orders worker has stopped, and nothing is lost.
 
     docker compose -f examples/orders_service/compose.yaml up --wait

@@ -28,6 +28,7 @@ class Service:
     def build(self, spec: str, handler: str) -> None:
         """Generate the package, migrate the database, and add the handler."""
         shutil.copy(HERE / spec, self._folder)
+        shutil.copy(HERE / "contracts.py", self._folder)  # instead of installing it
         self.run("inboxgen", "new", spec, "--init-alembic")
         self.run("alembic", "upgrade", "head")
         shutil.copy(HERE / handler, self._folder / self._package / "handlers")

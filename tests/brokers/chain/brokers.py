@@ -64,3 +64,7 @@ class Kafka:
         """Return the id and body of each copy that has arrived since the last call."""
         records = self._tap.consume(10_000, timeout=0.01)
         return [(dict(record.headers())["message_id"].decode(), record.value()) for record in records]
+
+    def read_placements(self):
+        """Return the key and partition of each record that has reached the tap since it was last read."""
+        return [(record.key(), record.partition()) for record in self._tap.consume(10_000, timeout=0.01)]
