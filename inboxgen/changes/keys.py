@@ -230,7 +230,8 @@ def _idempotency_keys_stored(inbox: Inbox, database: Database) -> tuple[Check, .
 def _no_recent_markers(inbox: Inbox, columns: tuple[KeyColumn, ...], database: Database) -> tuple[Check, ...]:
     """Return the checks for unexpired backfilled markers, which the new key alone would not match on redelivery.
 
-    The scan of the whole table can be long, so only the newest markers are read again under the lock.
+    The scan of the whole table can be long, so only the newest markers are read again under the lock. That can
+    miss a concurrent insert if ids are not in time order, as on Citus, so the previous release must have stopped.
     """
     conditions = [
         f"{database.quoted(column.column)} = {database.literal(column.type, column.backfill)}" for column in columns

@@ -3,6 +3,16 @@
 A step that is skipped on a second run would also be skipped for somebody else's object, which a downgrade then drops.
 Such steps are preceded by conflict queries. Each returns at most one row, with a description such as `Table orders`
 if another object has the name, and otherwise NULL.
+
+An interrupted run or `create_all()` may have created the object, so it counts as the migration's if these match:
+
+- a dead-letter, outbox or version table: its columns and unique keys. SQLite compares collations only in keys;
+- a key column: its type, collation, nullability and backfill;
+- other columns, except on SQLite: the type, collation, nullability and default of all that the migration adds. A
+  fingerprint, result or extra column must also be empty, except in an adoption or together with the claims' columns;
+- an index or unique key: its table, columns, uniqueness and predicate;
+- a view or synonym: its table and columns, or on SQL Server the synonym's table or a comment in the view;
+- the marker table, only on MySQL and MariaDB and not in a standalone inbox: its definition and comment, with no rows.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""The SQL scripts that a lock file lists, and how it stops tracking them under `golden: false`."""
+"""The SQL scripts that a lock file lists, and how it stops tracking them under `golden: false`.
+
+Existing scripts stay, and users may delete them. `purge.sql` and `seed.sql` are updated until they are deleted. Without
+the setting, scripts resume only if none was skipped or deleted in between, because a gap would skip a change.
+"""
 
 from __future__ import annotations
 
