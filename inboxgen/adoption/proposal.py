@@ -96,7 +96,7 @@ def propose_standalone(
     roles = find_roles(table, choices.key, choices.consumer, standalone=True)
     rows = read_statistics(connection, table, roles) if connection else RowStatistics()
     header = comment(f"A standalone inbox in front of the code that uses {table.qualified_name}.")
-    header += comment(f"Follow {GUIDE}.")
+    header += comment(f"Follow {GUIDE} in the manual.")
     warnings = [*find_hazards(table, roles, rows), *key_warnings(table, roles)]
     assumptions = [*_key_assumptions(roles), *_consumer_assumptions(table, roles)]
     for title, items in (("Warnings", warnings), ("Assumed", assumptions)):

@@ -17,7 +17,7 @@ from inboxgen.spec.keys import CONSUMER_TYPE
 from inboxgen.spec.reserved import EXTRA_FIELDS
 from inboxgen.spec.tables import BUILTIN_COLUMNS, BUILTIN_KEYS
 
-GUIDE = "docs/adoption.md#cut-over-to-a-new-table in the manual"
+GUIDE = "docs/adoption.md#cut-over-to-a-new-table"
 
 # For an enum or unlimited text. With an id of 255 characters, it still fits in every database's index.
 _EVENT_TYPE_LENGTH = 200
