@@ -10,7 +10,17 @@ from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
 from tests.support.pages import blocks, read_page, snippets
 
-BEFORE_THE_RELAY, _ = read_page("applications.md").split("### 6. Start the relay")
+BEFORE_THE_RELAY, _ = read_page("applications.md").split("### 5. Start the relay")
+POST_TWICE = """\
+# post_twice.py
+from fastapi.testclient import TestClient
+
+from shop.main import app
+
+event = {"id": "evt_1", "account": "a-7", "amount": 10}
+for _ in range(2):
+    print(TestClient(app).post("/payments", json=event).json())
+"""
 
 
 @pytest.mark.slow
@@ -23,7 +33,10 @@ def test_a_repeated_event_stores_one_payment_and_one_task(tmp_path):
 
         for block in blocks(BEFORE_THE_RELAY):
             terminal.follow(block)
+        terminal.write(POST_TWICE)
+        terminal.run("python post_twice.py")
 
+        assert terminal.output.splitlines() == ["{'outcome': 'PROCESSED'}", "{'outcome': 'DUPLICATE'}"]
         assert database.execute("SELECT account, amount FROM payment").fetchall() == [("a-7", 10)]
         ((task, body),) = database.execute("SELECT aggregatetype, payload FROM orders_outbox").fetchall()
     assert task == "shop.tasks.send_receipt"
@@ -61,6 +74,18 @@ def get_session():
 
 app = FastAPI()
 """
+BLOCK_ROUTE = """
+@app.post("/payments")
+def receive_payment(event: Event, session: Session = Depends(get_session)):
+    with deduplicate_credit(session, MessageKey(message_id=event.id)) as is_new:
+        if is_new:
+            session.flush()
+            order = session.get(Order, event.order_id, with_for_update=True, populate_existing=True)
+            if order is None:
+                raise HTTPException(503, "unknown order")  # in Flask: abort(503)
+            order.paid += event.amount
+    session.commit()
+"""
 POST_BEFORE_AND_AFTER_THE_ORDER = """
 event = {"id": str(uuid4()), "order_id": 7, "amount": 10}
 with SessionLocal() as session:
@@ -75,12 +100,11 @@ with SessionLocal() as session:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("page", "runtime"), [("caller-transaction.md", "copy"), ("standalone.md", "copy"), ("standalone.md", "none")]
-)
-def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, page, runtime):
+@pytest.mark.parametrize(("style", "runtime"), [("block", "copy"), ("claim", "copy"), ("claim", "none")])
+def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, style, runtime):
     pytest.importorskip("fastapi")
-    (route,) = [text for text in snippets(page, "python") if "unknown order" in text]
+    (claim_route,) = [text for text in snippets("standalone.md", "python") if "unknown order" in text]
+    route = BLOCK_ROUTE if style == "block" else claim_route
     route = route.replace("MessageKey(event_id=", "MessageKey(message_id=")  # The two guides have different keys.
     write_application(tmp_path)
     terminal = Terminal(tmp_path)
