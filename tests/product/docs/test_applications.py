@@ -74,18 +74,6 @@ def get_session():
 
 app = FastAPI()
 """
-BLOCK_ROUTE = """
-@app.post("/payments")
-def receive_payment(event: Event, session: Session = Depends(get_session)):
-    with deduplicate_credit(session, MessageKey(message_id=event.id)) as is_new:
-        if is_new:
-            session.flush()
-            order = session.get(Order, event.order_id, with_for_update=True, populate_existing=True)
-            if order is None:
-                raise HTTPException(503, "unknown order")  # in Flask: abort(503)
-            order.paid += event.amount
-    session.commit()
-"""
 POST_BEFORE_AND_AFTER_THE_ORDER = """
 event = {"id": str(uuid4()), "order_id": 7, "amount": 10}
 with SessionLocal() as session:
@@ -100,11 +88,12 @@ with SessionLocal() as session:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("style", "runtime"), [("block", "copy"), ("claim", "copy"), ("claim", "none")])
-def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, style, runtime):
+@pytest.mark.parametrize(
+    ("page", "runtime"), [("caller-transaction.md", "copy"), ("standalone.md", "copy"), ("standalone.md", "none")]
+)
+def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, page, runtime):
     pytest.importorskip("fastapi")
-    (claim_route,) = [text for text in snippets("standalone.md", "python") if "unknown order" in text]
-    route = BLOCK_ROUTE if style == "block" else claim_route
+    (route,) = [text for text in snippets(page, "python") if "unknown order" in text]
     route = route.replace("MessageKey(event_id=", "MessageKey(message_id=")  # The two guides have different keys.
     write_application(tmp_path)
     terminal = Terminal(tmp_path)
