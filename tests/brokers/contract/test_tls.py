@@ -19,7 +19,6 @@ from tests.brokers.contract.tls import (
 )
 from tests.brokers.transport.certificates import certificates
 
-REFERENCE = PAGES.parent / "reference" / "brokers.md"
 ADAPTERS = ("rabbitmq*", "kafka", "nats", "redis")
 # By broker: what an error must name for the certificate authority, and for the client certificate.
 SETTINGS = {
@@ -68,7 +67,7 @@ def test_relay_uses_the_workers_settings(tls, kind, tmp_path):
 @pytest.mark.adapters("rabbitmq*")
 def test_relay_without_a_connection_function_takes_the_files_from_its_url(adapter, source):
     client = "pika" if adapter.api == "sync" else "aio-pika"
-    query = re.search(rf"\| {client} \| `(.*cafile.+)`", REFERENCE.read_text())[1]
+    query = re.search(rf"\| {client} \| `(.*cafile.+)`", (PAGES / "rabbitmq.md").read_text())[1]
     url = f"amqps://guest:guest@localhost:{source.node.tls_port}/%2F?{query}"
     with open_publisher(adapter, url.replace(DOCUMENTED_FOLDER, str(certificates()))) as publisher:
         assert publisher.send(outgoing(source.name)) == [None]
