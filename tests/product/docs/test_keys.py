@@ -16,8 +16,12 @@ SPEC = "inbox: orders\nruntime: none\ndialects: [sqlite]\nconsumers: [credit, em
 KEY_EXAMPLES = re.findall(r"\| (?:`(key: .+)`|Nothing.*) \| `(MessageKey.+)` \|", PAGE)
 
 
+def section(heading):
+    return PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+
+
 def test_every_example_of_a_key_is_found():
-    assert len(KEY_EXAMPLES) == PAGE.count("MessageKey(") > 0
+    assert len(KEY_EXAMPLES) == section("Choose a key").count("MessageKey(") > 0
 
 
 @pytest.mark.parametrize(("setting", "expression"), KEY_EXAMPLES)
@@ -36,11 +40,13 @@ def test_each_consumer_claims_the_key_once(setting, expression):
 
 def test_every_column_is_explained():
     columns = generated(SPEC).Marker.__table__.columns
-    assert re.findall(r"^\| `(\w+)` \|", PAGE, re.MULTILINE) == [column.name for column in columns]
+    assert re.findall(r"^\| `(\w+)` \|", section("The table's columns"), re.MULTILINE) == [
+        column.name for column in columns
+    ]
 
 
 def test_the_ef_core_table_has_the_stated_names_and_an_alternate_key(tmp_path):
-    (spec,) = snippets("keys.md", "yaml")
+    (spec,) = [each for each in snippets("keys.md", "yaml") if "ef-core" in each]
     (uniqueness,) = re.findall("`(uniqueness: .+?)`", PAGE)
     generate((spec + uniqueness).encode(), "orders.yaml", tmp_path)
     schema = (tmp_path / "golden/orders/mssql/schema.sql").read_text(encoding="utf-8")
