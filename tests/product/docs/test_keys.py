@@ -21,7 +21,8 @@ def section(heading):
 
 
 def test_every_example_of_a_key_is_found():
-    assert len(KEY_EXAMPLES) == section("Choose a key").count("MessageKey(") > 0
+    not_runnable = 'MessageKey(message_id=..., event_type="invoice.paid")'
+    assert len(KEY_EXAMPLES) == PAGE.replace(not_runnable, "", 1).count("MessageKey(") > 0
 
 
 @pytest.mark.parametrize(("setting", "expression"), KEY_EXAMPLES)
