@@ -78,7 +78,8 @@ def test_the_route_test_fails_as_the_quickstart_says(terminal):
 def test_rabbitmq_walkthrough(target, terminal):
     ((earlier_markers,),) = query(terminal, "SELECT COUNT(*) FROM inbox")
     target.delete()  # The worker's --declare must create the queue.
-    page = substitute(read_page("runtime.md"), "amqp://guest:guest@localhost", target.url)
+    page, _ = read_page("runtime.md").split("## The runtime as a dependency")
+    page = substitute(page, "amqp://guest:guest@localhost", target.url)
     page = substitute(page, "run credit", f"run credit={target.name}")
     page = substitute(page, 'routing_key="credit"', f'routing_key="{target.name}"')
     steps = iter(blocks(page))
@@ -194,11 +195,10 @@ def test_typed_messages_page(tmp_path, message_class):
     assert terminal.output == "crediting 10.00\n"
 
 
-def test_the_classifier_example_shows_each_verdict_and_commits_its_retry(terminal):
+def test_the_classifier_example_tells_a_duplicate_from_a_conflict(terminal):
     follow(terminal, read_page("classifier.md"))
-    assert re.findall(r"Verdict\.(\w+)", terminal.output) == ["DUPLICATE", "CONFLICT", "TRANSIENT"]
-    # The quickstart credited 10. The other writer and the retry each add 1.
-    assert query(terminal, "SELECT balance FROM account WHERE id = 7") == [(12,)]
+    assert "second copy: duplicate\nnew message, same receipt: Verdict.CONFLICT" in terminal.output
+    assert query(terminal, "SELECT account FROM payment") == [(7,)]
 
 
 def test_the_database_guide_grants_what_the_schema_lists(terminal):

@@ -11,7 +11,7 @@ from inboxgen.runtime.version import exact_version
 from tests.product.packaging.tools import COMMIT, PYPROJECT, contents
 from tests.support.pages import ROOT, snippets
 
-(SPEC,) = snippets("library.md", "yaml")
+_, SPEC = snippets("runtime.md", "yaml")
 
 
 @pytest.fixture
