@@ -195,9 +195,11 @@ def test_typed_messages_page(tmp_path, message_class):
     assert terminal.output == "crediting 10.00\n"
 
 
-def test_the_classifier_example_tells_a_duplicate_from_a_conflict(terminal):
+def test_the_classifier_example_shows_each_verdict_and_commits_its_retry(terminal):
     follow(terminal, read_page("classifier.md"))
-    assert "second copy: duplicate\nnew message, same receipt: Verdict.CONFLICT" in terminal.output
+    assert re.findall(r"Verdict\.(\w+)", terminal.output) == ["DUPLICATE", "CONFLICT", "TRANSIENT"]
+    # The quickstart credited 10. The other writer and the retry each add 1.
+    assert query(terminal, "SELECT balance FROM account WHERE id = 7") == [(12,)]
     assert query(terminal, "SELECT account FROM payment") == [(7,)]
 
 
