@@ -46,7 +46,7 @@ class _KeyParameter(sa.BindParameter[Any]):
 
 @compiles(_KeyParameter, "mssql")
 def _compile_key(parameter: _KeyParameter, compiler: Any, **options: Any) -> str:
-    """pymssql sends text as nvarchar, and SQL Server would convert a varchar column."""
+    """Cast for a varchar column, which pymssql's nvarchar text would convert."""
     sql: str = compiler.visit_bindparam(parameter, **options)
     is_varchar = parameter.type.compile(compiler.dialect).startswith("VARCHAR")
     return f"CAST({sql} AS VARCHAR(8000))" if is_varchar else sql

@@ -118,7 +118,7 @@ class Seeder:
         self, connection: sa.Connection, keys: list[_MarkerKey]
     ) -> set[_MarkerKey]:
         query = sa.select(*self.inbox.unique_key)
-        values = {}
+        values: dict[str, list[object]] = {}
         for number, column in enumerate(self.inbox.unique_key):
             parameter = KeyParameter(column.name, required=True, expanding=True)
             query = query.where(column.in_(parameter))
