@@ -23,6 +23,7 @@ COMMITS = {
     "0.10": "dbea156fd",
     "0.11": "eef02c8f8",
     "0.12": "6551b7354",
+    "0.13": "df448f571",
 }
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 

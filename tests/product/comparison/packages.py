@@ -25,6 +25,7 @@ RELEASES = {
     "0.10": "dbea156fd",
     "0.11": "eef02c8f8",
     "0.12": "6551b7354",
+    "0.13": "df448f571",
 }
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"

@@ -235,6 +235,28 @@ def relay_waiting_messages(inbox, sessions, failed_attempt):
     assert _command(sessions, "outbox", "status") == 0
 
 
+def _credited_model():
+    return importlib.import_module("contracts").Credited(
+        account="a", amount=Decimal("19.90"), bookedAt=datetime(2020, 1, 1, tzinfo=UTC), receipt="5 €".encode()
+    )
+
+
+def leave_model_waiting(inbox, sessions):
+    """Leave an instance of the application's Pydantic model in the outbox."""
+    with sessions.begin() as session:
+        inbox.publish(session, _credited_model())
+
+
+def relay_waiting_model(inbox, sessions):
+    """Check that the row from `leave_model_waiting` is sent once, and can be read as the model. Return its body."""
+    sent = []
+    assert [inbox.outbox.relay_once(sessions, sent.append) for _ in range(2)] == [1, 0]
+    (message,) = sent
+    assert (message.to, message.key, message.type) == ("credits", "a", "Credited"), message
+    assert inbox.messages.Credited.model_validate_json(message.body) == _credited_model(), message
+    return message.body
+
+
 def _command(sessions, *arguments):
     os.environ["DATABASE_URL"] = sessions.kw["bind"].url.render_as_string(hide_password=False)
     sys.argv[1:] = arguments

@@ -11,10 +11,12 @@ from tests.product.upgrades.programs import (
     deliver_listed_messages,
     deliver_with_event_type,
     leave_messages_waiting,
+    leave_model_waiting,
     leave_traced_messages_waiting,
     message_fields,
     post,
     relay_waiting_messages,
+    relay_waiting_model,
     replay_all,
     run,
     store_rows,
@@ -67,6 +69,7 @@ def upgrade(tree, url):
             (recorded("0.10", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (recorded("0.11", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (recorded("0.12", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
+            (recorded("0.13", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (KEY_CHANGE, ["settle_tenant"], "postgresql"),
             (KEY_CHANGE, ["settle_tenant"], "mariadb"),
             (KEY_CHANGE, ["settle_tenant"], "sqlite"),
@@ -84,6 +87,7 @@ def upgrade(tree, url):
             (recorded("0.10", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.11", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.12", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.13", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
@@ -92,10 +96,12 @@ def upgrade(tree, url):
             (recorded("0.10", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.11", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.12", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.13", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (TABLE_RENAME, ["drop_old_name"], "mariadb"),
             (recorded("0.10", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.11", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.12", "table_rename"), ["drop_old_name"], "mariadb"),
+            (recorded("0.13", "table_rename"), ["drop_old_name"], "mariadb"),
         ]
     ),
     indirect=["url"],
@@ -128,6 +134,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
             (recorded("0.10", "all_tables"), True),
             (recorded("0.11", "all_tables"), True),
             (recorded("0.12", "all_tables"), True),
+            (recorded("0.13", "all_tables"), True),
         ]
     ),
 )
@@ -156,6 +163,7 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
             recorded("0.10", "caller"),
             recorded("0.11", "caller"),
             recorded("0.12", "caller"),
+            recorded("0.13", "caller"),
         ]
     ),
 )
@@ -189,6 +197,9 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
             recorded("0.12", "extra_column_added"),
             recorded("0.12", "standalone_extra_column"),
             recorded("0.12", "standalone_extra_column_added"),
+            recorded("0.13", "extra_column_added"),
+            recorded("0.13", "standalone_extra_column"),
+            recorded("0.13", "standalone_extra_column_added"),
         ]
     ),
 )
@@ -219,6 +230,7 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
             recorded("0.10", "standalone_extra_column_removed"),
             recorded("0.11", "standalone_extra_column_removed"),
             recorded("0.12", "standalone_extra_column_removed"),
+            recorded("0.13", "standalone_extra_column_removed"),
         ]
     ),
 )
@@ -263,6 +275,7 @@ def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, ur
             (recorded("0.10", "webhook_each"), "sqlite"),
             (recorded("0.11", "webhook_each"), "sqlite"),
             (recorded("0.12", "webhook_each"), "sqlite"),
+            (recorded("0.13", "webhook_each"), "sqlite"),
         ]
     ),
     indirect=["url"],
@@ -308,6 +321,7 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
             recorded("0.10", "webhook_own_decoder"),
             recorded("0.11", "webhook_own_decoder"),
             recorded("0.12", "webhook_own_decoder"),
+            recorded("0.13", "webhook_own_decoder"),
         ]
     ),
 )
@@ -342,6 +356,7 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
             recorded("0.10", "outbox"),
             recorded("0.11", "outbox"),
             recorded("0.12", "outbox"),
+            recorded("0.13", "outbox"),
         ]
     ),
 )
@@ -358,7 +373,8 @@ def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path)
 
 
 @pytest.mark.parametrize(
-    "released", oldest_and_latest([recorded(version, "outbox_traced") for version in ("0.6", "0.10", "0.11", "0.12")])
+    "released",
+    oldest_and_latest([recorded(version, "outbox_traced") for version in ("0.6", "0.10", "0.11", "0.12", "0.13")]),
 )
 def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, tmp_path):
     pytest.importorskip("opentelemetry.trace")
@@ -374,6 +390,36 @@ def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, t
 
 
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
+@pytest.mark.parametrize("released", oldest_and_latest([recorded("0.13", "outbox_model")]))
+def test_a_waiting_pydantic_model_is_sent_by_either_release(released, url, tmp_path):
+    tree = Tree.copy_of(released, tmp_path)
+    tree.migrate(url, "upgrade head")
+    old = released_tree(released)
+    run(leave_model_waiting, old, url)
+    upgrade(tree, url)
+    released_body = run(relay_waiting_model, tree.root, url)
+    run(leave_model_waiting, tree.root, url)
+    assert run(relay_waiting_model, old, url) == released_body
+
+
+@pytest.mark.parametrize("released", oldest_and_latest([recorded("0.13", "package_rename")]))
+def test_the_import_of_a_renamed_package_is_changed_after_the_upgrade(released, sqlite_url, tmp_path):
+    tree = Tree.copy_of(released, tmp_path)
+    env = tree.root / "migrations/env.py"
+    before = env.read_text()
+    assert "from old_inbox.models import" in before
+    # This run rewrites the lock file, which is the only record of the old name.
+    tree.generate()
+    assert env.read_text() == before
+    tree.generate("--configure")
+    assert env.read_text() == before.replace("old_inbox", "orders_inbox")
+    assert tree.inboxgen("check").code == 0
+    tree.migrate(sqlite_url)
+    assert run(deliver, released_tree(released), sqlite_url, "a") == ["a"]
+    assert run(deliver, tree.root, sqlite_url, "a", "b") == ["b"]
+
+
+@pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 @pytest.mark.parametrize(
     "released",
     oldest_and_latest(
@@ -386,6 +432,7 @@ def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, t
             recorded("0.10", "library"),
             recorded("0.11", "library"),
             recorded("0.12", "library"),
+            recorded("0.13", "library"),
         ]
     ),
     ids=version_of,
@@ -422,6 +469,8 @@ def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
             recorded("0.11", "standalone_spellings"),
             recorded("0.12", "spellings"),
             recorded("0.12", "standalone_spellings"),
+            recorded("0.13", "spellings"),
+            recorded("0.13", "standalone_spellings"),
         ]
     ),
 )

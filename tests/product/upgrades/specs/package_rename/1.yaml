@@ -1,0 +1,5 @@
+inbox: orders
+package: old_inbox
+dialects: [postgresql, sqlite]
+key: {message_id: string(100)}
+consumers: [credit]
