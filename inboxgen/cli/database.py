@@ -49,7 +49,8 @@ def with_connection(url_text: str, work: Callable[[sa.Connection], _T]) -> _T:
         try:
             import greenlet  # type: ignore[import-untyped, unused-ignore]  # noqa: F401
         except ImportError:
-            raise DatabaseError(f"{url.drivername} needs greenlet. Install it, or use a synchronous driver.") from None
+            problem = f"{url.drivername} needs greenlet, unlike a synchronous driver."
+            raise DatabaseError(f"{problem}\n{_how_to_install('greenlet')}") from None
         # psycopg cannot use the default event loop of Windows.
         needs_selector = os.name == "nt" and url.get_dialect().driver == "psycopg"
         loop_factory = asyncio.SelectorEventLoop if needs_selector else None
@@ -131,10 +132,20 @@ def _with_installed_driver(url: sa.URL) -> sa.URL:
     if schemes[0] not in packages:
         raise DatabaseError(f"unknown driver in {url.drivername}://. Use one of {', '.join(packages)}.")
     name = packages[schemes[0]]
-    fix = f"Install it in inboxgen's environment: pip install {quote(_REQUIREMENTS.get(name, name))}"
+    fix = _how_to_install(_REQUIREMENTS.get(name, name))
     if name == "sqlite3":
         fix = "Run inboxgen on a Python that was built with SQLite."
     raise DatabaseError(f"cannot load a driver for {url.drivername}://: {reasons[0]}\n{fix}")
+
+
+def _how_to_install(requirement: str) -> str:
+    argument = quote(requirement)
+    return (
+        "Add it to inboxgen's own environment, in the way that you installed inboxgen:\n"
+        f"  with uv: repeat your `uv tool install` or `uvx` command, adding `--with {argument}`\n"
+        f"  with pipx: pipx inject inboxgen {argument}\n"
+        f"  with pip: pip install {argument}"
+    )
 
 
 def _require_sqlite_file(url: sa.URL) -> None:

@@ -1,7 +1,8 @@
-"""The note for a project that allows an older Python than the generated code needs."""
+"""The notes for a project whose Python is older than the generated code needs, or newer than inboxgen's."""
 
 from __future__ import annotations
 
+import sys
 from pathlib import Path
 
 from inboxgen.diagnostics.report import printable
@@ -21,4 +22,16 @@ def old_python_note(package: Path, spec_folder: Path | None = None, needed: tupl
     return (
         f"note: the generated code needs Python {version} or later, but {declared.file} allows an older one "
         f"(`{printable(declared.constraint)}`): run the application and its migrations on {version} or later\n"
+    )
+
+
+def newer_python_note(package: Path, spec_folder: Path) -> str:
+    """Return the note for a project whose syntax the running Python may not parse, or an empty string."""
+    declared = declared_python(project_folders(package, spec_folder)[-1])
+    oldest = oldest_allowed(declared.constraint) if declared else None
+    if oldest is None or oldest <= sys.version_info[:2]:
+        return ""
+    return (
+        "note: inboxgen runs on an older Python than your project, so it skips files with newer syntax: "
+        f"reinstall it with `--python {oldest[0]}.{oldest[1]}`\n"
     )

@@ -66,3 +66,9 @@ def test_missing_driver_names_the_requirement_that_the_tests_install(scheme, mod
         with_connection(f"{scheme}://app@127.0.0.1:{closed_port}/shop", dialect_of)
     requirement = shlex.split(printed_command(raised.value.message, "pip install"))[-1]
     assert f'"{requirement}>=' in (ROOT / "pyproject.toml").read_text()
+
+
+def test_missing_greenlet_says_how_to_add_it_to_the_tool(closed_port, monkeypatch):
+    monkeypatch.setitem(sys.modules, "greenlet", None)
+    with pytest.raises(DatabaseError, match="`--with greenlet`"):
+        with_connection(f"postgresql+asyncpg://app@127.0.0.1:{closed_port}/shop", dialect_of)

@@ -1,5 +1,7 @@
 """`init` and the first `new` note a project that allows an older Python than the generated code needs."""
 
+import sys
+
 import pytest
 
 from inboxgen.cli.notes.python import old_python_note
@@ -53,3 +55,12 @@ def test_only_init_and_the_first_new_print_the_note(tmp_path):
 def test_new_compares_with_the_python_of_the_spec(tmp_path):
     (tmp_path / "pyproject.toml").write_text(POETRY.format("^3.11"))
     assert f"{NOTE} 3.12 or later" in Repository(tmp_path).new(SPEC + 'python: "3.12"\n', "--dry-run").output
+
+
+@pytest.mark.parametrize("versions_ahead", [0, 1])
+def test_init_notes_a_project_on_a_newer_python_than_its_own(tmp_path, versions_ahead):
+    version = f"3.{sys.version_info.minor + versions_ahead}"
+    (tmp_path / "pyproject.toml").write_text(POETRY.format(f"^{version}"))
+    answer = Repository(tmp_path).inboxgen("init", "orders.yaml")
+    assert answer.code == 0
+    assert (f"`--python {version}`" in answer.output) == bool(versions_ahead)
