@@ -10,6 +10,7 @@ from tests.support.pages import assert_excerpt
 
 FILE_HEADER = re.compile(r"# (Add to )?(\S+)\n")
 EXPORT = re.compile(r"^export (\w+)=(\S+)$", re.MULTILINE)
+INSTALLED = str(Path(__file__).with_name("installed"))
 
 
 class Terminal:
@@ -20,6 +21,7 @@ class Terminal:
         self.output = ""
         self.environment = os.environ | {
             "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"])),
+            "PYTHONPATH": os.pathsep.join(filter(None, (INSTALLED, os.environ.get("PYTHONPATH")))),
             # `pip install` then only confirms that the installed version meets the documented requirement.
             "PIP_NO_INDEX": "1",
             # A reader lacks this environment's plugins, which load slowly.

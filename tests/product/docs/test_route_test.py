@@ -115,7 +115,7 @@ def test_the_copied_module_works_without_inboxgen(terminal):
     (terminal.directory / "tests/__init__.py").touch()  # Otherwise this repository's tests have that name.
     test = terminal.directory / "tests/routes/test_flask.py"
     blocked = "import sys\nsys.modules['inboxgen'] = None\n"
-    test.write_text(blocked + test.read_text().replace("inboxgen.testing", "tests.applied_once"))
+    test.write_text(blocked + test.read_text().replace("inboxgen_testing", "tests.applied_once"))
     terminal.run("python -m pytest -q tests/routes/test_flask.py")
     assert "1 passed" in terminal.output
 

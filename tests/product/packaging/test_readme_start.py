@@ -1,15 +1,14 @@
-"""The README's commands add inboxgen to an existing project."""
+"""The README's commands and the printed steps work with inboxgen outside the application's environment."""
 
 import re
 import shutil
-import tomllib
 
 import pytest
 
 from tests.generator.layouts.histories import application
 from tests.support.alembic_projects import write
 from tests.support.pages import snippets
-from tests.support.printed import commit_all
+from tests.support.printed import commit_all, printed_command
 from tests.support.repositories import count
 
 (COMMANDS,) = (text for text in snippets("../README.md", "sh") if "inboxgen init" in text)
@@ -18,8 +17,29 @@ PYPROJECT = """\
 name = "shop"
 version = "1"
 requires-python = ">=3.11"
-dependencies = ["sqlalchemy>=2"]
+# SQLAlchemy, Alembic and Ruff are older than inboxgen's own requirements allow.
+dependencies = ["sqlalchemy==2.0.36", "alembic==1.13.3"]
+
+[dependency-groups]
+dev = ["pytest", "ruff==0.6.9"]
+
+[tool.ruff.lint.per-file-ignores]
+"migrations/env.py" = ["E402"]  # The application's own import is not at the top.
 """
+HANDLER = "def handle(session, message):\n    print('handled')\n"
+DELIVER = """\
+import os
+
+from sqlalchemy import create_engine
+from sqlalchemy.orm import sessionmaker
+
+from orders_inbox import MessageKey, consume_credit
+
+sessions = sessionmaker(create_engine(os.environ["DATABASE_URL"]))
+for _ in range(2):
+    print(consume_credit(sessions, MessageKey(event_id="first"), {}).outcome)
+"""
+LIST_PACKAGES = "uv pip freeze --python .venv"
 
 
 @pytest.mark.parametrize(("origin", "option"), [("path", "--configure"), ("git", "--init-alembic")])
@@ -37,16 +57,51 @@ def test_the_start_in_an_existing_project(checkout, shell, tmp_path, sqlite_url,
     commands = COMMANDS.replace("/path/to/inboxgen", source).replace("--configure", option)
     before_edit, after_edit = re.split(r"# Edit orders\.yaml.*", commands)
 
-    def run(script):
-        return shell(f". .venv/bin/activate\n{script}", project, DATABASE_URL=str(sqlite_url))
+    variables = {
+        "DATABASE_URL": str(sqlite_url),
+        "ORDERS_INBOX_TEST_URL": str(sqlite_url),
+        "UV_TOOL_DIR": str(tmp_path / "tools"),
+        "UV_TOOL_BIN_DIR": str(tmp_path / "bin"),
+    }
 
-    shell("uv venv", project)
+    def run(script):
+        setup = 'exec 2>&1\nPATH="$UV_TOOL_BIN_DIR:$PATH"\n. .venv/bin/activate'
+        return shell(f"{setup}\n{script}", project, **variables)
+
+    shell("env -u UV_CONSTRAINT uv sync", project)  # CI's constraints have newer versions.
+    locked = (project / "uv.lock").read_bytes()
+    installed = run(LIST_PACKAGES)
+    assert "inboxgen" not in installed
+
     run(before_edit)
     spec = project / "orders.yaml"
     spec.write_text(spec.read_text().replace("[orders_consumer]", "[credit]") + "key: {event_id: string(40)}\n")
-    run(after_edit)
+    steps = run(after_edit)
 
-    run(".venv/bin/inboxgen check\nalembic upgrade head\nalembic check")
+    assert "in your dependencies" not in steps
+    run(printed_command(steps, "alembic upgrade"))
     assert count(sqlite_url, "inbox", "event_id IS NOT NULL") == 0
-    assert (project / "orders_inbox/handlers/credit.py").exists()
-    assert tomllib.loads((project / "pyproject.toml").read_text())["dependency-groups"] == {"dev": ["inboxgen"]}
+    (handler,) = re.findall(r"fill in (\S+)", steps)
+    write(project, {handler: HANDLER, "deliver.py": DELIVER})
+    assert run("python deliver.py").split() == ["handled", "Outcome.PROCESSED", "Outcome.DUPLICATE"]
+    (test_command,) = re.findall(r"run (pytest \S+)", steps)
+    assert " passed" in run(test_command)
+    run(printed_command(steps, "inboxgen explain"))
+    run(printed_command(steps, "inboxgen lint"))
+    run("ruff check --fix\ninboxgen check\nalembic check")
+    if origin == "path":
+        verify_with_an_async_driver(run, f"uv tool install {source}", sqlite_url)
+
+    assert (project / "pyproject.toml").read_text() == PYPROJECT
+    assert (project / "uv.lock").read_bytes() == locked
+    assert run(LIST_PACKAGES) == installed
+
+
+def verify_with_an_async_driver(run, install, url):
+    """Add to the tool what each error asks for: the driver, and then greenlet unless SQLAlchemy installed it."""
+    verify = f"inboxgen verify --url {url.set(drivername='sqlite+aiosqlite')}"
+    install += " " + printed_command(run(f"! {verify}"), "--with")
+    output = run(f"{install}\n{verify} || true")
+    if "needs greenlet" in output:
+        run(f"{install} {printed_command(output, '--with')}")
+    run(verify)
