@@ -120,10 +120,11 @@ class Exclusion:
         return f"{location}: {self.key} = [{items}]" if self.is_toml else f"{location}: {self.key} = {items}"
 
 
-def missing_exclusions(inbox: Inbox, plan: Plan) -> list[Exclusion]:
-    """Return an exclusion for each configured tool that would check generated files."""
-    if inbox.standalone:  # It is short enough to be reviewed and formatted like the application's own code.
-        return []
+def missing_exclusions(inbox: Inbox, plan: Plan, *, if_excluded: str = "") -> list[Exclusion]:
+    """Return an exclusion for each configured tool that would check generated files.
+
+    `if_excluded` limits them to the tools that already exclude that file.
+    """
     repository = plan.repository
     folders = folders_up_to_root(repository.locate(str(inbox.package)), repository.root)
     exclusions = []
@@ -134,6 +135,8 @@ def missing_exclusions(inbox: Inbox, plan: Plan) -> list[Exclusion]:
             continue
         file, section = configured
         settings = read_section(file, section) or {}
+        if if_excluded and not _is_excluded(relative(file.parent, repository.locate(if_excluded)), tool, settings):
+            continue
         generated = [absolute(repository.locate(pattern)) for pattern in _patterns(inbox, plan, tool)]
         paths = [relative(file.parent, path) for path in generated if path.is_relative_to(file.parent)]
         if missing := [path for path in paths if not _is_excluded(path, tool, settings)]:
@@ -153,7 +156,7 @@ def _patterns(inbox: Inbox, plan: Plan, tool: _Tool) -> list[str]:
         folders = {path.parent for path in modules if path.is_relative_to(inbox.package)} - {inbox.package / FOLDER}
         core = inbox.package / CORE_FOLDER
         patterns = [f"{folder}/*.py" for folder in sorted(folders) if not folder.is_relative_to(core)]
-        if not inbox.installed_runtime:
+        if not (inbox.installed_runtime or inbox.standalone):
             patterns.append(f"{core}/**")
     if inbox.layout.has_test:
         patterns.append(inbox.test_path)

@@ -1,11 +1,14 @@
-"""A standalone package is linted and formatted with the application's own code."""
+"""A standalone package is excluded from the application's linters, but can be formatted like its own code."""
 
+import re
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
 from tests.generator.layouts.applications import SPEC, repository
+from tests.support.printed import run_command
 
 NONE = "runtime: none\n"
 SETTINGS = "[tool.ruff]\nline-length = 100\n[tool.black]\n[tool.pyright]\n[tool.coverage.run]\n"
@@ -17,19 +20,30 @@ def tree(tmp_path):
     return repository(tmp_path, {"pyproject.toml": SETTINGS, ".flake8": "[flake8]\n"})
 
 
-@pytest.mark.parametrize("options", [(), ("--configure",)])
-def test_exclusions_wait_for_a_runtime(tree, options):
-    assert STEP not in tree.generate("--init-alembic", *options, spec=SPEC + NONE)
-    assert (tree.root / "pyproject.toml").read_text() == SETTINGS
-    assert STEP in tree.generate(spec=SPEC)
-
-
-def test_existing_exclusions_are_kept(tree):
-    tree.generate("--init-alembic", "--configure", spec=SPEC)
+def test_configure_adds_exclusions(tree):
+    assert STEP in tree.generate("--init-alembic", "--configure", spec=SPEC + NONE)  # for .flake8
     settings = (tree.root / "pyproject.toml").read_text()
     assert "orders_inbox/" in settings
-    tree.generate("--configure", spec=f"{SPEC}{NONE}tests: checks\n")
-    assert (tree.root / "pyproject.toml").read_text() == settings
+    assert "_core" not in settings
+    listed = run_command("ruff check --no-cache --show-files", cwd=tree.root).splitlines()
+    assert {Path(path).relative_to(tree.root).as_posix() for path in listed if path.endswith(".py")} == {
+        "migrations/env.py",
+        "orders_inbox/handlers/__init__.py",
+        "orders_inbox/handlers/credit.py",
+    }
+
+
+def test_a_project_without_exclusions_is_told_only_once(tree):
+    assert STEP in tree.generate("--init-alembic", spec=SPEC + NONE)
+    assert STEP not in tree.generate(spec=f"{SPEC}{NONE}package: moved\ntests: checks\n")
+    assert (tree.root / "pyproject.toml").read_text() == SETTINGS
+    assert "update pyproject.toml" in tree.generate("--configure")
+
+
+def test_a_move_lists_the_tools_that_excluded_the_package(tree):
+    tree.generate("--init-alembic", "--configure", spec=SPEC + NONE)
+    step = tree.generate(spec=f"{SPEC}{NONE}package: moved\n").partition(STEP)[2]
+    assert re.findall(r"\[(\S+)\]: .*moved/", step) == ["tool.ruff", "tool.black", "tool.pyright", "tool.coverage.run"]
 
 
 @pytest.mark.parametrize("mode", ["managed", "caller"])
