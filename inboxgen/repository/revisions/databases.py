@@ -17,6 +17,7 @@ from inboxgen.spec.paths import absolute
 USES_FLASK_MIGRATE = re.compile(r"""extensions\[["']migrate["']\]""")
 
 _REQUIRES_ENGINE_NAME = re.compile(r"^def upgrade\(\s*engine_name\b[^=)]*\)", re.MULTILINE)
+_UPGRADE_OF = re.compile(r"^def upgrade_(\w*)\(\)", re.MULTILINE)
 _BINDS = "SQLALCHEMY_BINDS"
 
 
@@ -43,7 +44,14 @@ def find_databases(root: Path, config: AlembicConfig, script: ast.Module) -> Dat
     if USES_FLASK_MIGRATE.search(ast.unparse(script)):
         default = [""]
         names += _flask_binds(absolute(root / config.script_folder), root)
-    return Databases(tuple(dict.fromkeys((*default, *names))), are_all_known=bool(names))
+    listed = names or _names_in_revisions(root, config)
+    return Databases(tuple(dict.fromkeys((*default, *listed))), are_all_known=bool(names))
+
+
+def _names_in_revisions(root: Path, config: AlembicConfig) -> list[str]:
+    """Return the names in `upgrade_NAME()`, which the multidb template defines once for each database."""
+    paths = sorted(path for folder in config.version_folders for path in (root / folder).glob("*.py"))
+    return [name for path in paths for name in _UPGRADE_OF.findall(read_file(path).text or "")]
 
 
 def _flask_binds(script_folder: Path, root: Path) -> Iterator[str]:

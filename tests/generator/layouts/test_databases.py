@@ -4,7 +4,7 @@ import pytest
 
 from inboxgen.repository.configure.edits import add_metadata
 from inboxgen.repository.configure.env_wrapper import SECTION_NAME, wrapped
-from tests.generator.layouts.applications import ENV, MULTIDB_ENV, MULTIDB_MAKO, SPEC, repository
+from tests.generator.layouts.applications import ENV, MULTIDB_ENV, MULTIDB_MAKO, REVISION, SPEC, repository
 from tests.support.alembic_projects import write
 from tests.support.printed import run_printed
 from tests.support.releases import ALL_TABLES, Tree
@@ -150,3 +150,15 @@ def test_released_tree_regenerates_without_the_setting(tmp_path):
     tree.generate("--amend", spec=f"{tree.spec}migrations: {{database: billing}}\n")
     (upgrade,) = tree.root.glob(f"migrations/versions/{tree.lock.head}_*.py")
     assert 'if engine_name != "billing":' in upgrade.read_text()
+
+
+@pytest.mark.parametrize(("folder", "name"), [("db/versions", ""), ("history", "billing")])
+def test_computed_names_are_suggested_from_the_revisions(tmp_path, folder, name):
+    files = {
+        "alembic.ini": f"[alembic]\nscript_location = db\nversion_locations = {folder}\n",
+        "db/env.py": MULTIDB_ENV,
+        f"{folder}/first.py": f"{REVISION}def upgrade_{name}() -> None:\n    pass\n",
+    }
+    tree = repository(tmp_path, files)
+    assert f'`migrations: {{database: "{name}"}}`' in rejected(tree, spec(None))
+    tree.generate(spec=spec("added_later"))
