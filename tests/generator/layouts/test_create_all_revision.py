@@ -49,6 +49,17 @@ from shop.models import Base
 engine = create_engine("sqlite:///built.db")
 Base.metadata.create_all(engine)
 """
+ASYNC_BUILD = """\
+import asyncio
+from sqlalchemy.ext.asyncio import create_async_engine
+from shop.models import Base
+async def build():
+    engine = create_async_engine("sqlite+aiosqlite:///built.db")
+    async with engine.begin() as connection:
+        await connection.run_sync(Base.metadata.create_all)
+    await engine.dispose()
+asyncio.run(build())
+"""
 FILES = {
     "requirements.txt": "sqlalchemy\n",
     "alembic.ini": "[alembic]\nscript_location = db\nprepend_sys_path = .\npath_separator = os\n"
@@ -97,7 +108,7 @@ def test_removing_the_key_fixes_the_migration(tmp_path, spec):
     warning = tree.generate("--configure", spec=spec + KEY).partition(WARNING)[2]
     write(tmp_path, {"orders.yaml": spec})
     output = run_printed(warning, "inboxgen new", cwd=tmp_path)
-    assert "shop/build.py:4 builds a database without the migrations: call Marker.metadata.create_all" in output
+    assert "shop/build.py:4 builds a database without the migrations: call `Marker.metadata.create_all" in output
     assert not re.search("warning|app: {metadata|include_in_create_all", output)
 
     ((call, module),) = re.findall(r"call `(.*)` \(from (\S+)\) there", warning)
@@ -152,3 +163,13 @@ def test_which_calls_conflict(tmp_path, monkeypatch, code, conflicts):
     monkeypatch.chdir(tmp_path)
     write(tmp_path, {"first.py": code})
     assert create_all_calls([tmp_path / "first.py"], ["inbox"]) == (("first.py:1",) if conflicts else ())
+
+
+@pytest.mark.parametrize(("api", "build"), [("sync", BUILD), ("async", ASYNC_BUILD)], ids=["sync", "async"])
+def test_the_printed_call_suits_the_engine(tmp_path, api, build):
+    tree = repository(tmp_path, FILES | {"shop/build.py": build})
+    output = tree.generate(spec=f"{SPEC}runtime: none\napi: {api}\n")
+    ((call, module),) = re.findall(r"without the migrations: call `(.*?)`.* \(from (\S+)\)", output)
+    edited = re.sub(r"(?m)^( *).*create_all", rf"\1{call}\n\g<0>", build)
+    subprocess.run([sys.executable, "-c", f"from {module} import Marker\n{edited}"], cwd=tmp_path, check=True)
+    assert tables(tmp_path / "built.db") == {"account", "inbox", "sqlite_sequence"}
