@@ -75,6 +75,29 @@ def test_a_module_that_became_a_package_is_moved_whole(tree):
     assert_moved(tree, {"decoder/__init__.py": b"EDITED = True\n"})
 
 
+@pytest.mark.parametrize("module", [*MODULES, "decoder/__init__.py"])
+def test_a_skeleton_from_an_undone_move_replaces_no_edited_module(tree, module):
+    before = tree.files()
+    tree.generate(spec=f"{SPEC}package: moved\n")
+    edited = before.get(f"orders_inbox/{module}", "") + "EDITED = True\n"
+    write(tree.root, before | {f"orders_inbox/{module}": edited})
+    answer = tree.new(f"{SPEC}package: moved\n")
+    assert (answer.code, answer.output.count("error[R409]")) == (3, 1)
+    run_printed(answer.output, "mkdir", cwd=tree.root)
+    tree.generate()
+    assert (tree.root / "moved" / module).read_text() == edited
+    assert tree.inboxgen("check").code == 0
+
+
+@pytest.mark.parametrize("module", ["decoder.py", "decoder/__init__.py"])
+def test_an_edited_module_can_be_copied_instead(tree, module):
+    write(tree.root, {f"orders_inbox/{module}": "EDITED = True\n"})
+    decoder = {path: text for path, text in tree.files().items() if path.startswith("orders_inbox/decoder")}
+    write(tree.root, {path.replace("orders_inbox", "moved"): text for path, text in decoder.items()})
+    tree.generate(spec=f"{SPEC}package: moved\n")
+    assert (tree.root / "moved" / module).read_text() == "EDITED = True\n"
+
+
 def test_a_file_at_the_new_path_is_not_overwritten(tree):
     old = append(tree, "decoder.py", b"# A note.\n")
     write(tree.root, {"moved/decoder.py": "MINE = True\n"})

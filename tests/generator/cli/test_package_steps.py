@@ -113,6 +113,41 @@ def test_a_changed_import_renames_no_variable_in_use(before, after):
     assert change_import(before, "old", "shop.new") == after
 
 
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "import old as inbox",
+        "from old.column_types import Key",
+        "from old import MessageKey, Marker",
+        "from old import (\n    column_types,\n    models as tables,\n)",
+    ],
+)
+def test_an_import_of_the_inbox_is_changed(statement):
+    assert change_import(statement, "old", "shop.new") == statement.replace("old", "shop.new")
+
+
+@pytest.mark.parametrize(
+    "statement",
+    [
+        "import old.db as db",
+        "from old.db import Base",
+        "from old.bills.models import with_inbox",
+        "from old import db as models",
+        "from old import db, models",
+    ],
+)
+def test_an_import_of_other_code_is_kept(statement):
+    assert change_import(statement, "old", "shop.new") == statement
+
+
+def test_configure_keeps_the_import_of_a_module_that_stays(tree, sqlite_url):
+    before = f"{environment(tree)}from orders_inbox.db import OWN\n"
+    write(tree.root, {"orders_inbox/db.py": "OWN = True\n", "migrations/env.py": before})
+    tree.generate("--configure", spec=f"{SPEC}package: shop/markers\n")
+    assert environment(tree) == before.replace("orders_inbox.models", "shop.markers.models")
+    tree.migrate(sqlite_url)
+
+
 def test_regenerate_names_the_spec_above_each_list_of_steps(tree):
     bills = SPEC.replace("orders", "bills") + "table: bills\n"
     write(tree.root, {"bills.yaml": bills})
