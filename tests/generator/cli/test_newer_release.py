@@ -68,6 +68,15 @@ def test_a_spec_error_names_the_newer_release_first(tree, command, spec):
     assert re.findall(r"error\[(\w+)\]", answer.output) == ["R429", "E201"]
 
 
+@pytest.mark.parametrize("command", ["check", "new --allow-older-version"])
+@pytest.mark.parametrize("lines", ["later entry", "head one\nhead two", "spec later syntax"])
+def test_an_unknown_entry_is_not_called_damage(tree, command, lines):
+    edit_lock(tree, "^version ", f"{lines}\nversion ")
+    answer = tree.inboxgen(*command.split(), "orders.yaml")
+    assert answer.code == 3
+    assert re.findall("fix: (.*)", answer.output) == ["upgrade inboxgen"]
+
+
 def test_the_printed_command_goes_back(tree):
     run_printed(tree.inboxgen("regenerate").output, "inboxgen new", cwd=tree.root)
     assert tree.lock.version == __version__
