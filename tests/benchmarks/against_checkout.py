@@ -14,6 +14,7 @@ from tempfile import TemporaryDirectory
 from sqlalchemy import URL
 
 from tests.benchmarks.calls import Setup
+from tests.benchmarks.checkout import checkout_path
 from tests.benchmarks.figures import ROOT, Ratio, print_header, print_row
 from tests.benchmarks.library import Database, Variant, add_arguments, generate, measure, url_text
 from tests.support.servers import POSTGRESQL_DRIVER, mariadb_database, mysql_database, postgresql_database
@@ -66,13 +67,10 @@ def compare(driver, folder_of, options):
 
 def main():
     parser = ArgumentParser(description=__doc__)
-    parser.add_argument("checkout", type=lambda name: Path(name).resolve())
+    parser.add_argument("checkout", type=checkout_path)
     parser.add_argument("--drivers", nargs="+", choices=DRIVERS, default=list(DRIVERS))
     add_arguments(parser, rounds=5, seconds=6)
     options = parser.parse_args()
-    # In any other folder, Python would find the installed inboxgen, and compare it with itself.
-    if not (options.checkout / "inboxgen" / "__main__.py").exists():
-        parser.error(f"{options.checkout} is not a checkout of inboxgen. Create one with `git worktree add`.")
 
     with TemporaryDirectory() as name:
 

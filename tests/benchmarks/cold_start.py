@@ -37,9 +37,9 @@ class Timing(NamedTuple):
     cpu: float
 
 
-def seconds(arguments: tuple[str, ...], folder: Path) -> float:
+def seconds(arguments: tuple[str, ...], folder: Path, checkout: Path = ROOT) -> float:
     """Run Python in `folder` and return the wall time. Raises CalledProcessError if it fails."""
-    environment = os.environ | {"PYTHONPATH": str(ROOT), "DATABASE_URL": f"sqlite:///{folder / 'bench.db'}"}
+    environment = os.environ | {"PYTHONPATH": str(checkout), "DATABASE_URL": f"sqlite:///{folder / 'bench.db'}"}
     # The warm-up round compiles the checkout to bytecode, as pip does on installation.
     environment["PYTHONDONTWRITEBYTECODE"] = ""
     # The formatter's cache and Jinja's are inside the folder, so a new folder gives a true first run.
@@ -51,10 +51,10 @@ def seconds(arguments: tuple[str, ...], folder: Path) -> float:
     return time.perf_counter() - start
 
 
-def measure(folder: Path, *arguments: str) -> Timing:
+def measure(folder: Path, *arguments: str, checkout: Path = ROOT) -> Timing:
     """Run Python in `folder` and return both its wall time and its CPU time."""
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
-    wall = seconds(arguments, folder)
+    wall = seconds(arguments, folder, checkout)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     return Timing(wall, (after.ru_utime + after.ru_stime) - (before.ru_utime + before.ru_stime))
 

@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import posixpath
 
-from inboxgen.cli.starter.detected_settings import detect_application
 from inboxgen.diagnostics.fixes import Rerun
 from inboxgen.model import Inbox
-from inboxgen.repository.application.settings import Application
+from inboxgen.repository.application.settings import Location, read_location
 from inboxgen.repository.plan.planner import Plan
 from inboxgen.spec.paths import absolute, stays_inside
 from inboxgen.targets.alembic import INI, search_path
@@ -37,30 +36,33 @@ def location_note(inbox: Inbox, plan: Plan) -> str:
     return f"note: set {_settings(inbox, application)} in the spec, {_unless(inbox, plan, application)}\n"
 
 
-def _application_elsewhere(inbox: Inbox, plan: Plan) -> Application | None:
-    """Return the application if it and a new package need different directories on `sys.path`."""
+def _application_elsewhere(inbox: Inbox, plan: Plan) -> Location | None:
+    """Return the application's location if it and a new package need different directories on `sys.path`."""
     if plan.generated_spec or inbox.layout.import_name:  # The author has stated how the package is imported.
         return None
     root = plan.repository.root
-    application = detect_application(root, standalone=inbox.standalone)
+    try:
+        application = read_location(root)
+    except OSError:  # The advice is optional.
+        return None
     if not application.import_root or absolute(root / application.import_root) == absolute(root / inbox.import_root):
         return None
     package = _package(inbox, application)
     return application if package != str(inbox.package) and stays_inside(package, root) else None
 
 
-def _package(inbox: Inbox, application: Application) -> str:
+def _package(inbox: Inbox, application: Location) -> str:
     return posixpath.normpath(f"{application.package or application.import_root}/{inbox.package.name}")
 
 
-def _settings(inbox: Inbox, application: Application) -> str:
+def _settings(inbox: Inbox, application: Location) -> str:
     settings = f"`package: {_package(inbox, application)}`"
     if application.import_name:
         settings += f" and `import_name: {application.import_name}.{inbox.package.name}`"
     return settings
 
 
-def _unless(inbox: Inbox, plan: Plan, application: Application) -> str:
+def _unless(inbox: Inbox, plan: Plan, application: Location) -> str:
     importers = "Alembic and your application" if plan.environment else "your application"
     folder = plan.repository.shown(application.import_root)
     return f"unless {importers} can import {inbox.module}: your own code is imported from {folder}/"

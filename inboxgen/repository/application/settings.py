@@ -44,15 +44,28 @@ _ASYNC_NAMES = re.compile(r"\b(?:AsyncSession|async_sessionmaker|create_async_en
 _SYNC_NAMES = re.compile(r"\b(?:Session|sessionmaker|create_engine)\b")
 
 
+class Location(NamedTuple):
+    """Where the application's code is. An empty value is unknown. Paths are relative to the spec's directory.
+
+    Attributes:
+        package: The directory in which to put the inbox's package.
+        import_name: The dotted name of `package`, if its `__init__.py` files do not give it.
+        import_root: The directory that must be on `sys.path` to import `package`, or else most of the modules.
+    """
+
+    package: str = ""
+    import_name: str = ""
+    import_root: str = ""
+
+
 @dataclass(frozen=True, slots=True)
 class Application:
     """What was detected. An empty value is unknown. Paths are relative to the spec's directory.
 
     Attributes:
-        package: The directory in which to put the inbox's package.
         unused_dialects: The databases that have a driver among the dependencies, but no other sign of use.
-        import_name: The dotted name of `package`, if its `__init__.py` files do not give it.
-        import_root: The directory that must be on `sys.path` to import `package`, or else most of the modules.
+        package: See `Location`.
+        import_name: See `Location`.
         unnamed_module: A module whose import name is unknown, if that is why there is no `package`.
         app: The `app` settings for the sessions.
         metadata: The value of `app.metadata`.
@@ -65,7 +78,6 @@ class Application:
     is_async: bool = False
     package: str = ""
     import_name: str = ""
-    import_root: str = ""
     unnamed_module: str = ""
     tests: str = ""
     alembic_folders: tuple[str, ...] = ()
@@ -77,29 +89,37 @@ class Application:
     only_plain_sessions: bool = False
 
 
-class _Location(NamedTuple):
-    package: str = ""
-    import_name: str = ""
-    import_root: str = ""
+class _Code(NamedTuple):
+    """A project's modules, those that import an ORM, its env.py scripts, and where each module's name starts."""
+
+    sources: dict[Path, str]
+    orm_sources: dict[Path, str]
+    scripts: list[str]
+    tops: dict[Path, Path]
+
+
+def read_location(spec_folder: Path) -> Location:
+    """Locate the application as `read_application` does, without the cost of detecting the other settings."""
+    root = absolute(spec_folder)
+    environments = environment_folders(root)
+    project = _find_project(root, environments)
+    if project is None:
+        return Location()
+    code = _read_code(root, project, environments)
+    return _locate_application(root, code.orm_sources or code.sources, code.tops, _spec_paths(root, environments))
 
 
 def read_application(spec_folder: Path) -> Application:
-    """Inspect the project that contains the Alembic environment, or else the one that contains the spec."""
+    """Detect all the settings of a starter spec in `spec_folder`."""
     root = absolute(spec_folder)
     environments = environment_folders(root)
-    projects = {project_folders(folder, root)[-1] for folder in environments or [root]}
     alembic_folders = _spec_paths(root, environments)
     calls = create_all_calls(revision_files(root, environments))
-    if len(projects) > 1:
+    project = _find_project(root, environments)
+    if project is None:
         return Application(alembic_folders=alembic_folders, create_all_calls=calls)
-    (project,) = projects
-    if not (environments or is_project(project)):
-        return Application()
-    sources = own_sources(project, environments)
-    orm_sources = {path: text for path, text in sources.items() if _IMPORTS_ORM.search(text)}
+    sources, orm_sources, scripts, tops = _read_code(root, project, environments)
     is_async = _is_async(orm_sources.values())
-    scripts = [read_file(folder / "env.py").text or "" for folder in environments]
-    tops = top_levels(sources, [*sources.values(), *scripts], project, root)
     names = {path: dotted_name(path, tops[path]) if path in tops else relative(root, path) for path in sources}
     app, app_candidates = detect_app(sources, names, is_async=is_async)
     metadata = detect_metadata(sources, names, scripts)
@@ -117,7 +137,6 @@ def read_application(spec_folder: Path) -> Application:
         is_async=is_async,
         package=location.package,
         import_name=location.import_name,
-        import_root=location.import_root,
         unnamed_module=unnamed[0] if unnamed and not location.package else "",
         tests=next(iter(_spec_paths(root, pytest_folders(project))), ""),
         alembic_folders=alembic_folders,
@@ -137,7 +156,25 @@ def own_sources(project: Path, excluded: list[Path]) -> dict[Path, str]:
         path.parent for path, text in sources.items() if path.name == "models.py" and text.startswith(_GENERATED_HEADER)
     ]
     skipped = {*excluded, *inboxes}
-    return {path: text for path, text in sources.items() if skipped.isdisjoint(path.parents)}
+    folders = {path.parent for path in sources}
+    kept = {folder for folder in folders if skipped.isdisjoint((folder, *folder.parents))}
+    return {path: text for path, text in sources.items() if path.parent in kept}
+
+
+def _find_project(root: Path, environments: list[Path]) -> Path | None:
+    """Return the only project that contains Alembic environments or, without any, the one that contains the spec."""
+    project, *others = {project_folders(folder, root)[-1] for folder in environments or [root]}
+    if others:
+        return None
+    return project if environments or is_project(project) else None
+
+
+def _read_code(root: Path, project: Path, environments: list[Path]) -> _Code:
+    sources = own_sources(project, environments)
+    orm_sources = {path: text for path, text in sources.items() if _IMPORTS_ORM.search(text)}
+    scripts = [read_file(folder / "env.py").text or "" for folder in environments]
+    tops = top_levels(sources, [*sources.values(), *scripts], project, root)
+    return _Code(sources, orm_sources, scripts, tops)
 
 
 def _spec_paths(root: Path, folders: Iterable[Path]) -> tuple[str, ...]:
@@ -168,23 +205,25 @@ def _is_async(texts: Collection[str]) -> bool:
 
 def _locate_application(
     root: Path, modules: Iterable[Path], tops: Mapping[Path, Path], alembic_folders: Iterable[str]
-) -> _Location:
+) -> Location:
     """Find the package that has the most of `modules`, or else the directory that has the most."""
     known_tops = [tops[module] for module in modules if module in tops]
-    for top, _ in Counter(filter(Path.is_dir, known_tops)).most_common():
+    for top, _ in Counter(known_tops).most_common():
+        if not top.is_dir():
+            continue
         # Skip a namespace that only holds the package, such as acme in acme.shop. Other projects may share it.
-        folder = Path(commonpath([module.parent for module in tops if tops[module] == top]))
+        folder = Path(commonpath(list({module.parent for module in tops if tops[module] == top})))
         name = dotted_name(folder, top)
         if paths := _spec_paths(root, [folder]):
             import_name = "" if name == parent_package(folder / "__init__.py", root) else name
-            return _Location(paths[0], import_name, relative(root, top.parent))
+            return Location(paths[0], import_name, relative(root, top.parent))
     if not known_tops:
-        return _Location()
+        return Location()
     ((folder, _),) = Counter(top.parent for top in known_tops).most_common(1)
     import_root = relative(root, folder)
     # Otherwise Alembic may import a package next to the spec, and fail to import one among these modules.
     suits_alembic = any(import_root in _alembic_search_path(root, scripts) for scripts in alembic_folders)
-    return _Location(import_root if suits_alembic and stays_inside(import_root, root) else "", "", import_root)
+    return Location(import_root if suits_alembic and stays_inside(import_root, root) else "", "", import_root)
 
 
 def _alembic_search_path(root: Path, script_folder: str) -> tuple[str, ...]:
