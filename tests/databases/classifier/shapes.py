@@ -1,12 +1,15 @@
 """Build driver exceptions for servers and situations that the tests cannot reproduce.
 
 The driver's own class is used if it is installed, and otherwise a class with the same module and name.
+The fixture `build` gives each of these errors to both the runtime's classifier and the standalone one. If a driver
+changes the form of its errors, add the new form and keep the old one.
 """
 
 from __future__ import annotations
 
 import importlib
 from collections.abc import Callable
+from functools import partial
 from types import SimpleNamespace
 from typing import Any
 
@@ -78,24 +81,28 @@ def pyodbc_freetds(number: int, text: str = "") -> Exception:
     return _class("pyodbc", "Error")("23000", f"[23000] [FreeTDS][SQL Server]{text} ({number}) (SQLMoreResults)")
 
 
-def _dblib(text: str) -> bytes:
-    return f"{text}DB-Lib error message 20018, severity 14:\nGeneral SQL Server error: Check messages\n".encode()
+def _dblib(text: str, as_bytes: bool) -> str | bytes:
+    """Return pymssql's message, which is bytes in 2.4 and a string in 2.6."""
+    message = f"{text}DB-Lib error message 20018, severity 14:\nGeneral SQL Server error: Check messages\n"
+    return message.encode() if as_bytes else message
 
 
-def pymssql(number: int, text: str = "") -> Exception:
-    return _class("pymssql.exceptions", "IntegrityError")(number, _dblib(text))
+def pymssql(number: int, text: str = "", *, as_bytes: bool = False) -> Exception:
+    return _class("pymssql.exceptions", "IntegrityError")(number, _dblib(text, as_bytes))
 
 
-def pymssql_fetch(number: int, text: str = "") -> Exception:
-    return _class("pymssql.exceptions", "OperationalError")(number, _dblib(text))
+def pymssql_fetch(number: int, text: str = "", *, as_bytes: bool = False) -> Exception:
+    return _class("pymssql.exceptions", "OperationalError")(number, _dblib(text, as_bytes))
 
 
-def pymssql_commit(number: int, text: str = "") -> Exception:
-    return _class("pymssql.exceptions", "OperationalError")(f"Cannot commit transaction: {(number, _dblib(text))}")
+def pymssql_commit(number: int, text: str = "", *, as_bytes: bool = False) -> Exception:
+    return _class("pymssql.exceptions", "OperationalError")(
+        f"Cannot commit transaction: {(number, _dblib(text, as_bytes))}"
+    )
 
 
-def pymssql_batch(number: int, text: str = "") -> Exception:
-    return _bare("pymssql._mssql", "MSSQLDatabaseException", (number, _dblib(text)), number=number)
+def pymssql_batch(number: int, text: str = "", *, as_bytes: bool = False) -> Exception:
+    return _bare("pymssql._mssql", "MSSQLDatabaseException", (number, _dblib(text, as_bytes)), number=number)
 
 
 def mssql_python(text: str, description: str = "Integrity constraint violation") -> Exception:
@@ -123,6 +130,9 @@ NUMBERED: dict[str, Callable[[int, str], Exception]] = {
     "pymssql": pymssql,
     "pymssql-fetch": pymssql_fetch,
     "pymssql-batch": pymssql_batch,
+    "pymssql-2.4": partial(pymssql, as_bytes=True),
+    "pymssql-2.4-fetch": partial(pymssql_fetch, as_bytes=True),
+    "pymssql-2.4-batch": partial(pymssql_batch, as_bytes=True),
     "mssql-python": mssql_python_numbered,
 }
 SQL_SERVER: dict[str, Callable[[int, str], Exception]] = NUMBERED | {
