@@ -78,7 +78,7 @@ def test_ruff(project, target, options):
 
 
 def test_mypy(project):
-    assert_passes(project, "mypy", ".")
+    assert_passes(project, "mypy", "--enable-error-code=truthy-bool", ".")
 
 
 def test_each_combination_of_extras(mypy_cache, tmp_path):
