@@ -22,8 +22,9 @@ dependencies = ["sqlalchemy==2.0.36", "alembic==1.13.3"]
 
 [dependency-groups]
 dev = ["pytest", "ruff==0.6.9"]
-
-[tool.ruff.lint.per-file-ignores]
+"""
+RUFF_SETTINGS = """\
+[lint.per-file-ignores]
 "migrations/env.py" = ["E402"]  # The application's own import is not at the top.
 """
 HANDLER = "def handle(session, message):\n    print('handled')\n"
@@ -47,7 +48,7 @@ def test_the_start_in_an_existing_project(checkout, shell, tmp_path, sqlite_url,
     project = tmp_path / "shop"
     if option == "--configure":
         application(project, sqlite_url)
-    write(project, {"pyproject.toml": PYPROJECT})
+    write(project, {"pyproject.toml": PYPROJECT, "ruff.toml": RUFF_SETTINGS})
     source = str(checkout)
     if origin == "git":
         repository = shutil.copytree(checkout, tmp_path / "inboxgen")
