@@ -240,8 +240,10 @@ def _parse_mssql(error: Any) -> tuple[int, str]:
         reported = getattr(error, "native_error", 0)
         return _MSSQL_PYTHON_NUMBERS.get(error.driver_error, reported), error.ddbc_error
     match error.args:
-        case [int(number), bytes(data)] | [[int(number), bytes(data)]]:  # pymssql
+        case [int(number), bytes(data)] | [[int(number), bytes(data)]]:  # pymssql 2.4
             return number, data.decode(errors="replace")
+        case [int(number), str(text)] | [[int(number), str(text)]]:  # pymssql 2.6
+            return number, text
         case [str(text)] if found := re.match(r"Cannot commit \w+: \((\d+),", text):
             return int(found[1]), text  # pymssql's commit()
         case [str(sqlstate), str(text)]:  # pyodbc

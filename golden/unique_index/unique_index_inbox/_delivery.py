@@ -45,7 +45,7 @@ def consume(
             guard.check()
             guard.may_commit = True
     finally:
-        if guard:
+        if guard is not None:
             guard.close()
     return Handled(Outcome.PROCESSED)
 
