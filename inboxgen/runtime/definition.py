@@ -259,8 +259,9 @@ class InboxDefinition:
         """Return an engine's backend. Raise AtomicityError if the spec lacks it."""
         if dialect.name not in self.backends:
             raise AtomicityError(
-                f"the inbox was not generated for {dialect.name}. Add it to "
-                "`dialects` in the spec, and regenerate.",
+                f"the inbox was not generated for {dialect.name}. Use a URL for "
+                f"{' or '.join(self.backends)}. If inboxgen supports that database, "
+                "you can add it to `dialects` instead.",
                 misconfigured=True,
             )
         return self.backends[dialect.name]
@@ -268,11 +269,12 @@ class InboxDefinition:
     def check_engine(self, dialect: sa.Dialect, dbapi_connection: object) -> Driver:
         """Return the driver. Raise AtomicityError if it is unknown or autocommits."""
         if dialect.driver not in self.drivers:
-            self.backend(dialect)  # Raises if the spec lacks the database too.
+            database = self.backend(dialect).database  # The spec may lack that too.
             name = SPEC_DRIVER_NAMES.get(dialect.driver, "of this engine")
             raise AtomicityError(
-                f"the inbox was not generated for the driver {name}. Add it "
-                "to `drivers` in the spec, and regenerate.",
+                f"the inbox was not generated for the driver {name}. Use a URL for "
+                f"{' or '.join(database.drivers)}. If inboxgen supports the driver, "
+                "you can add it to `drivers` instead.",
                 misconfigured=True,
             )
         driver = self.drivers[dialect.driver]

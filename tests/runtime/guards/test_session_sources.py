@@ -86,7 +86,9 @@ def other_database(postgresql_url):
 
 
 def test_a_database_that_the_spec_lacks_is_rejected(shop, other_database):
-    with pytest.raises(shop.package.AtomicityError, match=r"for postgresql. Add it to `dialects`") as raised:
+    with pytest.raises(
+        shop.package.AtomicityError, match=r"for postgresql. Use a URL for sqlite. .* `dialects`"
+    ) as raised:
         deliver(shop.package, sessionmaker(other_database), "m")
     assert raised.value.misconfigured
 
