@@ -261,7 +261,7 @@ class InboxDefinition:
             raise AtomicityError(
                 f"the inbox was not generated for {dialect.name}. Use a URL for "
                 f"{' or '.join(self.backends)}. If inboxgen supports that database, "
-                "you can add it to `dialects` instead.",
+                "you can instead add it to `dialects` in the spec, and regenerate.",
                 misconfigured=True,
             )
         return self.backends[dialect.name]
@@ -274,7 +274,7 @@ class InboxDefinition:
             raise AtomicityError(
                 f"the inbox was not generated for the driver {name}. Use a URL for "
                 f"{' or '.join(database.drivers)}. If inboxgen supports the driver, "
-                "you can add it to `drivers` instead.",
+                "you can instead add it to `drivers` in the spec, and regenerate.",
                 misconfigured=True,
             )
         driver = self.drivers[dialect.driver]
