@@ -12,6 +12,7 @@ from ..classifier import Verdict
 from ..databases.savepoints import parse_savepoint
 from ..definition import InboxDefinition
 from ..errors import AtomicityError
+from ..row_counts import writes_rows
 
 _COMMIT_IN_BLOCK = (
     "commit() was called inside the block. Commit after the block. Run a service that "
@@ -88,7 +89,7 @@ class Guard:
 
     def insert_marker(self, marker: Mapping[str, object]) -> bool:
         """Execute the claim, and return whether it inserted a row."""
-        return self.connection.execute(self.backend.claim, marker).rowcount == 1
+        return writes_rows(self.connection, self.backend.claim, marker)
 
     def original_error(self) -> exc.DBAPIError | None:
         """Return the error that ended the transaction, rather than its consequences."""

@@ -11,6 +11,7 @@ from ..callbacks.savepoints import DeliveryCallbacks
 from ..classifier import Verdict
 from ..databases import Database
 from ..definition import InboxDefinition
+from ..row_counts import writes_rows
 from ..translated_errors import is_database_error
 from . import AtomicityError
 
@@ -188,7 +189,7 @@ class GuardedDatabase(Database):
         self, connection: Connection, guard: Guard, statement: Insert | Update
     ) -> bool:
         """Execute a claim for `guard.marker`, and return whether it wrote its row."""
-        return connection.execute(statement, guard.marker).rowcount == 1
+        return writes_rows(connection, statement, guard.marker)
 
     def set_savepoint(self, connection: Connection) -> None:
         """Set a savepoint that disappears if the transaction ends."""

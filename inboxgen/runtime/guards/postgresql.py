@@ -63,7 +63,7 @@ class GuardedPostgreSQL(PostgreSQL, GuardedDatabase):
     ) -> bool:
         """Save a round trip, in the way that the driver allows."""
         if psycopg_shortcuts.are_available(guard):
-            return psycopg_shortcuts.claim(guard, statement) == 1
+            return psycopg_shortcuts.claim(guard, statement)
         if can_return_id(connection, guard, statement):
             return claim_returning_id(connection, guard)
         return super().claim(connection, guard, statement)

@@ -4,12 +4,14 @@ The claim is sent together with BEGIN, and so is a flag that replaces the savepo
 Each shortcut is taken only where the connection has what it needs.
 """
 
-from contextlib import closing
+from collections.abc import Generator
+from contextlib import closing, contextmanager
 from functools import partial
 from typing import Any
 
 from sqlalchemy import Connection, Executable, text
 
+from ..row_counts import writes_rows
 from . import AtomicityError
 from .guard import TRANSACTION_ENDED, Guard
 from .psycopg_internals import (
@@ -77,19 +79,21 @@ def are_available(guard: Guard) -> bool:
     return why_unavailable(guard.connection, guard.driver_connection) is None
 
 
-def claim(guard: Guard, statement: Executable) -> int:
-    """Begin and flag the transaction, and execute the claim. Return its row count."""
+def claim(guard: Guard, statement: Executable) -> bool:
+    """Begin and flag the transaction, and return whether the claim wrote its row."""
     if why_no_pipeline(guard.driver_connection) is None:
-        return _execute(guard, statement, guard.marker, pipelined=True)
+        with _beginning(guard, pipelined=True):
+            return writes_rows(guard.connection, statement, guard.marker)
     set_flag(guard)
-    return guard.connection.execute(statement, guard.marker).rowcount
+    return writes_rows(guard.connection, statement, guard.marker)
 
 
 def set_flag(guard: Guard) -> None:
     """Flag the transaction if possible. This shares a round trip only with BEGIN."""
     driver = guard.driver_connection
     if driver.pgconn.parameter_status(FLAG) == b"off":
-        _execute(guard, _SET_WITNESS, {}, pipelined=why_no_pipeline(driver) is None)
+        with _beginning(guard, pipelined=why_no_pipeline(driver) is None):
+            set_witness(guard.connection)
 
 
 def set_witness(connection: Connection) -> None:
@@ -103,16 +107,15 @@ def check_witness(connection: Connection) -> None:
         raise AtomicityError(TRANSACTION_ENDED)
 
 
-def _execute(
-    guard: Guard, statement: Executable, values: dict[str, object], *, pipelined: bool
-) -> int:
-    """Let SQLAlchemy execute a statement on our cursor, and return its row count."""
+@contextmanager
+def _beginning(guard: Guard, *, pipelined: bool) -> Generator[None, None, None]:
+    """Let SQLAlchemy execute the block's statement on our cursor."""
     driver = guard.driver_connection
     was_off = driver.pgconn.parameter_status(FLAG) == b"off"
     ordinary_cursor = driver.cursor_factory
     try:
         driver.cursor_factory = beginning_cursor(ordinary_cursor, pipelined)
-        row_count = guard.connection.execute(statement, values).rowcount
+        yield
     finally:
         driver.cursor_factory = ordinary_cursor
     # An old server or a proxy may not report the flag. Only the witness is left then.
@@ -121,7 +124,6 @@ def _execute(
         guard.has_restarted = partial(
             _has_restarted, driver.pgconn, guard.dbapi_connection
         )
-    return row_count
 
 
 def _has_restarted(pgconn: Any, dbapi_connection: Any) -> bool:

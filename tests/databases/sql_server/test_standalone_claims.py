@@ -47,6 +47,21 @@ def test_message_is_applied_once(bench, setting, extras):
     assert bench.count(message) == (1, 1)
 
 
+def test_listener_that_reuses_the_cursor_loses_no_message(bench):
+    message = bench.message()
+    with bench.sessions()() as session:
+
+        @event.listens_for(session.connection(), "after_cursor_execute", named=True)
+        def reuse(cursor, statement, **_):
+            if statement.startswith("INSERT"):
+                cursor.fetchall()
+                cursor.execute("SELECT 1 AS warning WHERE 1 = 0")
+
+        with pytest.raises(generated(STANDALONE).AtomicityError, match="cursor"):
+            deliver(session, message)
+    assert bench.count(message) == (0, 0)
+
+
 @pytest.mark.parametrize("ignore_dup_key", [False, True])
 def test_loser_of_a_race_is_a_duplicate(scripted, ignore_dup_key):
     scripted.database.configure(ignore_dup_key=ignore_dup_key)

@@ -73,7 +73,7 @@ CHUNK = "_core/sync/features/batches/chunk"
 STATEMENTS = "_core/features/batches/statements"
 UNSORTED = (Change("_core/features/batches/progress", "sorted(chunk, key=self.key_values.__getitem__)", "chunk"),)
 NO_COUNTS = (
-    Change(STATEMENTS, "result.rowcount != len(block)", "False"),
+    Change(STATEMENTS, "count=len(block)):", "count=len(block)) and False:"),
     Change(STATEMENTS, ".all()) == len(rows)", ".all()) >= 0"),
 )
 NO_READ_BACK = (

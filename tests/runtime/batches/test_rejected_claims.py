@@ -7,6 +7,7 @@ from collections.abc import Callable
 import pytest
 
 from tests.runtime.batches.shop import Shop
+from tests.runtime.guards.cursor_listeners import NO_ROWS, ONE_ROW, listening, reusing_the_cursor
 from tests.runtime.guards.table_faults import TABLE_FAULTS
 
 # One of each kind of fault that is tested with single messages.
@@ -52,3 +53,12 @@ def test_trigger_that_discards_one_row_fails_only_that_message(isolated_on: Call
     results[3] = "RefusedWithoutMarker OTHER"
     assert shop.deliver(messages) == results
     assert shop.processed_exactly([*messages[:3], *messages[4:]])
+
+
+@pytest.mark.parametrize("sql", [NO_ROWS, ONE_ROW], ids=["no rows", "one row"])
+def test_listener_may_reuse_the_cursor(shop: Shop, sql: str) -> None:
+    messages = shop.messages(4)
+    with listening("after_cursor_execute", reusing_the_cursor(sql)):
+        assert shop.deliver(messages[3:]) == ["PROCESSED"]
+        assert shop.deliver(messages) == ["PROCESSED"] * 3 + ["DUPLICATE"]
+    assert shop.processed_exactly(messages)

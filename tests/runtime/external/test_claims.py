@@ -16,6 +16,7 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.external.harness import ASYNC_SPEC, ExternalInbox
 from tests.runtime.external.open_claims import LONG_AGO, failing
+from tests.runtime.guards.cursor_listeners import NO_ROWS, ONE_ROW, listening, reusing_the_cursor
 from tests.support.features import claim_and_work
 from tests.support.generated import generated
 
@@ -238,3 +239,9 @@ def test_async_api(inbox_on: Callable[..., ExternalInbox]) -> None:
     outcomes = asyncio.run(deliver_each())
     assert outcomes[:6] == ["ValueError", "TimeoutError", "IN_PROGRESS", "PROCESSED", "DUPLICATE", "ValueError"]
     assert outcomes[6] == "Swept(parked=0, failed=0, abandoned=0)"
+
+
+@pytest.mark.parametrize("sql", [NO_ROWS, ONE_ROW], ids=["no rows", "one row"])
+def test_listener_may_reuse_the_cursor(inbox: ExternalInbox, sql: str) -> None:
+    with listening("after_cursor_execute", reusing_the_cursor(sql)):
+        assert [inbox.outcome_of("retry", "a") for _ in range(2)] == ["PROCESSED", "DUPLICATE"]

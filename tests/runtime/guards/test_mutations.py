@@ -176,7 +176,7 @@ NO_ONLY = Change(POSTGRESQL, '.with_hint(table, "ONLY")', "")
 NO_BIND = Change(TRANSACTIONS, "dict(inbox.bind)", "{'clause': inbox.backends['sqlite'].find}")
 NO_FULL_ROLLBACK = Change(TRANSACTIONS, "  session.rollback()\n", "  pass\n")
 NO_FINAL_CHECK = Change(TRANSACTIONS, "if guard.unfinished or not guard.committed:", "if False:")
-NO_COUNT = Change("_core/definition", "preserve_rowcount=True", "preserve_rowcount=False")
+NO_COUNT = Change("_core/row_counts", "row_count == count", "True")
 
 COMMIT, ROLLBACK = handlers.COMMITS, handlers.ROLLBACKS
 NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
@@ -288,7 +288,7 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
         partial(rejected_claim, table_fault="trigger that says it is our key"),
         table_faults.REFUSED,
     ),
-    "count that is preserved": ("postgresql", (NO_COUNT,), twice, DeliveryResult("DUPLICATE", 1, 1)),
+    "count that is compared": ("postgresql", (NO_COUNT,), twice, DeliveryResult("DUPLICATE", 1, 1)),
     "rollback of a commit that failed": ("sqlite", (NO_FULL_ROLLBACK,), busy, PROCESSED),
 }
 

@@ -14,6 +14,7 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.async_delivery import AsyncDeliverer
 from tests.runtime.guards.async_delivery import apply as apply_async
+from tests.runtime.guards.cursor_listeners import NO_ROWS, ONE_ROW, listening, reusing_the_cursor
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, apply, rolled_back
 from tests.runtime.guards.roles import SERVERS, give, grants, role
 from tests.runtime.races.versions import SPEC
@@ -56,6 +57,13 @@ def test_only_newer_versions_take_effect(counter: Counter) -> None:
     counter = versioned(counter)
     assert deliver_versions(counter, 1, 3, 2, 3, 4) == ["PROCESSED", "PROCESSED", "OUTDATED", "OUTDATED", "PROCESSED"]
     assert deliver_versions(counter, -(2**63) + 1, 2**63 - 1) == ["PROCESSED", "PROCESSED"]
+
+
+@pytest.mark.parametrize("sql", [NO_ROWS, ONE_ROW], ids=["no rows", "one row"])
+def test_listener_may_reuse_the_cursor(counter: Counter, sql: str) -> None:
+    counter = versioned(counter)
+    with listening("after_cursor_execute", reusing_the_cursor(sql)):
+        assert deliver_versions(counter, 1, 3, 2) == ["PROCESSED", "PROCESSED", "OUTDATED"]
 
 
 def test_topics_are_stored_apart_from_their_offsets(counter: Counter) -> None:

@@ -11,6 +11,7 @@ from sqlalchemy.exc import IntegrityError
 from ...databases import Database
 from ...definition import InboxDefinition, Model, table_of
 from ...queries import read
+from ...row_counts import writes_rows
 from .rules import NO_VERSION, NewVersion
 
 
@@ -47,10 +48,9 @@ class VersionTable:
                 return self._lock_then_write(connection, database, new)
             case "mysql" | "mariadb":
                 connection.execute(self.insert_if_missing(database, new))
-                result = connection.execute(self.update_if_newer(database, new))
+                return writes_rows(connection, self.update_if_newer(database, new))
             case _:
-                result = connection.execute(self.upsert(database, new))
-        return result.rowcount == 1
+                return writes_rows(connection, self.upsert(database, new))
 
     def read_all(self, connection: sa.Connection, consumer: str) -> list[StoredVersion]:
         """Return the rows with this consumer name."""
@@ -83,7 +83,7 @@ class VersionTable:
             set_=changes,
             where=self._is_newer(new),
         )
-        return upsert.execution_options(preserve_rowcount=True)
+        return upsert
 
     def insert_if_missing(self, database: Database, new: NewVersion) -> sa.Insert:
         """Ensure on MySQL that the entity has a row.
