@@ -116,6 +116,10 @@ class Context(Protocol):
         """Return a context manager, which is asynchronous with `api: async`."""
         ...
 
+    def for_worker(self, sessions: object) -> Any:
+        """Load the Flask application now, and return a new context for any thread."""
+        ...
+
 
 class Backend(NamedTuple):
     """One database of an inbox. Its statements take `InboxDefinition.values()`."""

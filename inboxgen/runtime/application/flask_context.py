@@ -1,7 +1,11 @@
 """Provides the application context for `app.flask`."""
 
 from collections.abc import Callable
+from contextvars import Context
+from inspect import currentframe, unwrap
 from threading import RLock
+from traceback import walk_stack
+from types import FrameType
 
 from flask import Flask, current_app, has_app_context
 from flask.ctx import AppContext
@@ -39,6 +43,28 @@ class FlaskApplication:
                 self._created = self._create(named)
             return self._created.app_context()
 
+    def for_worker(self) -> AppContext:
+        """Return a new context of the application that a worker's thread would use."""
+        if has_app_context() and self._is_loading():
+            return self()  # The named application may not exist yet.
+        # Ignore a test's application. With in-memory SQLite, its sessions share one
+        # connection, so a rollback would discard the test's writes.
+        return Context().run(self)
+
+    def _is_loading(self) -> bool:
+        """Return whether this thread is importing a module or running the factory."""
+        callers = [frame for frame, _ in walk_stack(currentframe())]
+        if any(_is_import(caller) for caller in callers):
+            return True
+        path = self._setting.partition("(")[0]
+        # The module may push a context, which must not replace the caller's.
+        named = Context().run(import_setting, "app.flask", path)
+        factory_code = getattr(unwrap(named), "__code__", None)
+        if any(caller.f_code is factory_code for caller in callers):
+            return True
+        with self._lock:  # A factory that is a class or a partial has no code to find.
+            return self._is_creating
+
     def _create(self, factory: Callable[..., object]) -> Flask:
         if self._is_creating:
             raise self._error(
@@ -68,3 +94,10 @@ class FlaskApplication:
         return AtomicityError(
             f"app.flask {self._setting} {problem}", misconfigured=True
         )
+
+
+def _is_import(frame: FrameType) -> bool:
+    """Return whether `frame` runs the body of a module, other than the main program."""
+    spec = frame.f_globals.get("__spec__")
+    is_imported = spec is not None and spec.name == frame.f_globals.get("__name__")
+    return is_imported and frame.f_code.co_name == "<module>"

@@ -1,6 +1,7 @@
 """Find the mistakes that would fail every message, before any message is received."""
 
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractAsyncContextManager, nullcontext
 from dataclasses import dataclass, field
 from inspect import iscoroutinefunction
 from logging import Logger
@@ -12,7 +13,7 @@ from ...definition import InboxDefinition
 from ...errors import AtomicityError
 from ...faults import Fault
 from ..flavor import IS_ASYNC, run_like_a_handler
-from ..sessions import Factory, ensure_context
+from ..sessions import Factory, ensure_context, own_scope
 from ..transactions import transaction
 from .named_sessions import session_error
 
@@ -41,7 +42,7 @@ class Wiring:
 
         Raises AtomicityError for a mistake, or the driver's error if it cannot connect.
         """
-        await run_like_a_handler(lambda: self._check_sessions(sessions))
+        await self._check_sessions(sessions)
         await self.check_handlers(consumers)
 
     async def check_handlers(self, consumers: Iterable[str]) -> None:
@@ -62,14 +63,41 @@ class Wiring:
 
     async def _check_sessions(self, sessions: Factory) -> None:
         try:
-            async with transaction(self.inbox, sessions):
-                return
+            await self._load_settings(sessions)
+            context = self._worker_context(sessions)
+            await run_like_a_handler(lambda: self._begin(context, sessions))
         except Exception as error:
             if isinstance(error, (AtomicityError, exc.SQLAlchemyError)):
                 raise
             if self.inbox.classifier.diagnose(error) is not Fault.OTHER:
                 raise
             raise session_error(error) from error
+
+    async def _load_settings(self, sessions: Factory) -> None:
+        """Import the objects that `app` names, in the calling thread.
+
+        That thread may be importing or creating the application, and holds its locks.
+        If the check's thread needed them, each would wait for the other forever.
+        """
+        if IS_ASYNC:  # The check needs no other thread.
+            return
+        # Entering these imports `app.context` and `app.sessions`.
+        async with self._worker_context(sessions), own_scope(sessions):
+            if self.inbox.session_class:
+                self.inbox.session_class()
+
+    def _worker_context(self, sessions: Factory) -> AbstractAsyncContextManager[None]:
+        if IS_ASYNC or not self.inbox.context:
+            return nullcontext()
+        context: AbstractAsyncContextManager[None]
+        context = self.inbox.context.for_worker(sessions)
+        return context
+
+    async def _begin(
+        self, context: AbstractAsyncContextManager[None], sessions: Factory
+    ) -> None:
+        async with context, transaction(self.inbox, sessions):
+            return
 
     def _check_handler(self, consumer: str) -> None:
         path = self.handlers[consumer]

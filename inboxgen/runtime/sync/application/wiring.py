@@ -2,6 +2,7 @@
 """Find the mistakes that would fail every message, before any message is received."""
 
 from collections.abc import Callable, Iterable, Mapping
+from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, field
 from inspect import iscoroutinefunction
 from logging import Logger
@@ -13,7 +14,7 @@ from ...definition import InboxDefinition
 from ...errors import AtomicityError
 from ...faults import Fault
 from ..flavor import IS_ASYNC, run_like_a_handler
-from ..sessions import Factory, ensure_context
+from ..sessions import Factory, ensure_context, own_scope
 from ..transactions import transaction
 from .named_sessions import session_error
 
@@ -42,7 +43,7 @@ class Wiring:
 
         Raises AtomicityError for a mistake, or the driver's error if it cannot connect.
         """
-        run_like_a_handler(lambda: self._check_sessions(sessions))
+        self._check_sessions(sessions)
         self.check_handlers(consumers)
 
     def check_handlers(self, consumers: Iterable[str]) -> None:
@@ -63,14 +64,39 @@ class Wiring:
 
     def _check_sessions(self, sessions: Factory) -> None:
         try:
-            with transaction(self.inbox, sessions):
-                return
+            self._load_settings(sessions)
+            context = self._worker_context(sessions)
+            run_like_a_handler(lambda: self._begin(context, sessions))
         except Exception as error:
             if isinstance(error, (AtomicityError, exc.SQLAlchemyError)):
                 raise
             if self.inbox.classifier.diagnose(error) is not Fault.OTHER:
                 raise
             raise session_error(error) from error
+
+    def _load_settings(self, sessions: Factory) -> None:
+        """Import the objects that `app` names, in the calling thread.
+
+        That thread may be importing or creating the application, and holds its locks.
+        If the check's thread needed them, each would wait for the other forever.
+        """
+        if IS_ASYNC:  # The check needs no other thread.
+            return
+        # Entering these imports `app.context` and `app.sessions`.
+        with self._worker_context(sessions), own_scope(sessions):
+            if self.inbox.session_class:
+                self.inbox.session_class()
+
+    def _worker_context(self, sessions: Factory) -> AbstractContextManager[None]:
+        if IS_ASYNC or not self.inbox.context:
+            return nullcontext()
+        context: AbstractContextManager[None]
+        context = self.inbox.context.for_worker(sessions)
+        return context
+
+    def _begin(self, context: AbstractContextManager[None], sessions: Factory) -> None:
+        with context, transaction(self.inbox, sessions):
+            return
 
     def _check_handler(self, consumer: str) -> None:
         path = self.handlers[consumer]
