@@ -94,6 +94,27 @@ def test_either_the_worker_completes_or_the_sweep_settles(inbox: ExternalInbox) 
             assert inbox.state(message) == ("parked" if parked else "done")
 
 
+@pytest.mark.parametrize("consumer", ["park", "retry"], ids=["expired", "abandoned"])
+def test_sweep_warns_only_at_its_limit(inbox, consumer, caplog):
+    leave(inbox, consumer, *"abc")
+    for message in "abc":
+        inbox.age(message, received_at=LONG_AGO)
+    assert sum(inbox.sweep(limit=2)) == 2
+    assert "stopped at its limit of 2" in caplog.text
+    caplog.clear()
+    assert sum(inbox.sweep(limit=2)) == 1
+    assert "stopped at" not in caplog.text
+
+
+def test_a_locked_claim_does_not_hide_the_limit(inbox_on, caplog):
+    inbox = inbox_on("postgresql")
+    leave(inbox, "park", *"abc")
+    with inbox.engine.begin() as connection:
+        connection.exec_driver_sql("UPDATE inbox SET attempt = 7 WHERE message_id = 'a'")
+        assert inbox.sweep(limit=2) == (1, 0, 0)
+    assert "stopped at its limit of 2" in caplog.text
+
+
 @pytest.mark.parametrize("limit", [-1, 2**31])
 def test_an_invalid_limit_is_a_usage_error(inbox_on, limit, monkeypatch, capsys):
     result = caller(monkeypatch, capsys)(inbox_on().package, None, "sweep", f"--limit={limit}")

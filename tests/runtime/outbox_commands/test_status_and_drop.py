@@ -30,6 +30,7 @@ def test_status(deploy, engine_url):
     assert [row["id"] for row in as_json.data["errors"]] == failing[:10]
     assert rf"{failing[0]} (Credited to credits), attempt 2: full\n\x1b[2J" in as_text.out
     assert SECRET not in as_text.out + as_json.out
+    assert "This list omits 1 of 11 failing rows." in as_text.out
     assert as_text.code == 1
     assert outbox.run("outbox", "status", "--max-age", "2h").code == 0
 
@@ -68,6 +69,17 @@ def test_status_names_a_stuck_row_behind_other_failures(deploy, sqlite_url):
     reason = "no result within --stall-timeout"
     (stuck,) = outbox.add(error=reason)
     assert f"{stuck} (Credited to credits), attempt 2: {reason}" in outbox.run("outbox", "status").out
+
+
+def test_status_counts_the_omitted_rows_of_all_destinations(deploy, sqlite_url):
+    outbox = deploy(sqlite_url)
+    outbox.add(10, error="refused")
+    outbox.add(error="no result within --stall-timeout")
+    assert "omits" not in outbox.run("outbox", "status").out
+    outbox.add(3, to="notes", error="refused")
+    result = outbox.run("outbox", "status")
+    assert result.code == 0
+    assert "This list omits 3 of 14 failing rows." in result.out
 
 
 def test_drop_by_destination_and_error(deploy, engine_url, monkeypatch):

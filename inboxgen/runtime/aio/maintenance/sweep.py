@@ -42,6 +42,8 @@ class Sweeper:
             raise ValueError(f"limit must be 0 or greater, got {limit}")
         await self._store_missing_keys(sessions)
         counts = Counter(parked=0, failed=0)
+        # The final counts cannot show this, because they omit the locked claims.
+        reached_limit = False
         policies = await self._find_policies(sessions)
         for consumer, policy in policies.items():
             state = policy.on_unknown
@@ -52,6 +54,7 @@ class Sweeper:
                     consumer=consumer,
                     limit=limit - counts.total(),
                 )
+                reached_limit |= counts.total() + len(ids) == limit
                 counts[state] += await self._close(sessions, consumer, ids, state)
             if self.retention is not None:
                 ids = await self._select(
@@ -61,9 +64,16 @@ class Sweeper:
                     limit=limit - counts.total(),
                     seconds=-self.retention,
                 )
+                reached_limit |= counts.total() + len(ids) == limit
                 counts["abandoned"] += await self._close(
                     sessions, consumer, ids, "parked"
                 )
+        if reached_limit:
+            operations_log(self.inbox).warning(
+                "sweep stopped at its limit of %d, so more claims may remain. "
+                "Run it again, or raise the limit",
+                limit,
+            )
         return dict(counts)
 
     async def _find_policies(self, sessions: Factory) -> dict[str, Policy]:

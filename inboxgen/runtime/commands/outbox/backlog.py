@@ -54,6 +54,10 @@ def report_backlog(
         f"attempt {row['attempts']}: {printable(row['error'])}"
         for row in errors
     ]
+    failing = sum(row["failing"] for row in destinations)
+    if failing > len(errors):
+        omitted = failing - len(errors)
+        lines.append(f"This list omits {omitted:,} of {failing:,} failing rows.")
     is_late = any(row["age_seconds"] > max_age_seconds for row in destinations)
     if is_late:
         lines.append(

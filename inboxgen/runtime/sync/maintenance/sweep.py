@@ -43,6 +43,8 @@ class Sweeper:
             raise ValueError(f"limit must be 0 or greater, got {limit}")
         self._store_missing_keys(sessions)
         counts = Counter(parked=0, failed=0)
+        # The final counts cannot show this, because they omit the locked claims.
+        reached_limit = False
         policies = self._find_policies(sessions)
         for consumer, policy in policies.items():
             state = policy.on_unknown
@@ -53,6 +55,7 @@ class Sweeper:
                     consumer=consumer,
                     limit=limit - counts.total(),
                 )
+                reached_limit |= counts.total() + len(ids) == limit
                 counts[state] += self._close(sessions, consumer, ids, state)
             if self.retention is not None:
                 ids = self._select(
@@ -62,7 +65,14 @@ class Sweeper:
                     limit=limit - counts.total(),
                     seconds=-self.retention,
                 )
+                reached_limit |= counts.total() + len(ids) == limit
                 counts["abandoned"] += self._close(sessions, consumer, ids, "parked")
+        if reached_limit:
+            operations_log(self.inbox).warning(
+                "sweep stopped at its limit of %d, so more claims may remain. "
+                "Run it again, or raise the limit",
+                limit,
+            )
         return dict(counts)
 
     def _find_policies(self, sessions: Factory) -> dict[str, Policy]:
