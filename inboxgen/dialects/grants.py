@@ -3,8 +3,18 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections.abc import Sequence
 
+from inboxgen.dialects.steps import BEFORE_DEPLOYING
 from inboxgen.model import Inbox, Table
+
+
+def operator_step(inbox: Inbox, when: str, grants: Sequence[str]) -> list[str]:
+    """Return the lines of a manual step that gives `grants` to the operator, if the inbox has any maintenance."""
+    if not (inbox.has_cli or inbox.retention):
+        return []
+    heading = f"{when}, grant these to the user that runs maintenance:"
+    return [heading, *(f"{grant} TO operator_user;" for grant in grants)]
 
 
 class Grants(ABC):
@@ -47,11 +57,27 @@ class Grants(ABC):
             grants.append(self._grant(dead_letters.privileges, inbox, dead_letters.name))
         return tuple(grants)
 
+    def changed_operator_step(self, old: Inbox, new: Inbox) -> list[str]:
+        """Return the lines of the operator's manual step, if maintenance needs a new grant.
+
+        The step has all of the operator's grants, because the change may add the inbox's first maintenance command.
+        """
+        grants = self._maintenance_grants(new)
+        if set(grants) <= set(self._maintenance_grants(old)):
+            return []
+        return operator_step(new, BEFORE_DEPLOYING, grants)
+
     def relay_grants(self, inbox: Inbox) -> tuple[str, ...]:
         """Return the grants for the database user that runs the commands `relay` and `outbox`, if they exist."""
         if not inbox.outbox:
             return ()
         return (self._grant("SELECT, UPDATE, DELETE", inbox, inbox.outbox.table.name),)
+
+    def _maintenance_grants(self, inbox: Inbox) -> list[str]:
+        grants = self.operator_grants(inbox)
+        if inbox.telemetry:  # `stats --prometheus` also reads the outbox.
+            grants += self.relay_grants(inbox)
+        return list(dict.fromkeys(grants))
 
     def _grant(self, privileges: str, inbox: Inbox, table: str) -> str:
         return f"GRANT {privileges} ON {self.in_schema(inbox.table, table)}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from inboxgen.dialects.alter import TABLE_PRIVILEGES, Names
+from inboxgen.dialects.grants import operator_step
 from inboxgen.dialects.layout import indented
 from inboxgen.dialects.literals import text
 from inboxgen.dialects.postgresql import citus
@@ -46,8 +47,9 @@ class Relocate(Alter):
         # Table privileges move with the table, but the new schema needs its own USAGE grant.
         if not new.table.schema or old.table.schema == new.table.schema:
             return ""
-        grant = f"GRANT USAGE ON SCHEMA {self.quoted(new.table.schema)} TO consumer_user;"
-        return f"{BEFORE_MIGRATING}, grant the application's role access to the schema:\n{grant}"
+        grant = f"GRANT USAGE ON SCHEMA {self.quoted(new.table.schema)}"
+        heading = f"{BEFORE_MIGRATING}, grant the application's role access to the schema:"
+        return "\n".join([heading, f"{grant} TO consumer_user;", *operator_step(new, BEFORE_MIGRATING, [grant])])
 
     def _unless_one_table(self, old: Inbox, new: Inbox, *statements: str) -> list[str]:
         """Skip the statements if the table's new schema is the default one. SET SCHEMA then does nothing by itself."""

@@ -35,7 +35,9 @@ def test_a_reused_index_is_not_called_a_new_key():
 def test_each_grant_is_a_statement_on_its_own_line(change):
     (revision,) = change_tree(change).glob("2/migrations/versions/*.py")
     for text in (headers(change, "postgresql"), revision.read_text().split('"""')[1]):
-        assert len(re.findall(r"(?m)^(?:-- )?GRANT .* TO consumer_user;$", text)) == text.count("GRANT") > 0
+        assert (
+            len(re.findall(r"(?m)^(?:-- )?GRANT .* TO (?:consumer|operator)_user;$", text)) == text.count("GRANT") > 0
+        )
 
 
 def test_replacing_an_option_names_the_contract_migration(tmp_path):

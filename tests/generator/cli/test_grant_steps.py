@@ -70,7 +70,26 @@ def test_each_grant_is_printed_when_it_must_run(repository):
     assert sorted(steps, key=output.index) == steps
 
 
-def test_a_renamed_table_gets_every_privilege_that_the_consumers_need(repository):
+def test_a_renamed_table_gets_every_privilege_that_its_users_need(repository):
     generate(repository, EXTERNAL, "--init-alembic")
     output, _ = generate(repository, EXTERNAL + "table: {name: seen, was: inbox}\n")
-    assert grants(output) == ["GRANT SELECT, INSERT, UPDATE ON `seen` TO consumer_user;"]
+    assert grants(output) == [
+        "GRANT SELECT, INSERT, UPDATE ON `seen` TO consumer_user;",
+        "GRANT SELECT, UPDATE ON `seen` TO operator_user;",
+    ]
+
+
+@pytest.mark.parametrize(
+    ("spec", "addition"),
+    [
+        (SPEC, "table: {schema: messaging, was: inbox}\n"),
+        (SPEC + "retention: 30d\n", OUTBOX),
+        (SPEC + "retention: 30d\ntelemetry: true\n" + OUTBOX, "extra_columns: {note: string(20)}\n"),
+    ],
+    ids=["no maintenance", "unused table", "same privileges"],
+)
+def test_the_operator_gets_no_needless_step(repository, spec, addition):
+    generate(repository, spec, "--init-alembic")
+    output, docstrings = generate(repository, spec + addition)
+    assert docstrings
+    assert "operator_user" not in output

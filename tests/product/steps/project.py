@@ -34,7 +34,9 @@ class Project:
     def __init__(self, folder, url, settings):
         self.url = url
         self.url_text = url.render_as_string(hide_password=False)
-        self.consumer_url = url  # A test can replace it with that of a restricted user.
+        # A test can replace these with the URLs of restricted users.
+        self.consumer_url = url
+        self.operator_url = url
         self.spec = {
             "inbox": "orders",
             "dialects": [url.get_backend_name()],
@@ -140,17 +142,26 @@ class Project:
         call(evaluate, self.consumer_url, self._releases[-1].folder, expression)
 
     def grant(self, statements):
-        """Run GRANT statements as the owner, with the consumers' user in place of the placeholder."""
-        execute(self.url, *(line.replace("consumer_user", self.consumer_url.username) for line in statements))
+        """Run GRANT statements as the owner, with the project's users in place of the placeholders."""
+        urls = {"consumer_user": self.consumer_url, "operator_user": self.operator_url, "relay_user": self.url}
+        for statement in statements:
+            grant, _, placeholder = statement.removesuffix(";").rpartition(" ")
+            if urls[placeholder] != self.url:  # The owner has every privilege.
+                execute(self.url, f"{grant} {urls[placeholder].username}")
+
+    def maintain(self, arguments):
+        """Run a command of the running release as the operator. It must succeed."""
+        variables = {"DATABASE_URL": self.operator_url.render_as_string(hide_password=False)}
+        return run_command(f"python -m orders_inbox {arguments}", cwd=self._releases[-1].folder, env=variables)
 
     def has_table(self, name):
         """Return whether a table or view has that name."""
         return inspect(create_engine(self.url, poolclass=NullPool)).has_table(name)
 
-    def age_markers(self, where):
+    def age_markers(self, where, table="inbox"):
         """Let more than a retention period pass for some markers."""
         times = f"received_at = '{LONG_AGO}', processed_at = '{LONG_AGO}'"
-        execute(self.url, f"UPDATE inbox SET {times} WHERE {where}")
+        execute(self.url, f"UPDATE {table} SET {times} WHERE {where}")
 
     def database_revision(self):
         return value(self.url, "SELECT version_num FROM alembic_version")
