@@ -70,6 +70,27 @@ def test_unlisted_driver_is_not_called_by_a_name_that_the_spec_rejects(runtime, 
     with pytest.raises(package.AtomicityError, match="to `drivers`") as raised:
         deliver(package, function, engine)
     assert "pysqlcipher" not in str(raised.value)
+    assert "Use a URL for pysqlite. If inboxgen supports" in str(raised.value)
+
+
+@pytest.mark.parametrize(("runtime", "function"), ENTRY_POINTS)
+def test_third_party_dialect_with_a_listed_driver_gets_the_supported_dialects(runtime, function):
+    package = package_for("postgresql, sqlite", runtime, function, "sync")
+    engine = create_engine("sqlite://", poolclass=NullPool)
+    engine.dialect.name = "derived"
+    with pytest.raises(package.AtomicityError, match=r"for derived\. Use a URL for postgresql or sqlite\. If inboxgen"):
+        deliver(package, function, engine)
+
+
+def test_a_standalone_package_for_one_database_accepts_a_derived_dialect(postgresql_url):
+    package = package_for("postgresql", "none", "claim", "sync")
+    engine = create_engine(postgresql_url.set(drivername="postgresql+psycopg"), poolclass=NullPool)
+    package.Marker.metadata.create_all(engine)
+    engine.dialect.name = "derived"
+    key = package.MessageKey(message_id=uuid4())
+    for is_new in (True, False):
+        with sessionmaker(engine).begin() as session:
+            assert package.claim_credit(session, key) is is_new
 
 
 def test_the_runtime_knows_the_name_of_each_driver_in_the_spec():
