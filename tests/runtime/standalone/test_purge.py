@@ -4,10 +4,11 @@ import asyncio
 from datetime import UTC, datetime
 from itertools import product
 
+import psycopg
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
-from sqlalchemy.orm import scoped_session, sessionmaker
+from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from tests.runtime.dead_letters.harness import ASYNC_DRIVERS
 from tests.runtime.external.conftest import skip_without_server
@@ -28,6 +29,7 @@ TABLE = sa.Table(
     sa.Column("received_at", sa.DateTime(timezone=True)),
     sa.Column("processed_at", sa.DateTime(timezone=True)),
 )
+on_postgresql = pytest.mark.parametrize("engine", ["postgresql"], indirect=True)
 on_sqlite = pytest.mark.parametrize("engine", ["sqlite"], indirect=True)
 
 
@@ -86,7 +88,7 @@ def test_async_purge_commits_each_batch(engine):
     assert (len(commits), left(package, engine)) == (2, 1)
 
 
-@pytest.mark.parametrize("engine", ["postgresql"], indirect=True)
+@on_postgresql
 def test_a_daily_purge_finds_its_batches_through_the_primary_key(engine):
     """With two nearly equal conditions on the times, the planner expects less than a batch and scans the table."""
     with engine.begin() as connection:
@@ -123,3 +125,37 @@ def test_purge_leaves_the_callers_transaction_open(engine):
         with pytest.raises(package.AtomicityError, match="already in a transaction"):
             package.purge(sessions)
         assert sessions().in_transaction()
+
+
+def purge_with(spec, api, url, connect_args=None, **session_options):
+    package = generated(spec if api == "sync" else f"{spec}api: async\n")
+    options = {"poolclass": sa.NullPool, "connect_args": connect_args or {}}
+    if api == "sync":
+        return package.purge(sessionmaker(sa.create_engine(url, **options), **session_options)).rows
+    return asyncio.run(package.purge(async_sessionmaker(create_async_engine(url, **options), **session_options))).rows
+
+
+@on_postgresql
+@pytest.mark.parametrize("runtime", [STANDALONE, ""], ids=["standalone", "runtime"])
+@pytest.mark.parametrize(("api", "cursor"), [("sync", psycopg.ClientCursor), ("async", psycopg.AsyncClientCursor)])
+def test_purge_needs_neither_autobegin_nor_server_side_parameters(engine, runtime, api, cursor):
+    fill(engine, [("credit", OLD, OLD)] * 1001 + [("credit", YOUNG, YOUNG)])
+    assert purge_with(SPEC + runtime, api, engine.url, {"cursor_factory": cursor}, autobegin=False) == 1001
+    assert left(generated(SPEC + STANDALONE), engine) == 1
+
+
+@on_postgresql
+@pytest.mark.parametrize("api", ["sync", "async"])
+def test_purge_works_if_a_fixture_replaces_commit_with_flush(engine, api, monkeypatch):
+    fill(engine, [("credit", OLD, OLD)])
+    monkeypatch.setattr(Session, "commit", Session.flush)
+    assert purge_with(SPEC + STANDALONE, api, engine.url) == 1
+    assert left(generated(SPEC + STANDALONE), engine) == 1
+
+
+def test_purge_names_the_supported_dialects():
+    package = generated(SPEC + STANDALONE)
+    engine = sa.create_engine("sqlite://")
+    engine.dialect.name = "derived"
+    with pytest.raises(package.AtomicityError, match=r"for derived\. Use a URL for postgresql or "):
+        package.purge(sessionmaker(engine))

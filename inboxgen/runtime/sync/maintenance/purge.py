@@ -14,7 +14,9 @@ from ...faults import Fault
 from ..sessions import Factory
 from . import in_transaction
 
-_MIN_BIGINT = -(2**63)
+# psycopg's ClientCursor sends a literal, which PostgreSQL casts before it applies the
+# sign. The smallest bigint would overflow.
+_BEFORE_FIRST_ID = 1 - 2**63
 
 
 def run_purge(
@@ -36,7 +38,7 @@ def run_purge(
     # Counting holds no locks, so a dry run can use larger pages.
     page_size = 50 * purger.batch_size if dry_run else purger.batch_size
     purged = Purged()
-    after = _MIN_BIGINT
+    after = _BEFORE_FIRST_ID
     while limit is None or purged.rows < limit:
         started = monotonic()
         size = page_size if limit is None else min(page_size, limit - purged.rows)
