@@ -117,7 +117,7 @@ class Context(Protocol):
         ...
 
     def for_worker(self, sessions: object) -> Any:
-        """Load the Flask application now, and return a new context for any thread."""
+        """Return a new context that another thread can enter while this one waits."""
         ...
 
 

@@ -1,11 +1,10 @@
 """Provides the application context for `app.flask`."""
 
+import sys
 from collections.abc import Callable
-from contextvars import Context
 from inspect import currentframe, unwrap
 from threading import RLock
 from traceback import walk_stack
-from types import FrameType
 
 from flask import Flask, current_app, has_app_context
 from flask.ctx import AppContext
@@ -13,7 +12,7 @@ from flask.ctx import AppContext
 from ..errors import AtomicityError
 from ..text import error_text
 from .factory_call import literal_arguments
-from .imports import import_setting
+from .imports import import_setting, is_importing
 
 
 class FlaskApplication:
@@ -43,27 +42,21 @@ class FlaskApplication:
                 self._created = self._create(named)
             return self._created.app_context()
 
-    def for_worker(self) -> AppContext:
-        """Return a new context of the application that a worker's thread would use."""
-        if has_app_context() and self._is_loading():
-            return self()  # The named application may not exist yet.
-        # Ignore a test's application. With in-memory SQLite, its sessions share one
-        # connection, so a rollback would discard the test's writes.
-        return Context().run(self)
+    def while_loading(self) -> AppContext | None:
+        """Return a new context if another thread could not load the application now."""
+        return self() if is_importing() or self._is_in_factory() else None
 
-    def _is_loading(self) -> bool:
-        """Return whether this thread is importing a module or running the factory."""
-        callers = [frame for frame, _ in walk_stack(currentframe())]
-        if any(_is_import(caller) for caller in callers):
-            return True
+    def _is_in_factory(self) -> bool:
+        with self._lock:
+            if self._is_creating:
+                return True
+        # The application may have called the factory itself.
         path = self._setting.partition("(")[0]
-        # The module may push a context, which must not replace the caller's.
-        named = Context().run(import_setting, "app.flask", path)
-        factory_code = getattr(unwrap(named), "__code__", None)
-        if any(caller.f_code is factory_code for caller in callers):
-            return True
-        with self._lock:  # A factory that is a class or a partial has no code to find.
-            return self._is_creating
+        if path.partition(":")[0] not in sys.modules:
+            return False
+        factory = unwrap(import_setting("app.flask", path))
+        code = getattr(factory, "__code__", None)
+        return any(frame.f_code is code for frame, _ in walk_stack(currentframe()))
 
     def _create(self, factory: Callable[..., object]) -> Flask:
         if self._is_creating:
@@ -94,10 +87,3 @@ class FlaskApplication:
         return AtomicityError(
             f"app.flask {self._setting} {problem}", misconfigured=True
         )
-
-
-def _is_import(frame: FrameType) -> bool:
-    """Return whether `frame` runs the body of a module, other than the main program."""
-    spec = frame.f_globals.get("__spec__")
-    is_imported = spec is not None and spec.name == frame.f_globals.get("__name__")
-    return is_imported and frame.f_code.co_name == "<module>"

@@ -1,6 +1,9 @@
 """Import the application's objects on first use, so that it can import this package."""
 
+from inspect import currentframe
 from pkgutil import resolve_name
+from traceback import walk_stack
+from types import FrameType
 from typing import Any
 
 from ..errors import AtomicityError
@@ -18,3 +21,15 @@ def import_setting(setting: str, path: str) -> Any:
             "Check the name, the working directory and PYTHONPATH.",
             misconfigured=True,
         ) from error
+
+
+def is_importing() -> bool:
+    """Return whether this thread is importing a module, and so holds its lock."""
+    return any(_is_import(frame) for frame, _ in walk_stack(currentframe()))
+
+
+def _is_import(frame: FrameType) -> bool:
+    # The main program has no spec, or with `python -m`, one of another name.
+    spec = frame.f_globals.get("__spec__")
+    is_imported = spec is not None and spec.name == frame.f_globals.get("__name__")
+    return is_imported and frame.f_code.co_name == "<module>"

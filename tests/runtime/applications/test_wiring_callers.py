@@ -135,6 +135,11 @@ asyncio.run(check())
     assert run(SESSIONS, shop, "import shop", api="async") == "finished"
 
 
+def test_a_caller_does_not_import_the_application_on_its_event_loop(run):
+    shop = DATABASE + "import asyncio\nasyncio.run(asyncio.sleep(0))"
+    assert run(SESSIONS, shop, "import asyncio", "async def start(): check()", "asyncio.run(start())") == "finished"
+
+
 def test_a_check_on_import_finds_a_missing_context(run):
     shop = FLASK + "sessions = db.session\nwith new_app().app_context():\n    check()"
     assert "cannot open a session: RuntimeError: Working outside of application" in run(SESSIONS, shop, "import shop")

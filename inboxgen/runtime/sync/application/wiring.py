@@ -9,7 +9,7 @@ from logging import Logger
 
 from sqlalchemy import exc
 
-from ...application.imports import import_setting
+from ...application.imports import import_setting, is_importing
 from ...definition import InboxDefinition
 from ...errors import AtomicityError
 from ...faults import Fault
@@ -64,7 +64,8 @@ class Wiring:
 
     def _check_sessions(self, sessions: Factory) -> None:
         try:
-            self._load_settings(sessions)
+            if not IS_ASYNC and is_importing():
+                self._load_settings(sessions)
             context = self._worker_context(sessions)
             run_like_a_handler(lambda: self._begin(context, sessions))
         except Exception as error:
@@ -77,18 +78,15 @@ class Wiring:
     def _load_settings(self, sessions: Factory) -> None:
         """Import the objects that `app` names, in the calling thread.
 
-        That thread may be importing or creating the application, and holds its locks.
-        If the check's thread needed them, each would wait for the other forever.
+        The check's thread would wait forever for a module that its caller is importing.
         """
-        if IS_ASYNC:  # The check needs no other thread.
-            return
         # Entering these imports `app.context` and `app.sessions`.
         with self._worker_context(sessions), own_scope(sessions):
             if self.inbox.session_class:
                 self.inbox.session_class()
 
     def _worker_context(self, sessions: Factory) -> AbstractContextManager[None]:
-        if IS_ASYNC or not self.inbox.context:
+        if IS_ASYNC or not self.inbox.context:  # An async check stays in its task.
             return nullcontext()
         context: AbstractContextManager[None]
         context = self.inbox.context.for_worker(sessions)
