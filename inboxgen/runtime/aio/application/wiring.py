@@ -85,11 +85,9 @@ class Wiring:
                 self.inbox.session_class()
 
     def _worker_context(self, sessions: Factory) -> AbstractAsyncContextManager[None]:
-        if IS_ASYNC or not self.inbox.context:  # An async check stays in its task.
-            return nullcontext()
-        context: AbstractAsyncContextManager[None]
-        context = self.inbox.context.for_worker(sessions)
-        return context
+        # An asynchronous check stays in its task, where the transaction enters one.
+        context = None if IS_ASYNC else self.inbox.context
+        return context.for_worker(sessions) if context else nullcontext()
 
     async def _begin(
         self, context: AbstractAsyncContextManager[None], sessions: Factory

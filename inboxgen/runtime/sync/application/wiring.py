@@ -86,11 +86,9 @@ class Wiring:
                 self.inbox.session_class()
 
     def _worker_context(self, sessions: Factory) -> AbstractContextManager[None]:
-        if IS_ASYNC or not self.inbox.context:  # An async check stays in its task.
-            return nullcontext()
-        context: AbstractContextManager[None]
-        context = self.inbox.context.for_worker(sessions)
-        return context
+        # An asynchronous check stays in its task, where the transaction enters one.
+        context = None if IS_ASYNC else self.inbox.context
+        return context.for_worker(sessions) if context else nullcontext()
 
     def _begin(self, context: AbstractContextManager[None], sessions: Factory) -> None:
         with context, transaction(self.inbox, sessions):
