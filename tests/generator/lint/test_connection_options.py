@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.generator.lint.test_warnings import CALLER, INBOX, INCREMENT, check
+from tests.generator.lint.checks import CALLER, INBOX, INCREMENT, check
 
 OPTIONS = "execution_options={'isolation_level': 'SERIALIZABLE'}"
 
