@@ -55,6 +55,7 @@ class Guard:
         self.session: Session = session
         self.connection: sa.Connection = connection
         self.transaction: sa.Transaction | None = connection.get_transaction()
+        self.awaits_commit: bool = True
         self.may_commit: bool = False
         self.violation: str = ""  # Kept, because the handler can catch the exception.
         self.has_failed: bool = False  # Whether the last statement did not finish.
@@ -114,6 +115,7 @@ class Guard:
             if not connection.invalidated:
                 connection.connection.rollback()  # SQLAlchemy would not send one.
             raise
+        self.awaits_commit = False
 
     def _before_statement(
         self,
@@ -161,8 +163,20 @@ def reject_scoped(sessions: object) -> None:
         )
 
 
+def reject_other_dialect(name: str) -> None:
+    """Raise for a database that the spec lacks."""
+    supported = ["postgresql", "sqlite", "mssql", "mysql", "mariadb"]
+    if name not in supported:
+        raise AtomicityError(
+            f"the inbox was not generated for {name}. "
+            f"Use a URL for {' or '.join(supported)}. If inboxgen supports that "
+            "database, you can instead add it to `dialects` and regenerate."
+        )
+
+
 def reject_autocommit(connection: sa.Connection) -> None:
     """Raise if each statement would commit by itself, the marker's INSERT first."""
+    reject_other_dialect(connection.dialect.name)
     pooled: Any = connection.connection
     driver: Any = connection.connection.driver_connection
     if connection.dialect.driver in (
@@ -182,10 +196,12 @@ def reject_autocommit(connection: sa.Connection) -> None:
     elif connection.dialect.driver == "pymssql":
         autocommits = driver.autocommit_state
     else:
-        name = connection.dialect.name
-        if name in ["postgresql", "sqlite", "mssql", "mysql", "mariadb"]:
-            raise AtomicityError("add this driver to `drivers`, and regenerate")
-        raise AtomicityError(f"add {name} to `dialects` in the spec, and regenerate")
+        raise AtomicityError(
+            "the inbox was not generated for this driver. Use a URL for psycopg or "
+            "psycopg2 or pg8000 or mysqlconnector or mariadbconnector or pyodbc or "
+            "mssqlpython or pysqlite or pymysql or mysqldb or pymssql. If inboxgen "
+            "supports the driver, you can instead add it to `drivers` and regenerate."
+        )
     if autocommits:
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")
 

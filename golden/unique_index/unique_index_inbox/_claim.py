@@ -2,10 +2,11 @@
 """The claim: the INSERT of a marker, which only one copy of a message can win."""
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NoReturn
 from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
+from sqlalchemy import event
 from sqlalchemy.dialects import postgresql, sqlite
 from sqlalchemy.ext.compiler import compiles
 
@@ -33,9 +34,9 @@ _INSERTS: dict[str, sa.Insert] = {
     "mariadb": sa.insert(TABLE),
 }
 _CLAIMS = {
-    name: insert.values({"received_at": _NOW[name], "processed_at": _NOW[name]})
-    .inline()
-    .execution_options(preserve_rowcount=True)
+    name: insert.values(
+        {"received_at": _NOW[name], "processed_at": _NOW[name]}
+    ).inline()
     for name, insert in _INSERTS.items()
 }
 
@@ -100,24 +101,32 @@ def insert_marker(connection: sa.Connection, consumer: str, key: object) -> bool
 
 def _try_insert(connection: sa.Connection, marker: Mapping[str, object]) -> bool:
     if connection.dialect.name == "postgresql":
-        inserted = connection.execute(_CLAIMS[connection.dialect.name], marker).rowcount
-        if inserted < 0:  # An old SQLAlchemy ignores preserve_rowcount.
-            connection.invalidate()  # Nothing may commit this marker.
-            raise AtomicityError("this driver needs SQLAlchemy 2.0.40 or later")
+        inserted = _count_inserted(connection, marker)
+        if inserted < 0:
+            _abort(connection, "a listener must not reuse the claim's cursor")
         return inserted == 1
     if connection.dialect.name == "sqlite":
         driver: Any = connection.connection.driver_connection
         earlier_changes = driver.total_changes
-        inserted = connection.execute(_CLAIMS[connection.dialect.name], marker).rowcount
+        inserted = _count_inserted(connection, marker)
+        if inserted < 0:
+            _abort(connection, "a listener must not reuse the claim's cursor")
         if inserted != 1 and driver.total_changes != earlier_changes:
             raise RefusedWithoutMarker(f"{marker}: a trigger may have written the row")
         return inserted == 1
     try:
-        result = connection.execute(_CLAIMS[connection.dialect.name], marker)
+        if connection.dialect.name != "mssql":
+            if _count_inserted(connection, marker) in (0, 2):
+                cause = "a hook wrote INSERT IGNORE or REPLACE, or reused the cursor"
+                _abort(connection, f"{cause}. Exempt the table {TABLE.name} from it.")
+            return True
         # SQL Server returns the id, because SET NOCOUNT hides the row count.
-        return not result.returns_rows or _note_id(
-            connection, marker, result.scalars().all()
-        )
+        result = connection.execute(_CLAIMS[connection.dialect.name], marker)
+        columns = result.cursor.description if result.cursor else None
+        ids = result.scalars().all()
+        if not ids and columns and columns[0][0] != "id":
+            _abort(connection, "a listener must not reuse the claim's cursor")
+        return _note_id(connection, marker, ids)
     except Exception as error:  # A handle_error listener can replace the DBAPIError.
         if classify(error) not in (Verdict.DUPLICATE, Verdict.CONFLICT):
             raise
@@ -126,6 +135,31 @@ def _try_insert(connection: sa.Connection, marker: Mapping[str, object]) -> bool
             connection.invalidate()  # Later statements could commit by themselves.
             raise AtomicityError("XACT_ABORT ended the transaction. Retry.") from None
         return False
+
+
+def _count_inserted(connection: sa.Connection, marker: Mapping[str, object]) -> int:
+    """Execute the claim, and return its row count, or -1 if that is unknown."""
+    # This runs before the engine's listeners, which could reuse the cursor.
+    event.listen(connection, "after_cursor_execute", _read_count)
+    counts: list[int] = []
+    connection.execute(
+        _CLAIMS[connection.dialect.name], marker, execution_options={__name__: counts}
+    )
+    return counts[-1]
+
+
+def _read_count(*arguments: Any) -> None:
+    _, cursor, _, _, context, _ = arguments
+    if context and __name__ in context.execution_options:
+        is_unknown = cursor.description and cursor.rowcount != 1  # A query's count.
+        context.execution_options[__name__].append(
+            -1 if is_unknown else cursor.rowcount
+        )
+
+
+def _abort(connection: sa.Connection, reason: str) -> NoReturn:
+    connection.invalidate()  # Nothing may commit a marker without its effect.
+    raise AtomicityError(reason)
 
 
 def _note_id(connection: sa.Connection, marker: Mapping[str, object], ids: Any) -> bool:

@@ -2,10 +2,11 @@
 """The claim: the INSERT of a marker, which only one copy of a message can win."""
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NoReturn
 from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
+from sqlalchemy import event
 from sqlalchemy.dialects import postgresql
 
 from ._types import AtomicityError, MessageKey, RefusedWithoutMarker
@@ -28,7 +29,7 @@ _INSERTS: dict[str, sa.Insert] = {
 _CLAIMS = {
     name: insert.values({"received_at": _NOW[name], "processed_at": _NOW[name]})
     .inline()
-    .execution_options(preserve_rowcount=True, is_inbox_claim=True)
+    .execution_options(is_inbox_claim=True)
     for name, insert in _INSERTS.items()
 }
 
@@ -106,15 +107,18 @@ def _storable(connection: sa.Connection, value: object, max_length: int) -> str 
 
 def _try_insert(connection: sa.Connection, marker: Mapping[str, object]) -> bool:
     if connection.dialect.name == "postgresql":
-        inserted = connection.execute(_CLAIMS[connection.dialect.name], marker).rowcount
-        if inserted < 0:  # An old SQLAlchemy ignores preserve_rowcount.
-            connection.invalidate()  # Nothing may commit this marker.
-            raise AtomicityError("this driver needs SQLAlchemy 2.0.40 or later")
+        inserted = _count_inserted(connection, marker)
+        if inserted < 0:
+            _abort(connection, "a listener must not reuse the claim's cursor")
         return inserted == 1
     try:
-        result = connection.execute(_CLAIMS[connection.dialect.name], marker)
         # SQL Server returns the id, because SET NOCOUNT hides the row count.
-        return _note_id(connection, marker, result.scalars().all())
+        result = connection.execute(_CLAIMS[connection.dialect.name], marker)
+        columns = result.cursor.description if result.cursor else None
+        ids = result.scalars().all()
+        if not ids and columns and columns[0][0] != "id":
+            _abort(connection, "a listener must not reuse the claim's cursor")
+        return _note_id(connection, marker, ids)
     except Exception as error:  # A handle_error listener can replace the DBAPIError.
         if classify(error) not in (Verdict.DUPLICATE, Verdict.CONFLICT):
             # Only a database error can have ended the transaction.
@@ -126,6 +130,31 @@ def _try_insert(connection: sa.Connection, marker: Mapping[str, object]) -> bool
             connection.invalidate()  # Later statements could commit by themselves.
             raise AtomicityError("XACT_ABORT ended the transaction. Retry.") from None
         return False
+
+
+def _count_inserted(connection: sa.Connection, marker: Mapping[str, object]) -> int:
+    """Execute the claim, and return its row count, or -1 if that is unknown."""
+    # This runs before the engine's listeners, which could reuse the cursor.
+    event.listen(connection, "after_cursor_execute", _read_count)
+    counts: list[int] = []
+    connection.execute(
+        _CLAIMS[connection.dialect.name], marker, execution_options={__name__: counts}
+    )
+    return counts[-1]
+
+
+def _read_count(*arguments: Any) -> None:
+    _, cursor, _, _, context, _ = arguments
+    if context and __name__ in context.execution_options:
+        is_unknown = cursor.description and cursor.rowcount != 1  # A query's count.
+        context.execution_options[__name__].append(
+            -1 if is_unknown else cursor.rowcount
+        )
+
+
+def _abort(connection: sa.Connection, reason: str) -> NoReturn:
+    connection.invalidate()  # Nothing may commit a marker without its effect.
+    raise AtomicityError(reason)
 
 
 def _note_id(connection: sa.Connection, marker: Mapping[str, object], ids: Any) -> bool:

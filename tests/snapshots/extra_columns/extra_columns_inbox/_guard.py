@@ -151,8 +151,20 @@ def _after_transaction(session: Session, ended: SessionTransaction) -> None:
         claims.flush_error = sys.exc_info()[1]
 
 
+def reject_other_dialect(name: str) -> None:
+    """Raise for a database that the spec lacks."""
+    supported = ["postgresql", "mssql"]
+    if name not in supported:
+        raise AtomicityError(
+            f"the inbox was not generated for {name}. "
+            f"Use a URL for {' or '.join(supported)}. If inboxgen supports that "
+            "database, you can instead add it to `dialects` and regenerate."
+        )
+
+
 def reject_autocommit(connection: sa.Connection) -> None:
     """Raise if each statement would commit by itself, the marker's INSERT first."""
+    reject_other_dialect(connection.dialect.name)
     pooled: Any = connection.connection
     driver: Any = connection.connection.driver_connection
     if connection.dialect.driver in (
@@ -166,10 +178,11 @@ def reject_autocommit(connection: sa.Connection) -> None:
     elif connection.dialect.driver == "pymssql":
         autocommits = driver.autocommit_state
     else:
-        name = connection.dialect.name
-        if name in ["postgresql", "mssql"]:
-            raise AtomicityError("add this driver to `drivers`, and regenerate")
-        raise AtomicityError(f"add {name} to `dialects` in the spec, and regenerate")
+        raise AtomicityError(
+            "the inbox was not generated for this driver. Use a URL for psycopg or "
+            "psycopg2 or pg8000 or pyodbc or mssqlpython or pymssql. If inboxgen "
+            "supports the driver, you can instead add it to `drivers` and regenerate."
+        )
     if autocommits:
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")
 

@@ -98,16 +98,29 @@ def reject_scoped(sessions: object) -> None:
         )
 
 
+def reject_other_dialect(name: str) -> None:
+    """Raise for a database that the spec lacks."""
+    supported = ["postgresql"]
+    if name not in supported:
+        raise AtomicityError(
+            f"the inbox was not generated for {name}. "
+            f"Use a URL for {' or '.join(supported)}. If inboxgen supports that "
+            "database, you can instead add it to `dialects` and regenerate."
+        )
+
+
 def reject_autocommit(connection: sa.Connection) -> None:
     """Raise if each statement would commit by itself, the marker's INSERT first."""
     pooled: Any = connection.connection
     if connection.dialect.driver in ("psycopg", "psycopg2", "pg8000"):
         autocommits = pooled.autocommit
     else:
-        name = connection.dialect.name
-        if name == "postgresql":
-            raise AtomicityError("add this driver to `drivers`, and regenerate")
-        raise AtomicityError(f"add {name} to `dialects` in the spec, and regenerate")
+        reject_other_dialect(connection.dialect.name)
+        raise AtomicityError(
+            "the inbox was not generated for this driver. Use a URL for psycopg or "
+            "psycopg2 or pg8000. If inboxgen supports the driver, you can instead add "
+            "it to `drivers` and regenerate."
+        )
     if autocommits:
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")
 

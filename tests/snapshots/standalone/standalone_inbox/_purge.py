@@ -33,6 +33,8 @@ def purge(sessions: Callable[[], Session]) -> Purged:
     batch, rows = expired, 0
     with session:
         while True:
+            if not session.in_transaction():  # A test's commit() may only flush.
+                session.begin()  # The session may have autobegin=False.
             connection = session.connection({**BIND})
             ids = list(connection.scalars(batch))
             if not ids:

@@ -48,6 +48,11 @@ async def consume(
             await session.flush()
             guard.check()
             guard.may_commit = True
+        if guard.awaits_commit:
+            raise AtomicityError(
+                "the session skipped its COMMIT. Check for an event listener, such as "
+                "engine_connect, that runs SQL and does not call connection.commit()."
+            )
     finally:
         if guard is not None:
             guard.close()

@@ -8,6 +8,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ._claim import BIND, TABLE
+from ._guard import reject_other_dialect
 from ._types import AtomicityError
 
 
@@ -30,7 +31,9 @@ async def purge(sessions: Callable[[], AsyncSession]) -> Purged:
         "mysql": "UTC_TIMESTAMP(6) - INTERVAL 2592000 SECOND",
         "mariadb": "UTC_TIMESTAMP(6) - INTERVAL 2592000 SECOND",
     }
-    cutoff = sa.text(cutoffs[session.get_bind(**BIND).dialect.name])
+    dialect = session.get_bind(**BIND).dialect.name
+    reject_other_dialect(dialect)
+    cutoff = sa.text(cutoffs[dialect])
     is_own = TABLE.c["consumer"].in_(["credit"])
     is_expired = sa.and_(is_own, TABLE.c["processed_at"] <= cutoff)
     # In the SELECT, this would make PostgreSQL expect few rows and scan for each batch.
@@ -41,6 +44,8 @@ async def purge(sessions: Callable[[], AsyncSession]) -> Purged:
     batch, rows = expired, 0
     async with session:
         while True:
+            if not session.in_transaction():  # A test's commit() may only flush.
+                await session.begin()  # The session may have autobegin=False.
             connection = await session.connection({**BIND})
             ids = list(await connection.scalars(batch))
             if not ids:

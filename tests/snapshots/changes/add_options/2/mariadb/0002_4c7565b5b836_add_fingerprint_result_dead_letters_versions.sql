@@ -9,6 +9,9 @@
 -- GRANT SELECT, INSERT, UPDATE ON `inbox` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE, DELETE ON `orders_dead_letters` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE ON `orders_versions` TO consumer_user;
+-- Before deploying the code, grant these to the user that runs maintenance:
+-- GRANT SELECT ON `inbox` TO operator_user;
+-- GRANT SELECT, INSERT, UPDATE, DELETE ON `orders_dead_letters` TO operator_user;
 --
 -- Run with `mysql DATABASE < FILE`. Do not use `--force` or `source`, which continue after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 4c7565b5b836`.

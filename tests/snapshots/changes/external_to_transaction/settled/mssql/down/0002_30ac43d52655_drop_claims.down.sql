@@ -4,6 +4,8 @@
 --
 -- Before deploying the code, grant its database user the new privileges:
 -- GRANT SELECT, INSERT, UPDATE ON [inbox] TO consumer_user;
+-- Before deploying the code, grant these to the user that runs maintenance:
+-- GRANT SELECT, UPDATE ON [inbox] TO operator_user;
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 9434e2290e72`.
