@@ -73,6 +73,16 @@ class Message:
     parser: str = ""
 
     @property
+    def model_path(self) -> str:
+        """The path of the class, if the message is a published Pydantic model."""
+        return self.parser.removesuffix(".model_validate_json")
+
+    @property
+    def reads_json(self) -> bool:
+        """Whether the path asks for Pydantic's JSON mode."""
+        return self.parser != self.model_path
+
+    @property
     def version(self) -> str:
         """A hash of the fields' names and types, independent of their order."""
         return hash_fields(self.fields)

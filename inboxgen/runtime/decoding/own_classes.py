@@ -15,6 +15,7 @@ from uuid import UUID
 
 from . import field_types
 from .errors import Undecodable, user_error_text
+from .pydantic_json import as_json_text, is_json_mode
 from .values import MISSING, Value
 
 _type_hints = cache(get_type_hints)
@@ -55,17 +56,14 @@ class OwnClasses:
     def _call(self, content: Value, parser: Any) -> object:
         if content.is_absent:
             raise content.invalid("object")
-        is_list = type(content.opened()) is list
         if hasattr(parser, "model_validate"):
-            return parser.model_validate(
-                content.opened() if is_list else content.fields()
-            )
+            return parser.model_validate(_list_or_fields(content))
         if hasattr(parser, "__struct_fields__"):
-            return _build_struct(
-                content.opened() if is_list else content.fields(), parser
-            )
+            return _build_struct(_list_or_fields(content), parser)
         if hasattr(parser, "__dataclass_fields__"):
             return self._build_dataclass(content, parser)
+        if is_json_mode(parser):
+            return parser(as_json_text(_list_or_fields(content)))
         return parser(content.fields())
 
     def _build_dataclass(self, content: Value, dataclass: Any) -> object:
@@ -154,6 +152,10 @@ class OwnClasses:
             if value.is_blank and NoneType in members:
                 return None
             raise
+
+
+def _list_or_fields(content: Value) -> object:
+    return content.opened() if type(content.opened()) is list else content.fields()
 
 
 def _build_struct(data: object, struct: type) -> object:

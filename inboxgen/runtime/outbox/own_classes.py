@@ -7,11 +7,12 @@ from decimal import Decimal
 from typing import Any, cast
 
 from ..decoding.json_text import parse_json
+from ..decoding.pydantic_json import is_json_mode
 from .encoders import attribute_of, wrong_type
 
 
 def model_encoder(
-    model: Any, name: str, key: str | None = None
+    model: Any, name: str, key: str | None = None, *, reads_json: bool = False
 ) -> Callable[[object, str], dict[str, object]]:
     """Return the encoder of the message `name`, or raise TypeError if it has none."""
     if not _is_pydantic_model(model):
@@ -21,6 +22,16 @@ def model_encoder(
         )
     if key and attribute_of(key) not in (*model.model_fields, *dir(model)):
         raise TypeError(f"the `key` of {name} is {key}, but it has no such attribute")
+    if reads_json and not is_json_mode(model.model_validate_json):
+        raise TypeError(
+            f"cannot publish {name}: its model overrides `model_validate_json`. "
+            "Remove that method's name from its path in `messages`."
+        )
+
+    def read(text: str, path: str) -> object:
+        if reads_json:
+            return model.model_validate_json(text)
+        return model.model_validate(parse_json(text, path, Decimal))
 
     def encode(value: Any, path: str) -> dict[str, object]:
         if type(value) is not model:
@@ -29,7 +40,7 @@ def model_encoder(
             # Pydantic's warnings contain values.
             text = value.model_dump_json(by_alias=True, round_trip=True, warnings=False)
             # As a consumer reads it. A validator can alter its input, so parse twice.
-            received = _fields(model.model_validate(parse_json(text, path, Decimal)))
+            received = _fields(read(text, path))
             sent = _fields(value)
         except Exception as error:
             reason = _reason(model, error)
@@ -80,7 +91,7 @@ def _comparable(value: Any) -> object:
             return {key: _comparable(item) for key, item in items.items()}
         case [*elements]:
             return [_comparable(element) for element in elements]
-        case float():  # An untyped fraction arrives as a Decimal.
+        case float():  # An untyped fraction can arrive as a Decimal.
             return Decimal(str(float(value)))
         case datetime():  # In the hour that DST repeats, `==` fails across zones.
             return datetime, value.isoformat()

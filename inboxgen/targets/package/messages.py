@@ -43,7 +43,7 @@ class MessagesContext:
         names = {route.message for route in self.inbox.outbox.routes} if self.inbox.outbox else set[str]()
         published = with_nested(message for message in self.inbox.messages if message.name in names)
         own = [message for message in self.inbox.messages if message.parser]
-        return {message.name: own_parser(message) if message in published else _own_class(message) for message in own}
+        return {message.name: _model(message) if message in published else _own_class(message) for message in own}
 
     def annotation(self, field: MessageField) -> str:
         """Return the field's Python type."""
@@ -88,6 +88,11 @@ def class_path(message: Message) -> list[str]:
     """Return the CapWords names that start the message's parser. They are absent if it is a plain function."""
     attributes = message.parser.partition(":")[2].split(".")
     return list(takewhile(lambda name: name[:1].isupper() and not name.isupper(), attributes))
+
+
+def _model(message: Message) -> Imported:
+    module, _, attributes = message.model_path.partition(":")
+    return _imported(message, module, attributes.split("."))
 
 
 def _own_class(message: Message) -> Imported:
