@@ -69,7 +69,7 @@ def main(tmp_path, monkeypatch):
     for name, method in (("run", "_serve_until_signal"), ("relay", "_relay_until_signal")):
         monkeypatch.setattr(type(commands[name]), method, lambda *_: None)
         for function in ("configure_logging", "forward_client_errors"):
-            monkeypatch.setattr(f"{type(commands[name]).__module__}.{function}", lambda *_: None)
+            monkeypatch.setattr(f"{type(commands[name]).run.__module__}.{function}", lambda *_: None)
     with database("sqlite", package, tmp_path) as engine:
         sessions = sessionmaker(engine)
         key = package.MessageKey(message_id=UUID(ID))

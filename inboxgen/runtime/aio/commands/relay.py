@@ -64,7 +64,7 @@ command several times: more relays add availability, but not throughput.
         """Send messages until a signal arrives."""
         inbox = self.outbox.inbox
         self.arguments.check(options)
-        check_table = partial(in_transaction, inbox, sessions, self._check_table)
+        check_table = partial(in_transaction, inbox, sessions, self.check_table)
         async with aclosing(Startup(inbox.classifier, options, inbox.log)) as startup:
             if await startup.repeat(check_table):
                 await self._load_and_relay(sessions, options, startup)
@@ -77,7 +77,7 @@ command several times: more relays add availability, but not throughput.
         engine = as_engine(await engine_of(inbox, sessions))
         try:
             # This can import the application, which may set up logging itself.
-            publisher = self._load_publisher(options.broker)
+            publisher = self.load_publisher(options.broker)
             configure_logging(inbox.log)
             if client := self.arguments.client:
                 forward_client_errors(client.loggers, options.broker or "", inbox.log)
@@ -85,7 +85,7 @@ command several times: more relays add availability, but not throughput.
         except Unusable as error:
             raise CommandError(hide_split_password(error, options.broker)) from None
 
-    def _check_table(self, connection: sa.Connection) -> None:
+    def check_table(self, connection: sa.Connection) -> None:
         """Raise the database's error if the table or a privilege is missing.
 
         A relay that cannot delete would send the same messages forever.
@@ -95,7 +95,8 @@ command several times: more relays add availability, but not throughput.
         connection.execute(sa.update(table).where(sa.false()).values(error=sa.null()))
         connection.execute(sa.delete(table).where(sa.false()))
 
-    def _load_publisher(self, url: str | None) -> Publisher:
+    def load_publisher(self, url: str | None) -> Publisher:
+        """Return an unconnected publisher. Raise UsageError if its import fails."""
         try:
             return self.new_publisher(url)
         except Exception as error:
@@ -115,16 +116,33 @@ command several times: more relays add availability, but not throughput.
         options: Namespace,
         startup: Startup,
     ) -> None:
-        """Run the relay concurrently, so that a hanging call cannot block shutdown."""
-        log = self.outbox.inbox.log
         stop = startup.stop_on_signal()
-        health = Health(self.name, options.stall_timeout, log)
+        health = Health(self.name, options.stall_timeout, self.outbox.inbox.log)
+        await self.relay_until(stop, publisher, engine, options, startup, health)
+
+    async def relay_until(
+        self,
+        stop: tasks.Event,
+        publisher: Publisher,
+        engine: AsyncEngine,
+        options: Namespace,
+        startup: Startup,
+        health: Health,
+        *,
+        outside_pool: bool = False,
+    ) -> None:
+        """Run the relay concurrently, so that a hanging call cannot block shutdown.
+
+        If the relay fails, this sets `stop` and raises the error.
+        """
+        log = self.outbox.inbox.log
         relay = Relay(
             self.outbox,
             publisher,
             stop=stop,
             poll_seconds=options.poll,
             count=self.count,
+            outside_pool=outside_pool,
         )
         errors: list[Exception] = []
 

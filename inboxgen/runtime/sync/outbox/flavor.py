@@ -1,9 +1,10 @@
 """How the relay calls `send` and the database, without asyncio."""
 
 from collections.abc import Callable
+from contextlib import AbstractContextManager
 from inspect import iscoroutine
 
-from sqlalchemy import Engine
+from sqlalchemy import Connection, Engine
 
 
 def complete(result: object) -> None:
@@ -13,6 +14,13 @@ def complete(result: object) -> None:
         raise TypeError(
             "`send` is async, but the spec has `api: sync`. Use a plain function."
         )
+
+
+def adapt_connection(
+    manager: AbstractContextManager[Connection],
+) -> AbstractContextManager[Connection]:
+    """Return the context manager, which sync code can use as it is."""
+    return manager
 
 
 def use_database(_engine: Engine, function: Callable[[], None]) -> None:
