@@ -12,6 +12,7 @@ from pydantic import BaseModel, Field, JsonValue, computed_field
 from tests.runtime.decoding.support import KAFKA
 from tests.runtime.publishing.conftest import assert_rejected, stored
 from tests.support.generated import generated
+from tests.support.repositories import Repository
 
 JSON_MODE = ".model_validate_json"
 
@@ -178,3 +179,14 @@ def test_versions_read_each_other_after_an_advised_change(shop, old, new):
 def test_other_changes_make_a_message_undecodable(shop, message, model, field):
     with pytest.raises(shop.module("decoding").Undecodable, match=field):
         received(shop, message, model)
+
+
+def test_check_does_not_notice_a_changed_model(tmp_path):
+    contracts = tmp_path / "contracts.py"
+    contracts.write_text("from pydantic import BaseModel\n\nclass Original(BaseModel):\n    amount: int\n")
+    repository = Repository(tmp_path)
+    assert repository.new(spec(models=[Original]).replace(__name__, "contracts") + "migrations: none\n").code == 0
+    before = repository.inboxgen("check")
+    contracts.write_text(contracts.read_text().replace("amount", "cents"))
+    assert repository.inboxgen("check") == before
+    assert before.code == 0
