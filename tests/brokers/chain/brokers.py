@@ -7,7 +7,7 @@ from confluent_kafka import Consumer, TopicPartition
 
 from tests.brokers.chain.proxies import HoldingKafkaProxy, HoldingProxy
 from tests.brokers.contract.adapter import Message
-from tests.brokers.contract.adapters.kafka import PARTITIONS, QUICK_FETCHES, Topic
+from tests.brokers.contract.adapters.kafka import PARTITIONS, QUICK_FETCHES, Topic, url_of
 from tests.brokers.transport.rabbitmq import queue
 from tests.brokers.transport.servers import kafka_settings, server_url
 
@@ -19,6 +19,7 @@ class RabbitMQ:
 
     def __init__(self, stack):
         self.url = server_url("rabbitmq4")
+        self.quick_restart_url = self.url
         self.deposits = stack.enter_context(queue(self.url))
         self.credits = stack.enter_context(queue(self.url))
         self._tap = stack.enter_context(queue(self.url, **{"x-queue-type": "classic"}))
@@ -46,6 +47,8 @@ class Kafka:
     def __init__(self, stack):
         settings = kafka_settings()
         self.url = f"{server_url('kafka')}?reconnect.backoff.max.ms=200"
+        # A killed worker keeps its partitions until its session expires.
+        self.quick_restart_url = url_of(settings)
         self.deposits = stack.enter_context(closing(Topic(settings, settings)))
         self.credits = stack.enter_context(closing(Topic(settings, settings)))
         self.destination = self.credits.name

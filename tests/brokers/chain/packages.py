@@ -2,7 +2,7 @@
 
 import json
 
-from tests.brokers.contract.packages import replace_module, set_constant
+from tests.brokers.contract.packages import RUN_CONSTANTS, replace_module, set_constant
 from tests.support.generated import generated, package_sources
 
 MESSAGES = {
@@ -38,19 +38,23 @@ CONSTANTS = {
 
 def orders_package(broker, api):
     """Generate the publishing service. The chain uses only the relay of the async package."""
-    spec = _spec(
-        broker,
-        api,
-        inbox="orders",
-        consumers={"credit": {"handles": "Deposit", **broker.consumer_options(broker.deposits)}},
-        outbox={"publishes": {"Credited": {"to": broker.destination, "key": "account"}}},
-    )
+    spec = _orders_spec(broker, api)
     sources = package_sources(spec)
-    io = "aio" if api == "async" else "sync"
-    changes = [set_constant(sources, path.format(io=io), value) for path, value in CONSTANTS.items()]
+    changes = _set_constants(sources, api, CONSTANTS)
     if api == "sync":
         changes.append(replace_module(sources, "handlers/credit", CREDIT_HANDLER))
     return generated(spec, changes=tuple(changes))
+
+
+def combined_package(broker, api, async_handler, **keys):
+    """Generate the publishing service for `run --relay`, with a worker that recovers quickly."""
+    # A UUID key would be sent as bytes, which aiomysql 0.3 cannot do with the newest PyMySQL.
+    spec = _orders_spec(broker, api, key={"message_id": "string(64)"}, **keys)
+    sources = package_sources(spec)
+    constants = CONSTANTS | RUN_CONSTANTS | {"_core/deliveries/rules.MAX_DELAY_SECONDS": 0.1}
+    handler = async_handler if api == "async" else async_handler.replace("async ", "").replace("await ", "")
+    changes = (*_set_constants(sources, api, constants), replace_module(sources, "handlers/credit", handler))
+    return generated(spec, changes=changes)
 
 
 def audit_package(broker):
@@ -58,6 +62,22 @@ def audit_package(broker):
     consumers = {"record": {"handles": "Credited", **broker.consumer_options(broker.credits)}}
     spec = _spec(broker, "sync", inbox="audit", table={"name": "audit_inbox"}, consumers=consumers)
     return generated(spec, changes=(replace_module(package_sources(spec), "handlers/record", RECORD_HANDLER),))
+
+
+def _set_constants(sources, api, constants):
+    io = "aio" if api == "async" else "sync"
+    return [set_constant(sources, path.format(io=io), value) for path, value in constants.items()]
+
+
+def _orders_spec(broker, api, **keys):
+    return _spec(
+        broker,
+        api,
+        inbox="orders",
+        consumers={"credit": {"handles": "Deposit", **broker.consumer_options(broker.deposits)}},
+        outbox={"publishes": {"Credited": {"to": broker.destination, "key": "account"}}},
+        **keys,
+    )
 
 
 def _spec(broker, api, **keys):
