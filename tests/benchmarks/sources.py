@@ -11,8 +11,8 @@ from uuid import uuid4
 import nats
 import pika
 import redis
-from confluent_kafka import Producer
-from confluent_kafka.admin import AdminClient, NewTopic
+from confluent_kafka import Producer, TopicPartition
+from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
 from tests.brokers.transport.servers import kafka_settings, server_url
 
@@ -53,6 +53,9 @@ class RabbitQueue:
             self._channel.basic_publish("", self.name, body(amount), properties)
         self._channel.tx_commit()
 
+    def count(self):
+        return self._channel.queue_declare(self.name, passive=True).method.message_count
+
     def close(self):
         for suffix in ("", ".dead", ".wait-1s", ".wait-5s", ".wait-30s", ".wait-300s"):
             self._channel.queue_delete(self.name + suffix)
@@ -79,6 +82,10 @@ class KafkaTopic:
         for amount in amounts:
             self._producer.produce(self.name, body(amount), headers={"message_id": str(uuid4())})
         self._producer.flush()
+
+    def count(self):
+        (end,) = self._admin.list_offsets({TopicPartition(self.name, 0): OffsetSpec.latest()}).values()
+        return end.result().offset
 
     def close(self):
         for future in self._admin.delete_topics(self._topics).values():
