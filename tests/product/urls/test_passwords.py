@@ -1,9 +1,10 @@
 """Every place that takes a URL names the cause of a failure, and prints no part of the password."""
 
-import ast
+import inspect
 import re
 import socket
 from functools import cache
+from itertools import product
 from urllib.parse import urlsplit
 from uuid import uuid4
 
@@ -11,7 +12,7 @@ import pytest
 import sqlalchemy
 from sqlalchemy import make_url
 
-from inboxgen.runtime.database_urls import MISPLACED_PASSWORD, UNESCAPED_AT, UnusableURL, checked_url
+from inboxgen.runtime.database_urls import UNESCAPED_AT, UnusableURL, checked_url, may_expose_password
 from inboxgen.runtime.worker.split_password import hide_split_password
 from tests.brokers.transport import rabbitmq, redis
 from tests.conftest import missing
@@ -50,8 +51,24 @@ ASYNC_PLACES = [
 ]
 OWN_PLACES = [("standalone", VERIFY), ("standalone", ADOPT)]
 STANDALONE_TESTS = [("standalone", PYTEST), ("async standalone", PYTEST)]
+MIGRATIONS = [("standalone", ALEMBIC), ("async standalone", ALEMBIC)]
+RUNTIME_PLACES = [(project, line) for project in ("pika", "async aio-pika") for line in (PYTEST, STATS)]
 RABBITMQ_PLACES = [(project, line) for project in ("pika", "async aio-pika") for line in (WORKER, RELAY)]
 REFUSED = "refused|Connect call failed"
+STRAY = "stray @ or password setting.*%40.*%3D"
+WITHHELD = "error could show its password.*%40.*%3D"
+
+# The commands reject these before connecting.
+MISPLACED_PASSWORDS = [
+    "postgresql+{postgresql_driver}://{closed}/shop;Pwd=zq7",
+    "postgresql+{postgresql_driver}://{closed}/shop?sslmode=disable?password=zq7",
+    "postgresql+{postgresql_driver}://{closed}/shop?user=a@b&password=zq7",
+]
+# The commands try these, and the driver's error quotes the password.
+QUOTED_PASSWORDS = [
+    "postgresql+psycopg://app@{closed}/shop?channel_binding=prefer?password=zq7",
+    "mariadb+{mariadb_driver}://{mariadb}/shop?user=app;passwd=zq7",
+]
 
 
 def broker_faults(scheme, fix="%2F"):
@@ -80,14 +97,10 @@ TABLE = [
             ("postgresql+asyncpg://app:zq7@{closed}/shop", "synchronous driver"),
         ],
     ),
-    (
-        [place for place in SYNC_PLACES + ASYNC_PLACES + OWN_PLACES if place not in STANDALONE_TESTS],
-        [
-            ("postgresql+{postgresql_driver}://{closed}/shop;Pwd=zq7", "outside its query"),
-            ("postgresql+{postgresql_driver}://{closed}/shop?sslmode=disable?password=zq7", "outside its query"),
-            ("postgresql+{postgresql_driver}://{closed}/shop?user=a@b&password=zq7", "outside its query"),
-        ],
-    ),
+    (MIGRATIONS, [(url, STRAY) for url in MISPLACED_PASSWORDS + QUOTED_PASSWORDS]),
+    (RUNTIME_PLACES + OWN_PLACES, [(url, "outside its query") for url in MISPLACED_PASSWORDS]),
+    (RUNTIME_PLACES + OWN_PLACES + STANDALONE_TESTS, [(url, WITHHELD) for url in QUOTED_PASSWORDS]),
+    (STANDALONE_TESTS, [("postgresql+psycopg://{closed}/shop?sslmode=disable?password=zq7", WITHHELD)]),
     (STANDALONE_TESTS, [("postgresql+{postgresql_driver}://{one_connection}", "too many connections")]),
     (OWN_PLACES, [("postgresql://app:zq7a@{closed}/zq7b@db", "%40")]),
     (RABBITMQ_PLACES, [*broker_faults("amqp"), ("amqp://app:zq7@{rabbitmq}", "ACCESS_REFUSED")]),
@@ -240,12 +253,32 @@ def test_error_for_another_broker_url_is_unchanged(url):
 
 @pytest.mark.parametrize("file", ["migrations/env.py", "tests/test_orders_inbox.py"])
 def test_generated_files_have_the_same_rule(file, folder_of):
-    assert f'r"{UNESCAPED_AT.pattern}"' in (folder_of("standalone") / file).read_text()
+    assert inspect.getsource(may_expose_password) in (folder_of("standalone") / file).read_text()
 
 
-def test_env_py_has_the_same_rule_for_password_settings(folder_of):
-    tree = ast.parse((folder_of("standalone") / "migrations/env.py").read_text())
-    assert MISPLACED_PASSWORD.pattern in [node.value for node in ast.walk(tree) if isinstance(node, ast.Constant)]
+def test_standalone_test_rejects_the_same_stray_at_as_the_commands(folder_of):
+    source = (folder_of("standalone") / "tests/test_orders_inbox.py").read_text()
+    names = {}
+    exec(source[source.index("def has_stray_at") :], names)
+    starts = ["postgresql://app:", "postgresql://a@b:", "sqlite:///C:"]
+    ends = ["@db", "@db:1/shop", "@db/shop@eu", "@/shop?host=/a@b", "@db/shop?a=R&D@eu"]
+    for parts in product(starts, *["x@/:?=&"] * 4, ends):
+        url = "".join(parts)
+        assert names["has_stray_at"](url) == bool(UNESCAPED_AT.match(url)), url
+
+
+@pytest.mark.parametrize(
+    ("value", "escaped"), [("a;password=b", "a;password%3Db"), ("R&D@eu", "R%26D%40eu")], ids=["setting", "at"]
+)
+def test_only_env_py_rejects_an_odd_url_that_connects(value, escaped, folder_of, postgresql_url):
+    server = postgresql_url.set(drivername="postgresql+psycopg", password=postgresql_url.password or SECRET)
+    start = server.render_as_string(hide_password=False) + "?options=-clock_timeout=5s&application_name="
+    folder = folder_of("standalone")
+    assert_reported(run(folder, ALEMBIC, start + value, server.host), STRAY)
+    assert_reported(run(folder_of("pika"), STATS, start + value, server.host), "does not exist")
+    for line, end in ((ALEMBIC, escaped), (PYTEST, value), (VERIFY, value)):
+        code, output = run(folder, line, start + end, server.host)
+        assert code == 0, output
 
 
 @pytest.mark.parametrize(
