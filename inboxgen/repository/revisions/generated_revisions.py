@@ -40,7 +40,8 @@ def former_names(text: str, inbox_name: str) -> FormerNames | None:
     """Return the names that a generated revision replaces, if any. The lock file does not keep them."""
     if not _RENAMING_CHANGE.match(generated_change(text, inbox_name)):
         return None
-    upgrade, _, downgrade = text.partition("\ndef downgrade")
+    # A long statement is wrapped at any space, with or without a backslash.
+    upgrade, _, downgrade = (" ".join(part.replace("\\\n", "").split()) for part in text.partition("\ndef downgrade"))
     table = _ALIAS.search(upgrade) or _REBUILT_TABLE.search(upgrade)
     key = _RENAMED_KEY.search(upgrade) or _REBUILT_KEY.search(downgrade)
     return FormerNames(table[1], table[2], (key[1] or key[2]) if key else None) if table else None
