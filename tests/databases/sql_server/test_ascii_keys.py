@@ -28,6 +28,7 @@ def assert_only_varchar_is_cast(database):
     assert set(re.findall(operands.format("topic"), sql)) == {"CAST(N'"}
     assert set(re.findall(operands.format("(?:name|consumer|entity)"), sql)) == {"N'"}
     assert not re.search(r"VARCHAR\(8000\)\), N'", sql)
+    assert set(re.findall(r"' AS VARCHAR\((\d+)\)", sql)) == {"8000"}  # A shorter cast could truncate a key.
 
 
 @pytest.fixture

@@ -149,6 +149,12 @@ def test_init_leaves_the_package_where_alembic_may_import_it(tmp_path):
     assert "  1. set `package: src/orders_inbox` in" in repository.inboxgen("new", "orders.yaml").output
 
 
+def test_alembic_runs_above_a_project_that_is_itself_a_package(tmp_path):
+    repository = create_application(tmp_path, LAYOUTS["backend with modules"])
+    write(tmp_path, {"backend/__init__.py": ""})
+    assert "alembic -c backend/alembic.ini upgrade head" in repository.new(HAND_WRITTEN).output
+
+
 def test_the_advice_is_shown_by_a_dry_run_and_the_first_run_only(tmp_path):
     repository = create_application(tmp_path, LAYOUTS["src"])
     advice = "set `package: src/shop/orders_inbox` in the spec"

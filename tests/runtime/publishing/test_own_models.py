@@ -67,6 +67,10 @@ class Reopened(Opened):
     reason: str = SECRET
 
 
+class Extensible(BaseModel, extra="allow"):
+    pass
+
+
 class Card(BaseModel):
     type: Literal["card"] = "card"
 
@@ -134,6 +138,7 @@ UNREADABLE = {
     "Subclass": (Opened, Reopened(), CHANGES),
     "Ambiguous": (Opened | Closed, Closed(), CHANGES),
     "Untyped": (dict[str, Any], {SECRET: ID}, CHANGES),
+    "Extra": (Extensible, Extensible(reference=ID), CHANGES),
     "Doubled": (Annotated[str, AfterValidator(lambda text: text * 2)], SECRET, CHANGES),
     "Renamed": (Annotated[str, Field(serialization_alias="other")], SECRET, "value [missing]"),
     "Strict": (Annotated[datetime, Strict()], datetime(2030, 1, 2), "value [datetime_type]"),
