@@ -27,7 +27,7 @@ def report_files(plan: Plan) -> None:
 
 def report_new(workspace: Workspace, inbox: Inbox, plan: Plan, *, configure: bool, dry_run: bool) -> None:
     """Print the notes on the spec, the warnings and the next steps."""
-    if not plan.generated_spec:
+    if not plan.previous:
         print_message(overview(inbox))
         print_message(old_python_note(plan.repository.locate(str(inbox.package)), plan.repository.root, inbox.python))
     _report_warnings(workspace, inbox, plan)

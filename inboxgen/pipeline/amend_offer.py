@@ -10,7 +10,6 @@ from inboxgen.diagnostics import RepositoryError
 from inboxgen.diagnostics.fixes import format_fix
 from inboxgen.pipeline.history import History, before_last_revision
 from inboxgen.pipeline.loading import LoadedSpec
-from inboxgen.spec import from_normal_form
 
 
 def with_amend_offer(error: RepositoryError, loaded: LoadedSpec, history: History) -> RepositoryError:
@@ -22,7 +21,7 @@ def with_amend_offer(error: RepositoryError, loaded: LoadedSpec, history: Histor
     amend = RERUN.adding("--amend")
     if lock.protected:  # The offer's condition also covers what `--replace` confirms.
         amend = amend.adding("--replace", lock.head)
-    table = from_normal_form(lock.spec).table.name
+    table = lock.inbox.table.name
     return RepositoryError(
         (
             replace(found, fix=format_fix(AMEND_FIRST_REVISION, fix=found.fix, table=table, amend=amend))
@@ -41,4 +40,4 @@ def _can_recreate_table(loaded: LoadedSpec, history: History) -> bool:
         earlier = before_last_revision(loaded, history, confirmed=history.lock.head)
     except RepositoryError:
         return False
-    return not earlier.head and not was_adopted(from_normal_form(history.lock.spec))
+    return not earlier.head and not was_adopted(history.lock.inbox)

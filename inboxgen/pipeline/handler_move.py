@@ -11,14 +11,13 @@ from inboxgen.model import Inbox
 from inboxgen.pipeline.history import StartingPoint
 from inboxgen.pipeline.loading import LoadedSpec
 from inboxgen.repository.history.conflicts import moved_handlers
-from inboxgen.spec import from_normal_form
 
 
 def with_handler_move(error: RepositoryError, loaded: LoadedSpec, start: StartingPoint) -> RepositoryError:
     """Complete the fix for a renamed consumer, if its handler is still at the old path."""
     if start.lock is None or [found.code for found in error.diagnostics] != ["R603"]:
         return error
-    recorded = from_normal_form(start.lock.spec)
+    recorded = start.lock.inbox
     renamed = as_renamed(recorded, loaded.inbox)
     commands = _move_commands(renamed, loaded) if renamed else []
     if not commands:

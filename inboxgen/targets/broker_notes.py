@@ -7,13 +7,12 @@ from dataclasses import replace
 from inboxgen.changes.broker_names import changed_name_notes, task_order_notes
 from inboxgen.model import Inbox
 from inboxgen.repository.lock.file import Lock
-from inboxgen.spec import from_normal_form
 from inboxgen.spec.formats import format_duration
 
 
 def broker_notes(inbox: Inbox, lock: Lock | None) -> tuple[str, ...]:
     """Return notes about added, removed and changed broker-side names, and about a retention that may be too short."""
-    recorded = replace(from_normal_form(lock.spec), history=inbox.history) if lock and lock.spec else None
+    recorded = replace(lock.inbox, history=inbox.history) if lock and lock.spec else None
     notes = task_order_notes(recorded, inbox)
     if recorded:
         notes += changed_name_notes(recorded, inbox)

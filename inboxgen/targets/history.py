@@ -25,7 +25,7 @@ def history_of(inbox: Inbox, lock: Lock | None) -> History:
 def _kept_names(lock: Lock) -> tuple[KeptName, ...]:
     if "broker_names" in (*lock.features.current, *lock.features.legacy):
         return parse_history(lock.history).broker_names
-    return legacy_names(from_normal_form(lock.spec))
+    return legacy_names(lock.inbox)
 
 
 def _database_history(inbox: Inbox, lock: Lock) -> History:

@@ -8,7 +8,6 @@ from inboxgen.changes.rejections import rejection
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.model import Inbox
 from inboxgen.repository.lock.file import Lock
-from inboxgen.spec import from_normal_form
 from inboxgen.targets.package.decoding import DecodingContext
 
 
@@ -16,13 +15,13 @@ def reject_runtime_removal(inbox: Inbox, lock: Lock | None) -> None:
     """Raise RepositoryError if a standalone package cannot take over. `inbox` must have its legacy behaviors."""
     if not (inbox.standalone and lock and lock.spec):
         return
-    recorded = replace(from_normal_form(lock.spec), legacy_behaviors=inbox.legacy_behaviors)
+    recorded = replace(lock.inbox, legacy_behaviors=inbox.legacy_behaviors)
     if DecodingContext(recorded).keeps_encoded_ids:
         raise RepositoryError([rejection("R627", inbox)])
     objects = _objects_of_options(recorded)
     # `--settled` in this run is too late: only its revision checks that no claim is unfinished.
     if lock.unsettled:
-        objects += _objects_of_options(from_normal_form(lock.unsettled))
+        objects += _objects_of_options(lock.inbox_before_change)
     if objects:
         raise RepositoryError([rejection("R626", inbox, ", ".join(dict.fromkeys(objects)))])
 

@@ -6,7 +6,6 @@ from inboxgen.model import Inbox
 from inboxgen.model.partitions import table_prefix
 from inboxgen.repository.plan.planner import Plan
 from inboxgen.repository.revisions.discovery import environment_folders
-from inboxgen.spec.normal import from_normal_form
 from inboxgen.spec.paths import absolute
 
 
@@ -14,7 +13,7 @@ def autogenerate_warning(inbox: Inbox, plan: Plan) -> str:
     """Say how to hide the tables from autogenerate, whenever there is a new one to hide."""
     if inbox.migrations.enabled:
         return ""
-    previous = from_normal_form(plan.generated_spec) if plan.generated_spec else None
+    previous = plan.previous
     # A database keeps the previous tables until it is migrated.
     condition = _is_other_table([previous, inbox] if previous else [inbox])
     was_printed = previous and not previous.migrations.enabled and condition == _is_other_table([previous])

@@ -8,7 +8,6 @@ from collections.abc import Mapping
 from inboxgen.model import Inbox
 from inboxgen.repository.plan.planner import Plan
 from inboxgen.repository.syntax import parse_or_empty
-from inboxgen.spec.normal import from_normal_form
 
 PUBLIC_NAMES = {
     "batches": {"MarkersCommitted"},
@@ -36,9 +35,9 @@ def removed_names_warning(inbox: Inbox, plan: Plan) -> str:
 
 def interface_losses(inbox: Inbox, plan: Plan) -> list[str]:
     """Describe the removed names of each module, and the one extra that has no name."""
-    if not (plan.generated_spec and plan.changes):
+    if not (plan.previous and plan.changes):
         return []
-    previous = from_normal_form(plan.generated_spec)
+    previous = plan.previous
     old_files = {step.path: step.old for step in plan.changes}
     new_files = {step.path: step.new for step in plan.steps}
 

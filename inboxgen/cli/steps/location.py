@@ -38,7 +38,7 @@ def location_note(inbox: Inbox, plan: Plan) -> str:
 
 def _application_elsewhere(inbox: Inbox, plan: Plan) -> Location | None:
     """Return the application's location if it and a new package need different directories on `sys.path`."""
-    if plan.generated_spec or inbox.layout.import_name:  # The author has stated how the package is imported.
+    if plan.previous or inbox.layout.import_name:  # The author has stated how the package is imported.
         return None
     root = plan.repository.root
     try:

@@ -7,7 +7,6 @@ from inboxgen.repository.configure.old_import import import_change, old_import
 from inboxgen.repository.plan.planner import Plan
 from inboxgen.repository.revisions.env_script import ENV
 from inboxgen.repository.tree import read_file
-from inboxgen.spec.normal import from_normal_form
 
 
 def package_steps(inbox: Inbox, plan: Plan) -> list[str]:
@@ -43,14 +42,12 @@ def old_name_in_env(inbox: Inbox, plan: Plan) -> str | None:
 
 def is_new_inbox_moved(inbox: Inbox, plan: Plan) -> bool:
     """Return whether this run moves the package of an inbox that has only its first revision."""
-    if not plan.generated_spec or plan.after.earlier.head:
+    if not plan.previous or plan.after.earlier.head:
         return False
-    return from_normal_form(plan.generated_spec).package != inbox.package
+    return plan.previous.package != inbox.package
 
 
 def _before_rename(inbox: Inbox, plan: Plan) -> Inbox | None:
     """Return the previously generated inbox if `package` has changed, and the import name with it."""
-    if not plan.generated_spec:
-        return None
-    previous = from_normal_form(plan.generated_spec)
-    return previous if previous.package != inbox.package and previous.module != inbox.module else None
+    previous = plan.previous
+    return previous if previous and previous.package != inbox.package and previous.module != inbox.module else None

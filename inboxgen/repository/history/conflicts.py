@@ -15,7 +15,7 @@ from inboxgen.repository.lock.pairing import locks_under
 from inboxgen.repository.revisions.generated_revisions import generated_change
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import Repository, read_file
-from inboxgen.spec import from_normal_form, normal_form
+from inboxgen.spec import normal_form
 from inboxgen.spec.paths import display_path, repository_root
 
 _FIRST_CHANGES = ("create inbox", "take over inbox")
@@ -77,7 +77,7 @@ def _unrecorded_revisions(
 
 def moved_handlers(inbox: Inbox, lock: Lock | None) -> Mapping[str, str]:
     """Map the new path of each moved handler to its old path, matching consumers by stored name."""
-    before = from_normal_form(lock.spec) if lock and lock.spec else inbox
+    before = lock.inbox if lock and lock.spec else inbox
     if inbox.caller_transaction:
         return {}
     old_paths = {
@@ -95,7 +95,7 @@ def _lock_files_with_same_table(
     inbox: Inbox, lock: Lock | None, environment: AlembicEnvironment, repository: Repository
 ) -> Iterator[str]:
     """Yield the lock files of other specs with the same table and environment, relative to the working directory."""
-    staged = stage(from_normal_form(lock.spec), inbox) if lock and lock.spec else inbox
+    staged = stage(lock.inbox, inbox) if lock and lock.spec else inbox
     tables = _tables(normal_form(inbox), normal_form(staged), lock.unsettled if lock else ())
     folders = {repository.locate(folder).resolve() for folder in environment.version_folders}
     for path in locks_under(repository_root(repository.root)):

@@ -24,7 +24,6 @@ from inboxgen.repository.revisions.environment import find_environment
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import Repository, read_file, walk_repository
 from inboxgen.runtime.shell import quote
-from inboxgen.spec import from_normal_form
 from inboxgen.spec.paths import absolute, relative, repository_root, stays_inside
 
 
@@ -79,7 +78,7 @@ class _Search:
         self.inbox = inbox
         self.lock = lock
         self.root = root
-        self.recorded = from_normal_form(lock.spec) if lock.spec else inbox
+        self.recorded = lock.inbox if lock.spec else inbox
         self.folders_in_spec = {output.key: output.folder for output in _outputs(inbox)}
         entries = (*lock.entries, *lock.pending)
         # An interrupted run has recorded the paths of the current spec, but not the spec itself.

@@ -16,7 +16,7 @@ from inboxgen.repository.revisions.databases import Databases
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import Presence, Repository
 from inboxgen.runtime.shell import quote
-from inboxgen.spec import from_normal_form, normal_form
+from inboxgen.spec import normal_form
 
 _NAME_IT = "name the one that your handlers write to in the spec"
 
@@ -71,7 +71,7 @@ def with_current_database(
     Raises RepositoryError (R518) if it has changed, unless the user has adapted the existing revisions. `accepted`
     has the paths given to `--accept`.
     """
-    recorded = from_normal_form(lock.spec)
+    recorded = lock.inbox
     before = recorded.migrations.database
     after = inbox.migrations.database
     if before == after:
@@ -102,7 +102,7 @@ def check_history(inbox: Inbox, lock: Lock, environment: AlembicEnvironment, rep
         return
     paths = [path for path, revision_id in recorded_revisions(lock).items() if revision_id == lock.head]
     is_in_place = any(repository.read(path).presence is Presence.FILE for path in paths)
-    before = from_normal_form(lock.spec).migrations
+    before = lock.inbox.migrations
     # If the file is not at its recorded path, only the spec shows whether it was renamed or deleted.
     if is_in_place or before.section != inbox.migrations.section:
         folders = ", ".join(map(repository.shown, environment.version_folders))
@@ -122,7 +122,7 @@ def reject_script_as_parent(inbox: Inbox, lock: Lock, environment: AlembicEnviro
         return
     if lock.head in recorded_revisions(lock).values() or (environment and lock.head in environment.revisions):
         return
-    if from_normal_form(lock.spec).migrations.enabled:
+    if lock.inbox.migrations.enabled:
         return
     raise _error(
         inbox,

@@ -8,13 +8,12 @@ from inboxgen.repository.lock.file import Lock
 from inboxgen.repository.revisions.environment import find_environment
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import Repository
-from inboxgen.spec import from_normal_form
 
 
 def recorded_environment(lock: Lock, repository: Repository) -> tuple[Inbox, AlembicEnvironment] | None:
     """Return the recorded inbox and its environment, or None if either is unreadable, which planning reports."""
     try:
-        inbox = from_normal_form(lock.spec)
+        inbox = lock.inbox
         paths = [entry.path for entry in lock.entries]
         environment = find_environment(repository.root, inbox.migrations, recorded=paths)
     except (RepositoryError, ValueError, TypeError, LookupError, AttributeError):

@@ -13,7 +13,7 @@ from inboxgen.model.upgrades import SCHEMA_UPGRADES
 from inboxgen.repository.lock.file import Earlier, Features, Lock
 from inboxgen.repository.lock.fingerprint import sha256
 from inboxgen.schema import LEGACY_COMMENT, create_statements
-from inboxgen.spec import from_normal_form, normal_form, schema_of, with_schema_of
+from inboxgen.spec import normal_form, schema_of, with_schema_of
 
 # Release 0.1 hashed a different spelling of the same schema. These substitutions reproduce it.
 _LEGACY_SPELLING = (
@@ -29,7 +29,7 @@ def unsettled_change(lock: Lock, target: Inbox | None = None) -> Change | None:
     """Return the change that awaits `--settled`: as recorded, or as it would be if it led to `target`."""
     if not lock.unsettled:
         return None
-    return detect(from_normal_form(lock.unsettled), target or from_normal_form(lock.spec))
+    return detect(lock.inbox_before_change, target or lock.inbox)
 
 
 def missing_upgrades(lock: Lock) -> tuple[str, ...]:
@@ -41,8 +41,8 @@ def reserve_spec_names(inbox: Inbox, lock: Lock) -> Lock:
     """Make the missing upgrades avoid the names in `inbox`, and those on both sides of an unsettled change."""
     if not missing_upgrades(lock):
         return lock
-    recorded = from_normal_form(lock.spec)
-    previous = from_normal_form(lock.unsettled or lock.spec)
+    recorded = lock.inbox
+    previous = lock.inbox_before_change if lock.unsettled else recorded
     # A column or index that already exists keeps its name.
     if taken_names(replace(recorded, missing_upgrades=missing_upgrades(lock)), inbox):
         return lock
@@ -58,7 +58,7 @@ def reserve_spec_names(inbox: Inbox, lock: Lock) -> Lock:
 def removed_dialect_entries(inbox: Inbox, lock: Lock) -> tuple[str, ...]:
     """Return a "<dialect> <schema hash>" lock entry for each dialect removed from the spec."""
     hashes = removed_dialect_hashes(lock)
-    recorded = from_normal_form(lock.spec).dialects if lock.spec else ()
+    recorded = lock.inbox.dialects if lock.spec else ()
     hashes |= {dialect: schema_hash(lock, dialect) for dialect in recorded if dialect not in inbox.dialects}
     return tuple(f"{dialect} {digest}" for dialect, digest in sorted(hashes.items()) if dialect not in inbox.dialects)
 
@@ -93,7 +93,7 @@ def restore_dialects_to_upgrade(inbox: Inbox, lock: Lock) -> Lock:
             upgraded = tuple(name for name in upgraded if name != "table_comment")
     if not restored:
         return lock
-    recorded = from_normal_form(lock.spec)
+    recorded = lock.inbox
     dialects = tuple(dialect for dialect in Dialect if dialect in (*recorded.dialects, *restored))
     spec = normal_form(replace(recorded, dialects=dialects))
     return replace(lock, spec=spec, features=replace(lock.features, upgraded=upgraded))
@@ -102,7 +102,7 @@ def restore_dialects_to_upgrade(inbox: Inbox, lock: Lock) -> Lock:
 def recorded_schema(lock: Lock) -> Inbox:
     """Return the recorded inbox, with the parts of the previous schema that remain until `--settled`."""
     # Stored hashes have the legacy comment, so it is used for every tree.
-    recorded = replace(from_normal_form(lock.spec), legacy_behaviors=("plain_table_comment",))
+    recorded = replace(lock.inbox, legacy_behaviors=("plain_table_comment",))
     change = unsettled_change(lock)
     return replace(recorded, leftover=change.between.leftover) if change else recorded
 

@@ -12,7 +12,6 @@ from inboxgen.repository.lock.scripts import (
     revision_count,
     scripted_revisions,
 )
-from inboxgen.spec import from_normal_form
 from inboxgen.targets.sql.purge import purge_scripts
 from inboxgen.targets.sql.scripts import golden_files
 from inboxgen.targets.sql.seed import seed_scripts
@@ -51,7 +50,7 @@ def script_notes(inbox: Inbox, lock: Lock | None) -> tuple[str, ...]:
     """Describe what an edit to `golden` or `migrations` means for the scripts."""
     if not (lock and lock.head):
         return ()
-    recorded = from_normal_form(lock.spec)
+    recorded = lock.inbox
     numbers = scripted_revisions(lock).values()
     if recorded.migrations.enabled and not inbox.migrations.enabled and 1 not in numbers:
         first = min(numbers, default=revision_count(lock) + 1)
