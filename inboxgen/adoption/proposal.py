@@ -40,7 +40,7 @@ class Proposal:
 
     inbox_name: str
     dialect: Dialect
-    spec: str
+    spec_text: str
     hazards: list[str]
     assumptions: list[str]
     edits: list[str]

@@ -48,7 +48,7 @@ def report_regenerated(workspace: Workspace, inbox: Inbox, plan: Plan) -> None:
     _report_warnings(workspace, inbox, plan)
     print_message(removed_names_warning(inbox, plan))
     if steps := next_steps(inbox, plan):
-        print_message(f"{printable(plan.spec)}:\n{steps}")
+        print_message(f"{printable(plan.spec_path)}:\n{steps}")
 
 
 def _report_warnings(workspace: Workspace, inbox: Inbox, plan: Plan) -> None:

@@ -19,14 +19,14 @@ _EXCLUSIVE_MODES = ("--amend", "--squashed")
 class Rerun:
     """An `inboxgen new` command to run instead of a rejected one, whose options it keeps except for `omitted`."""
 
-    spec: str
+    spec_path: str
     options: tuple[Option, ...] = ()
     omitted: tuple[str, ...] = ()
 
     def adding(self, *option: str) -> Rerun:
         """Return the command with one more option."""
         omitted = _EXCLUSIVE_MODES if option[0] in _EXCLUSIVE_MODES else self.omitted
-        return Rerun(self.spec, (*self.options, option), omitted)
+        return Rerun(self.spec_path, (*self.options, option), omitted)
 
     def keeping(self, given: Iterable[Option]) -> Rerun:
         """Return the command with the options of the rejected run.
@@ -40,7 +40,7 @@ class Rerun:
         return replace(self, options=options)
 
     def __str__(self) -> str:
-        return join(("inboxgen", "new", self.spec, *chain.from_iterable(self.options)))
+        return join(("inboxgen", "new", self.spec_path, *chain.from_iterable(self.options)))
 
 
 class Fix(str):

@@ -34,7 +34,7 @@ from inboxgen.targets.tests.concurrency import concurrency_test_files
 class Tree:
     """The rendered files, and the state to record in the lock file.
 
-    `head` is the last generated revision and `parent` its parent, if any. `spec` is the normal form that was rendered,
+    `head` is the last generated revision and `parent` its parent, if any. `spec_lines` is the rendered normal form,
     which is an intermediate state during a change that takes several releases. `unsettled` is the normal form before
     the change that awaits `--settled`. `earlier` is the state that `--amend` restores. `protected` is `head` if the
     schema has changed since without a new revision.
@@ -45,7 +45,7 @@ class Tree:
     """
 
     files: tuple[RenderedFile, ...]
-    spec: tuple[str, ...]
+    spec_lines: tuple[str, ...]
     head: str
     parent: str
     unsettled: tuple[str, ...] = ()
@@ -90,12 +90,12 @@ def render_tree(
         *(file for file in revision.files if has_scripts or not is_migration_script(file.path)),
         *(alembic.init_files(inbox) if creates_environment else ()),
     )
-    spec = normal_form(replace(inbox, leftover=None))
+    spec_lines = normal_form(replace(inbox, leftover=None))
     notes = revision.notes + broker_notes(inbox, lock) + (key_notes(inbox) if revision.files else ())
     return Tree(
         # The package and its test share some of the runtime's modules.
         tuple(scripts.with_encoding(_with_header(file, inbox), inbox) for file in dict.fromkeys(files)),
-        spec,
+        spec_lines,
         revision.id,
         revision.parent,
         revision.unsettled,

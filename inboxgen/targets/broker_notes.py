@@ -12,7 +12,7 @@ from inboxgen.spec.formats import format_duration
 
 def broker_notes(inbox: Inbox, lock: Lock | None) -> tuple[str, ...]:
     """Return notes about added, removed and changed broker-side names, and about a retention that may be too short."""
-    recorded = replace(lock.inbox, history=inbox.history) if lock and lock.spec else None
+    recorded = replace(lock.inbox, history=inbox.history) if lock and lock.spec_lines else None
     notes = task_order_notes(recorded, inbox)
     if recorded:
         notes += changed_name_notes(recorded, inbox)

@@ -17,7 +17,7 @@ from inboxgen.targets.revision.recorded import recorded_schema
 
 def history_of(inbox: Inbox, lock: Lock | None) -> History:
     """Return the recorded history, extended by the change from the recorded spec to `inbox`."""
-    if lock is None or not lock.spec:
+    if lock is None or not lock.spec_lines:
         return extend_history(NO_HISTORY, inbox, inbox)
     return replace(_database_history(inbox, lock), broker_names=_kept_names(lock))
 
@@ -43,7 +43,7 @@ def without_dropped_versions(inbox: Inbox) -> Inbox:
 
 def _recover(lock: Lock) -> History:
     """Derive a history from the earlier schemas in the lock file, which may predate the history entries."""
-    schemas = (lock.earlier.unsettled, lock.earlier.spec, lock.spec)
+    schemas = (lock.earlier.unsettled, lock.earlier.spec_lines, lock.spec_lines)
     history = NO_HISTORY
     for old, new in pairwise(from_normal_form(lines) for lines in schemas if lines):
         history = extend_history(history, old, new)

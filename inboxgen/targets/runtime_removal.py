@@ -13,7 +13,7 @@ from inboxgen.targets.package.decoding import DecodingContext
 
 def reject_runtime_removal(inbox: Inbox, lock: Lock | None) -> None:
     """Raise RepositoryError if a standalone package cannot take over. `inbox` must have its legacy behaviors."""
-    if not (inbox.standalone and lock and lock.spec):
+    if not (inbox.standalone and lock and lock.spec_lines):
         return
     recorded = replace(lock.inbox, legacy_behaviors=inbox.legacy_behaviors)
     if DecodingContext(recorded).keeps_encoded_ids:

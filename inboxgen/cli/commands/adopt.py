@@ -85,9 +85,9 @@ def _write(proposal: Proposal, output: str) -> None:
     from inboxgen.cli.starter.spec_file import create_spec
 
     if output == "-":
-        print_result(proposal.spec)
+        print_result(proposal.spec_text)
     else:
-        create_spec(Path(output), proposal.spec, fix_if_exists="choose another name, or delete the file")
+        create_spec(Path(output), proposal.spec_text, fix_if_exists="choose another name, or delete the file")
         print_result(f"create {output}\n")
     for hazard in proposal.hazards:
         print_message(f"warning: {hazard}\n")
@@ -106,7 +106,7 @@ def _write_standalone(proposal: Proposal, output: str) -> None:
     unused = tuple(dialect for dialect in application.unused_dialects if dialect not in dialects)
     application = replace(application, dialects=dialects, unused_dialects=unused)
     settings = detected_settings(application, proposal.inbox_name)
-    _write(replace(proposal, spec=fill_in(proposal.spec, settings, application.alembic_folders)), output)
+    _write(replace(proposal, spec_text=fill_in(proposal.spec_text, settings, application.alembic_folders)), output)
     report_detection(application, settings, proposal.inbox_name)
     for note in notes:
         print_message(f"{note}\n")
@@ -122,13 +122,13 @@ def _choose_dialects(proposal: Proposal, detected: tuple[Dialect, ...]) -> tuple
 
     dialects = [proposal.dialect]
     notes = []
-    with_sqlite = fill_in(proposal.spec, {"dialects": f"[{proposal.dialect}, sqlite]"}, ())
+    with_sqlite = fill_in(proposal.spec_text, {"dialects": f"[{proposal.dialect}, sqlite]"}, ())
     for dialect in detected:
         if dialect is proposal.dialect:
             continue
         if dialect is not Dialect.SQLITE:  # Another server may hold unrelated data.
             notes.append(f"found {dialect} too: add it to `dialects` if the inbox will use it")
-        elif problems := added_problems(proposal.spec, with_sqlite):
+        elif problems := added_problems(proposal.spec_text, with_sqlite):
             notes.append(f"found sqlite, but the spec would be invalid with it in `dialects`: {'; '.join(problems)}")
         else:
             dialects.append(dialect)

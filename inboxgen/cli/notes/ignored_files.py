@@ -19,7 +19,11 @@ def ignored_files_warning(workspace: Workspace, lock: Lock | None) -> str:
     """Name the spec, the lock file and the files in `lock` if Git ignores them, or return an empty string."""
     repository = workspace.repository
     entries = lock.entries if lock else ()
-    paths = (relative(repository.root, Path(workspace.spec)), workspace.lock_path, *(entry.path for entry in entries))
+    paths = (
+        relative(repository.root, Path(workspace.spec_path)),
+        workspace.lock_path,
+        *(entry.path for entry in entries),
+    )
     files_by_rule: dict[str, list[str]] = {}
     for path, rule in ignoring_rules(repository.root, paths).items():
         files_by_rule.setdefault(rule, []).append(quote(repository.shown(path)))

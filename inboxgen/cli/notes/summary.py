@@ -15,7 +15,7 @@ _STYLES = {Action.CREATE: "green", Action.UPDATE: "yellow", Action.DELETE: "red"
 def format_changed_files(plan: Plan, color: bool = False) -> str:
     """List the created, updated and deleted files, or report that everything is up to date."""
     if plan.before == plan.after and not plan.changes:
-        return up_to_date(plan.spec)
+        return up_to_date(plan.spec_path)
     shown = plan.repository.shown
     steps, cores = split_core(plan.steps)
     lines = [(step.action, shown(step.path)) for step in steps]

@@ -10,6 +10,6 @@ from inboxgen.pipeline.workspace import Workspace
 
 def report_unchanged(workspace: Workspace) -> None:
     """Print that the spec is up to date, and the warnings that need no plan."""
-    print_result(up_to_date(workspace.spec))
+    print_result(up_to_date(workspace.spec_path))
     print_warnings(workspace.env_warnings)
     print_message(ignored_files_warning(workspace, workspace.lock))

@@ -22,7 +22,7 @@ def location_steps(inbox: Inbox, plan: Plan, *, configure: bool) -> list[str]:
     if created_environment:  # Its alembic.ini and env.py refer to the package where it is now.
         ini = plan.repository.shown(INI)
         edits += f", and `prepend_sys_path = {search_path(application.import_root)}` in {ini},"
-    rerun = Rerun(plan.spec)
+    rerun = Rerun(plan.spec_path)
     if configure or created_environment:
         rerun = rerun.adding("--configure")
     return [f"set {edits} and run `{rerun}` again, {_unless(inbox, plan, application)}"]

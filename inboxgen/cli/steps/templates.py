@@ -31,7 +31,7 @@ def template_steps(plan: Plan) -> list[str]:
     return [
         f"copy the functions that {repository.shown(template)} adds ({', '.join(functions)}) "
         f"and their imports into {' and '.join(revisions)}\n"
-        f"     Then run: inboxgen new {quote(plan.spec)} {accept}"
+        f"     Then run: inboxgen new {quote(plan.spec_path)} {accept}"
     ]
 
 

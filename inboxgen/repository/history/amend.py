@@ -19,27 +19,27 @@ def amended(
     environment: AlembicEnvironment | None,
     *,
     confirmed: str,
-    spec_path: str,
+    spec_name: str,
     lock_path: str,
-    spec: str,
+    spec_path: str,
 ) -> Lock:
     """Return the lock file with the revisions of its last edit marked as pending, so that they are generated again.
 
     The revision's files become replaceable, and edits to them are rejected as in any generated file. Consumers and
-    messages are not rolled back. `confirmed` is the revision given to `--replace`, if any. `spec` is the path from the
-    command line; other paths are relative to its directory.
+    messages are not rolled back. `confirmed` is the revision given to `--replace`, if any. `spec_path` is the path
+    from the command line; other paths are relative to its directory.
 
     Raises RepositoryError if there is no revision (R416), the last run was interrupted (R417), another revision
     depends on it (R418), the previous schema is not recorded (R419), or a later schema change has no revision (R428).
     """
     if lock and lock.interrupted:
-        raise RepositoryError([rejection("R417", lock_path, spec)])
+        raise RepositoryError([rejection("R417", lock_path, spec_path)])
     if lock is None or not lock.head:
-        raise RepositoryError([rejection("R416", spec_path, spec)])
+        raise RepositoryError([rejection("R416", spec_name, spec_path)])
     known = environment.revisions if environment else {}
     own = _last_revisions(lock)
     dependents = [
-        rejection("R418", revision.path, spec, required)
+        rejection("R418", revision.path, spec_path, required)
         for revision in known.values()
         for required in own
         if revision.id not in own and required in (*revision.parents, *revision.depends_on)
@@ -51,14 +51,14 @@ def amended(
     squashed = any(revision in known and known[revision].path not in amended_files for revision in own)
     squashed |= lock.head in known and not known.keys() >= set(own)
     if squashed or (not lock.earlier.head and any(entry.kind == FileKind.IMMUTABLE for entry in entries)):
-        raise RepositoryError([rejection("R419", lock_path, spec)])
+        raise RepositoryError([rejection("R419", lock_path, spec_path)])
     if lock.protected and confirmed != lock.head:
-        raise RepositoryError([protected_revisions(own, lock_path, spec)])
+        raise RepositoryError([protected_revisions(own, lock_path, spec_path)])
     first_parents = known[own[0]].parents if own[0] in known else (lock.earlier.head,)
     parents = (next(iter(first_parents), ""), *lock.earlier.between)
     return replace(
         lock,
-        spec=with_schema_of(lock.earlier.spec, lock.spec) if lock.earlier.head else lock.spec,
+        spec_lines=with_schema_of(lock.earlier.spec_lines, lock.spec_lines) if lock.earlier.head else lock.spec_lines,
         head=lock.earlier.head,
         unsettled=lock.earlier.unsettled,
         earlier=NOTHING_EARLIER,

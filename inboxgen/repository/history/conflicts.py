@@ -51,7 +51,7 @@ def orphaned_lock_file(inbox: Inbox, repository: Repository) -> str:
             continue
         text = repository.read(name).text or ""
         try:
-            recorded = parse_lock(text, name).spec if text.startswith(HEADER) else ()
+            recorded = parse_lock(text, name).spec_lines if text.startswith(HEADER) else ()
         except RepositoryError:  # An invalid lock file does not identify its inbox.
             continue
         own = normal_form(inbox)
@@ -77,7 +77,7 @@ def _unrecorded_revisions(
 
 def moved_handlers(inbox: Inbox, lock: Lock | None) -> Mapping[str, str]:
     """Map the new path of each moved handler to its old path, matching consumers by stored name."""
-    before = lock.inbox if lock and lock.spec else inbox
+    before = lock.inbox if lock and lock.spec_lines else inbox
     if inbox.caller_transaction:
         return {}
     old_paths = {
@@ -95,7 +95,7 @@ def _lock_files_with_same_table(
     inbox: Inbox, lock: Lock | None, environment: AlembicEnvironment, repository: Repository
 ) -> Iterator[str]:
     """Yield the lock files of other specs with the same table and environment, relative to the working directory."""
-    staged = stage(lock.inbox, inbox) if lock and lock.spec else inbox
+    staged = stage(lock.inbox, inbox) if lock and lock.spec_lines else inbox
     tables = _tables(normal_form(inbox), normal_form(staged), lock.unsettled if lock else ())
     folders = {repository.locate(folder).resolve() for folder in environment.version_folders}
     for path in locks_under(repository_root(repository.root)):
@@ -108,7 +108,7 @@ def _lock_files_with_same_table(
         other_folders = {
             (path.parent / entry.path).parent.resolve() for entry in other.entries if entry.path.endswith(".py")
         }
-        if folders & other_folders and tables & _tables(other.spec, other.unsettled):
+        if folders & other_folders and tables & _tables(other.spec_lines, other.unsettled):
             yield display_path(path)
 
 

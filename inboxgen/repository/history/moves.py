@@ -78,7 +78,7 @@ class _Search:
         self.inbox = inbox
         self.lock = lock
         self.root = root
-        self.recorded = lock.inbox if lock.spec else inbox
+        self.recorded = lock.inbox if lock.spec_lines else inbox
         self.folders_in_spec = {output.key: output.folder for output in _outputs(inbox)}
         entries = (*lock.entries, *lock.pending)
         # An interrupted run has recorded the paths of the current spec, but not the spec itself.

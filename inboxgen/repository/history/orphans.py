@@ -31,18 +31,18 @@ def lock_left_behind(inbox: Inbox, folder: Path) -> tuple[Path, Lock] | None:
     orphans = [
         (path, lock)
         for path, lock in valid_locks(folder)
-        if _setting(lock.spec, "name") == inbox.name and not spec_next_to(path)
+        if _setting(lock.spec_lines, "name") == inbox.name and not spec_next_to(path)
     ]
-    return min(orphans, key=lambda orphan: len(set(normal_form(inbox)) ^ set(orphan[1].spec)), default=None)
+    return min(orphans, key=lambda orphan: len(set(normal_form(inbox)) ^ set(orphan[1].spec_lines)), default=None)
 
 
 def moved_spec(lock_path: Path) -> Path | None:
     """Return the only spec of this lock file's inbox that lacks a lock file, if it is in another directory."""
     lock = _read_lock(lock_path)
-    if lock is None or not lock.spec:
+    if lock is None or not lock.spec_lines:
         return None
     folder = absolute(lock_path.parent)
-    name = re.escape(_setting(lock.spec, "name"))
+    name = re.escape(_setting(lock.spec_lines, "name"))
     names_inbox = re.compile(rf"""^\ufeff?inbox: +["']?{name}["']? *(#.*)?$""", re.MULTILINE)
     unlocked = (path for path in _files(folder, YAML_SUFFIXES) if not path.with_suffix(".lock").exists())
     match [path for path in unlocked if names_inbox.search(read_file(path).text or "")]:

@@ -93,7 +93,8 @@ def with_current_database(
             "the existing revisions were written for the old value, and no revision moves an inbox between databases",
             format_fix(fix, amend=Rerun(spec).adding("--amend"), accept=accept),
         )
-    return replace(lock, spec=normal_form(replace(recorded, migrations=replace(recorded.migrations, database=after))))
+    migrations = replace(recorded.migrations, database=after)
+    return replace(lock, spec_lines=normal_form(replace(recorded, migrations=migrations)))
 
 
 def check_history(inbox: Inbox, lock: Lock, environment: AlembicEnvironment, repository: Repository) -> None:

@@ -23,18 +23,18 @@ def after_squash(
     *,
     after: str,
     branch: str,
+    spec_name: str,
     spec_path: str,
-    spec: str,
 ) -> Lock:
     """Return the lock file without the removed revisions, and with their replacement as its head.
 
-    The replacement is `after` or the only head. Its file remains user-owned. `spec` is the path from the command
+    The replacement is `after` or the only head. Its file remains user-owned. `spec_path` is the path from the command
     line.
 
     Raises RepositoryError if nothing was squashed (R422) or the replacement cannot be determined (R510 to R512).
     """
     if lock is None or environment is None or not lock.head:
-        raise RepositoryError([rejection("R422", spec_path, spec, "this inbox has no revision")])
+        raise RepositoryError([rejection("R422", spec_name, spec_path, "this inbox has no revision")])
     removed_revisions = {
         _revision_id(entry) for entry in _missing_files(lock, repository) if entry.path.endswith(".py")
     }
@@ -42,9 +42,9 @@ def after_squash(
     if head not in environment.revisions:
         head = environment.first_parent(after=after, branch=branch)
     elif not removed_revisions:
-        raise RepositoryError([rejection("R422", spec_path, spec, "all recorded revisions still exist")])
+        raise RepositoryError([rejection("R422", spec_name, spec_path, "all recorded revisions still exist")])
     if head is None:
-        raise RepositoryError([rejection("R422", spec_path, spec, "no revision replaces the missing ones")])
+        raise RepositoryError([rejection("R422", spec_name, spec_path, "no revision replaces the missing ones")])
     removed_entries = {entry for entry in _missing_files(lock, repository) if _revision_id(entry) in removed_revisions}
     entries = tuple(entry for entry in lock.entries if entry not in removed_entries)
     path = environment.revisions[head].path
@@ -54,10 +54,10 @@ def after_squash(
     return replace(lock, head=head, entries=entries, earlier=_earlier(lock, head, environment))
 
 
-def reject_missing_imports(environment: AlembicEnvironment, repository: Repository, spec: str) -> None:
+def reject_missing_imports(environment: AlembicEnvironment, repository: Repository, spec_path: str) -> None:
     """Raise RepositoryError if a revision uses `column_types` without the import, which autogenerate omits (R427)."""
     problems = [
-        rejection("R427", revision.path, spec, module)
+        rejection("R427", revision.path, spec_path, module)
         for revision in environment.revisions.values()
         for module in _missing_imports(repository.read(revision.path).text or "")
     ]

@@ -30,7 +30,7 @@ def is_fresh(lock: Lock, source: str, repository: Repository) -> bool:
         return False
     if any(foreign_modules({entry.path for entry in lock.entries}, repository)):
         return False
-    expected = signatures(lock.spec)
+    expected = signatures(lock.spec_lines)
     return all(_unchanged(entry, expected.get(entry.path), repository) for entry in lock.entries) and not (
         _may_have_forked(lock, repository) or _may_lack_metadata(lock, repository)
     )
@@ -38,7 +38,7 @@ def is_fresh(lock: Lock, source: str, repository: Repository) -> bool:
 
 def recorded_settings(lock: Lock) -> dict[str, str]:
     """Return the values of the lock file's spec as text, by dotted key."""
-    return {key: value.strip('"') for key, _, value in (line.partition("=") for line in lock.spec)}
+    return {key: value.strip('"') for key, _, value in (line.partition("=") for line in lock.spec_lines)}
 
 
 def _parent_package_changed(lock: Lock, repository: Repository) -> bool:
@@ -77,7 +77,7 @@ def _may_have_forked(lock: Lock, repository: Repository) -> bool:
 
 def _may_lack_metadata(lock: Lock, repository: Repository) -> bool:
     """Return whether env.py omits the package, or cannot be found without reading Alembic's configuration."""
-    if "migrations.enabled=false" in lock.spec:
+    if "migrations.enabled=false" in lock.spec_lines:
         return False
     path = recorded_env_script(lock, repository)
     if path is None:
@@ -93,7 +93,7 @@ def _may_lack_metadata(lock: Lock, repository: Repository) -> bool:
 def recorded_env_script(lock: Lock, repository: Repository) -> str | None:
     """Return the path of the env.py above the generated revisions. After a squash, there may be no such revision."""
     revisions = [entry.path for entry in lock.entries if entry.kind == "frozen" and entry.path.endswith(".py")]
-    if not revisions or "migrations.enabled=false" in lock.spec:
+    if not revisions or "migrations.enabled=false" in lock.spec_lines:
         return None
     folders = PurePosixPath(revisions[0]).parents
     return next((str(folder / ENV) for folder in folders if ENV in repository.names(str(folder))), None)

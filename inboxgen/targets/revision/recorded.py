@@ -48,7 +48,7 @@ def reserve_spec_names(inbox: Inbox, lock: Lock) -> Lock:
         return lock
     reserved = avoiding_names_of(inbox, avoiding_names_of(previous, recorded))
     if reserved != recorded:
-        lock = replace(lock, spec=normal_form(reserved))
+        lock = replace(lock, spec_lines=normal_form(reserved))
     reserved_before = avoiding_names_of(reserved, previous)
     if lock.unsettled and reserved_before != previous:
         lock = replace(lock, unsettled=schema_of(normal_form(reserved_before)))
@@ -58,7 +58,7 @@ def reserve_spec_names(inbox: Inbox, lock: Lock) -> Lock:
 def removed_dialect_entries(inbox: Inbox, lock: Lock) -> tuple[str, ...]:
     """Return a "<dialect> <schema hash>" lock entry for each dialect removed from the spec."""
     hashes = removed_dialect_hashes(lock)
-    recorded = lock.inbox.dialects if lock.spec else ()
+    recorded = lock.inbox.dialects if lock.spec_lines else ()
     hashes |= {dialect: schema_hash(lock, dialect) for dialect in recorded if dialect not in inbox.dialects}
     return tuple(f"{dialect} {digest}" for dialect, digest in sorted(hashes.items()) if dialect not in inbox.dialects)
 
@@ -95,8 +95,8 @@ def restore_dialects_to_upgrade(inbox: Inbox, lock: Lock) -> Lock:
         return lock
     recorded = lock.inbox
     dialects = tuple(dialect for dialect in Dialect if dialect in (*recorded.dialects, *restored))
-    spec = normal_form(replace(recorded, dialects=dialects))
-    return replace(lock, spec=spec, features=replace(lock.features, upgraded=upgraded))
+    spec_lines = normal_form(replace(recorded, dialects=dialects))
+    return replace(lock, spec_lines=spec_lines, features=replace(lock.features, upgraded=upgraded))
 
 
 def recorded_schema(lock: Lock) -> Inbox:
@@ -109,10 +109,10 @@ def recorded_schema(lock: Lock) -> Inbox:
 
 def earlier_schema(earlier: Earlier, lock: Lock) -> Inbox | None:
     """Return the inbox that a database has before the revisions of the last edit, if that is recorded."""
-    if not earlier.spec:
+    if not earlier.spec_lines:
         return None
-    spec = with_schema_of(earlier.spec, lock.spec)
-    before = Lock(spec, unsettled=earlier.unsettled, features=Features(upgraded=earlier.upgraded))
+    spec_lines = with_schema_of(earlier.spec_lines, lock.spec_lines)
+    before = Lock(spec_lines, unsettled=earlier.unsettled, features=Features(upgraded=earlier.upgraded))
     return replace(recorded_schema(before), missing_upgrades=missing_upgrades(before))
 
 

@@ -144,7 +144,7 @@ def inboxgen(folder: Path, *arguments: str) -> str:
 
 def _fill_in(folder: Path) -> None:
     record = parse_lock((folder / "orders.lock").read_text(encoding="utf-8"), "orders.lock")
-    for path, signature in signatures(record.spec).items():
+    for path, signature in signatures(record.spec_lines).items():
         (folder / path).write_text(OUTSIDE if signature.is_external else HANDLER, encoding="utf-8")
 
 

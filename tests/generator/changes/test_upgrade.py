@@ -55,14 +55,14 @@ def test_upgrade_downgrade_and_upgrade_again(
     # Without a new revision, a downgrade would drop the table that holds the markers.
     rounds = ROUND if case.revision else ("check",)
     assert up(repository, url, *rounds).count(SILENT) == rounds.count("check")
-    table = from_normal_form(record(repository).spec).table
+    table = from_normal_form(record(repository).spec_lines).table
     if Dialect(engine) in old.dialects:
         assert count(url, f"{table.schema}.{table.name}" if table.schema else table.name) == ROWS
     before = old
     for _ in range(case.settled):
         lock = record(repository)
         assert from_normal_form(lock.unsettled) == replace(before, consumers=(), messages=())
-        before = from_normal_form(lock.spec)
+        before = from_normal_form(lock.spec_lines)
         settled = repository.new(case.specs[1], "--settled")
         assert settled.code == 0, settled.output
         assert up(repository, url, *ROUND).count(SILENT) == 2

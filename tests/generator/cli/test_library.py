@@ -71,7 +71,7 @@ def test_released_tree_switches_during_a_pending_change(tmp_path):
     library.generate(spec=copy.spec)
     # An upgrade keeps a module in which only comments have changed, so the texts can differ.
     assert library.files().keys() == copy.files().keys()
-    assert library.lock.spec == copy.lock.spec
+    assert library.lock.spec_lines == copy.lock.spec_lines
     assert sql_and_revisions(library) == sql_and_revisions(copy)
     assert "MIT License" in copy.files()["orders_inbox/_core/__init__.py"]
 

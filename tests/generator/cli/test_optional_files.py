@@ -223,9 +223,9 @@ def test_test_can_be_turned_off_and_on(runtime, tree):
 
 def test_true_is_the_default(tree):
     tree.generate("--init-alembic", spec=spec(STANDALONE))
-    recorded = tree.lock.spec
+    recorded = tree.lock.spec_lines
     tree.generate(spec=spec(STANDALONE, "tests: true\ngolden: true\n"))
-    assert tree.lock.spec == recorded
+    assert tree.lock.spec_lines == recorded
 
 
 @pytest.mark.parametrize("key", ["tests", "golden"])

@@ -87,7 +87,7 @@ def test_another_generator_is_not_stale_if_it_renders_the_same(
 def test_a_lock_file_of_another_spec_is_stale_even_if_the_files_match(project: Path, planned: Planner) -> None:
     apply(planned())
     plan = planned()
-    outdated = replace(plan, before=replace(plan.after, spec=plan.after.spec[1:]))
+    outdated = replace(plan, before=replace(plan.after, spec_lines=plan.after.spec_lines[1:]))
     assert [diagnostic.code for diagnostic in outdated.stale] == ["S306"]
 
 
