@@ -15,7 +15,7 @@ from sqlalchemy import exc
 
 from inboxgen.dialects.drivers import DRIVERS
 from inboxgen.model import Dialect
-from inboxgen.runtime.database_urls import ESCAPE_AT, WITHHELD, UnusableURL, checked_url, may_expose_password
+from inboxgen.runtime.database_urls import ESCAPE_AT, UnusableURL, checked_url
 from inboxgen.runtime.shell import quote
 
 _T = TypeVar("_T")
@@ -43,7 +43,6 @@ def with_connection(url_text: str, work: Callable[[sa.Connection], _T]) -> _T:
     """
     url = _with_installed_driver(_parse(url_text))
     _require_sqlite_file(url)
-    withhold_error = may_expose_password(url_text.strip())
     if url.get_driver_name() in _WITH_CONNECT_TIMEOUT and "connect_timeout" not in url.query:
         url = url.update_query_dict({"connect_timeout": str(_CONNECT_SECONDS)})
     if url.get_dialect().is_async:
@@ -56,9 +55,9 @@ def with_connection(url_text: str, work: Callable[[sa.Connection], _T]) -> _T:
         needs_selector = os.name == "nt" and url.get_dialect().driver == "psycopg"
         loop_factory = asyncio.SelectorEventLoop if needs_selector else None
         with asyncio.Runner(loop_factory=loop_factory) as runner:
-            result: _T = runner.run(sa.util.greenlet_spawn(_connect_and_run, url, work, withhold_error))
+            result: _T = runner.run(sa.util.greenlet_spawn(_connect_and_run, url, work))
         return result
-    return _connect_and_run(url, work, withhold_error)
+    return _connect_and_run(url, work)
 
 
 def dialect_of(connection: sa.Connection) -> Dialect:
@@ -79,14 +78,12 @@ def driver_message(error: Exception, url: sa.URL) -> str:
     return " ".join(message.split())
 
 
-def _connect_and_run(url: sa.URL, work: Callable[[sa.Connection], _T], withhold_error: bool) -> _T:
+def _connect_and_run(url: sa.URL, work: Callable[[sa.Connection], _T]) -> _T:
     # The query string is omitted because it can hold a password too.
     shown = url.set(query={}).render_as_string(hide_password=True)
     try:
         connection = sa.create_engine(url, poolclass=sa.NullPool, hide_parameters=True).connect()
     except Exception as error:  # Drivers also raise TypeError, OSError and their own classes here.
-        if withhold_error:
-            raise DatabaseError(f"cannot connect: {WITHHELD}") from None
         raise DatabaseError(
             f"cannot connect to {shown}: {driver_message(error, url)}\n"
             "Check the URL, and that the database is reachable."

@@ -31,10 +31,6 @@ MISPLACED = (
     "?, separate its settings with &, and write an @ in a value as %40."
 )
 MALFORMED = "the database URL is not of the form dialect+driver://user@host/database"
-WITHHELD = (
-    "the database URL looks malformed, so the driver's error could show its password. "
-    "Check its ? and &. In a password, name or value, write @ as %40 and = as %3D."
-)
 
 
 class UnusableURL(Exception):
@@ -53,23 +49,6 @@ def checked_url(url: str) -> str:
         raise UnusableURL(MISPLACED)
     # Hosting platforms supply postgres://.
     return re.sub(r"^postgres\b", "postgresql", url)
-
-
-# Some of these URLs connect, so checked_url() accepts them.
-# The generated env.py and the standalone test have a copy of this function.
-def may_expose_password(text: str) -> bool:
-    """Detect a stray `password=` or @ that could put a URL's password in an error."""
-    url = make_url(text.replace("%", "%25"))  # An escaped character is no mistake.
-    host, database = url.host or "", url.database or ""
-    free_text = ("odbc_connect", "dsn", "conninfo", "options", "init_command")
-    values = [value for key, value in url.query.items() if key not in free_text]
-    parts = f"{url.username} {url.password} {host} {database} {values}".lower()
-    if "password=" in parts or "passwd=" in parts or "pwd=" in parts:
-        return True  # As in db/shop;password=pass
-    # A second @ belongs in a user, an @abstract socket, a plain name or a value.
-    name = "" if "/" in database or ":" in database else database
-    allowed = f"{url.username} {host[:1]} {name} {url.query.values()}"
-    return url.password is not None and text.count("@") > 1 + allowed.count("@")
 
 
 def require_sync_driver(engine: Engine) -> None:

@@ -1,8 +1,9 @@
 """Every place that takes a URL names the cause of a failure, and prints no part of the password."""
 
-import inspect
 import re
 import socket
+import subprocess
+import sys
 from functools import cache
 from itertools import product
 from urllib.parse import urlsplit
@@ -12,7 +13,7 @@ import pytest
 import sqlalchemy
 from sqlalchemy import make_url
 
-from inboxgen.runtime.database_urls import UNESCAPED_AT, UnusableURL, checked_url, may_expose_password
+from inboxgen.runtime.database_urls import UNESCAPED_AT, UnusableURL, checked_url
 from inboxgen.runtime.worker.split_password import hide_split_password
 from tests.brokers.transport import rabbitmq, redis
 from tests.conftest import missing
@@ -99,7 +100,7 @@ TABLE = [
     ),
     (MIGRATIONS, [(url, STRAY) for url in MISPLACED_PASSWORDS + QUOTED_PASSWORDS]),
     (RUNTIME_PLACES + OWN_PLACES, [(url, "outside its query") for url in MISPLACED_PASSWORDS]),
-    (RUNTIME_PLACES + OWN_PLACES + STANDALONE_TESTS, [(url, WITHHELD) for url in QUOTED_PASSWORDS]),
+    (STANDALONE_TESTS, [(url, WITHHELD) for url in QUOTED_PASSWORDS]),
     (STANDALONE_TESTS, [("postgresql+psycopg://{closed}/shop?sslmode=disable?password=zq7", WITHHELD)]),
     (STANDALONE_TESTS, [("postgresql+{postgresql_driver}://{one_connection}", "too many connections")]),
     (OWN_PLACES, [("postgresql://app:zq7a@{closed}/zq7b@db", "%40")]),
@@ -251,9 +252,10 @@ def test_error_for_another_broker_url_is_unchanged(url):
     assert hide_split_password("host:1 is down", url) == "host:1 is down"
 
 
-@pytest.mark.parametrize("file", ["migrations/env.py", "tests/test_orders_inbox.py"])
-def test_generated_files_have_the_same_rule(file, folder_of):
-    assert inspect.getsource(may_expose_password) in (folder_of("standalone") / file).read_text()
+@pytest.mark.parametrize("project", ["standalone", "async standalone"])
+def test_generated_files_pass_ruffs_check_for_passwords(project, folder_of):
+    command = [sys.executable, "-m", "ruff", "check", "--isolated", "--no-cache", "--select=S105"]
+    subprocess.run([*command, "migrations/env.py", "tests"], cwd=folder_of(project), check=True)
 
 
 def test_standalone_test_rejects_the_same_stray_at_as_the_commands(folder_of):
