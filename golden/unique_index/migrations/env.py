@@ -37,10 +37,6 @@ def database_url() -> URL:
             "No database URL. Pass `alembic -x url=...`, set DATABASE_URL, "
             "or set sqlalchemy.url in alembic.ini"
         )
-    # The driver would look up the rest of such a password as a host.
-    unescaped_at = r"[^/]*//[^:/]*:[^@]*@(?=.+@)(?!@?[^@/?]*(/[^:/?]*)?(\?[^@=]*=|$))"
-    if re.match(unescaped_at, url) and not context.is_offline_mode():
-        raise CommandError("Write an @ in the database URL's password as %40")
     try:
         parsed = make_url(re.sub(r"^postgres\b", "postgresql", url))
         parsed.get_dialect()
@@ -51,22 +47,28 @@ def database_url() -> URL:
         raise CommandError(
             "The database URL is not of the form driver://user@host/database"
         ) from None
-    # The driver would quote a password that has become part of the host, for example.
-    misplaced_password = (
-        r"(?i)(?!sqlite)[\w+]+://(?:"
-        r"[^:/]*(:\d+/[^@]*)?[?&]password=[^@&]*@[^/]*$"
-        r"|(?>([^:/]*:[^@]*@)?)"
-        r"([^?]*[&;, ]"
-        r"|[^?]*\?(.*&)?(user|host|port|dbname|ssl|sslmode|charset|connect_timeout)="
-        r"[^&]*[?;, ])"
-        r"\w*(password|pwd)=)"
-    )
-    if re.match(misplaced_password, url) and not context.is_offline_mode():
+    if may_expose_password(url) and not context.is_offline_mode():
         raise CommandError(
-            "The database URL has a password setting outside its query. Start the "
-            "query with ?, separate its settings with &, and write an @ as %40"
+            "The database URL has a stray @ or password setting. Start its query "
+            "with ? and separate settings with &. In a password, name or value, "
+            "write @ as %40 and = as %3D"
         )
     return parsed
+
+
+def may_expose_password(text: str) -> bool:
+    """Detect a stray `password=` or @ that could put a URL's password in an error."""
+    url = make_url(text.replace("%", "%25"))  # An escaped character is no mistake.
+    host, database = url.host or "", url.database or ""
+    free_text = ("odbc_connect", "dsn", "conninfo", "options", "init_command")
+    values = [value for key, value in url.query.items() if key not in free_text]
+    parts = f"{url.username} {url.password} {host} {database} {values}".lower()
+    if "password=" in parts or "passwd=" in parts or "pwd=" in parts:
+        return True  # As in db/shop;password=pass
+    # A second @ belongs in a user, an @abstract socket, a plain name or a value.
+    name = "" if "/" in database or ":" in database else database
+    allowed = f"{url.username} {host[:1]} {name} {url.query.values()}"
+    return url.password is not None and text.count("@") > 1 + allowed.count("@")
 
 
 def run_offline() -> None:

@@ -13,8 +13,7 @@ from unittest.mock import patch
 from uuid import uuid4
 
 import pytest
-import sqlalchemy as sa
-from sqlalchemy import create_engine
+from sqlalchemy import NullPool, create_engine, delete, make_url
 from sqlalchemy.exc import ArgumentError
 from sqlalchemy.orm import sessionmaker
 
@@ -29,22 +28,26 @@ from unique_index_inbox import Marker, MessageKey, consume_credit
 URL = re.sub(
     r"^postgres\b", "postgresql", os.environ.get("UNIQUE_INDEX_INBOX_TEST_URL", "")
 )
-UNESCAPED_AT = r"[^/]*//[^:/]*:[^@]*@(?=.+@)(?!@?[^@/?]*(/[^:/?]*)?(\?[^@=]*=|$))"
+WITHHELD = (
+    "Cannot connect. The URL looks malformed, so the error could show its password. "
+    "Check its ? and &. In a password, name or value, write @ as %40 and = as %3D."
+)
 
 
 def test_concurrent_deliveries(tmp_path: Path) -> None:
     default_url = f"sqlite:///{tmp_path / 'inbox.sqlite'}"
-    if re.match(UNESCAPED_AT, URL):
+    if has_stray_at(URL):
         pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
     try:  # A traceback would show the password.
-        engine = create_engine(URL or default_url, poolclass=sa.NullPool)
+        engine = create_engine(URL or default_url, poolclass=NullPool)
         if engine.dialect.is_async and "async_fallback" not in URL:
             pytest.fail("Name a synchronous driver in the URL.", pytrace=False)
         with engine.connect(), engine.connect():  # The race needs two.
             pass
     except Exception as error:  # noqa: BLE001, RUF100
         may_quote_url = type(error) in (ArgumentError, ValueError)
-        reason = "The URL is malformed." if may_quote_url else str(error)
+        is_unsafe = may_quote_url or (URL and may_expose_password(URL))
+        reason = WITHHELD if is_unsafe else str(error)
         raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
     sessions = sessionmaker(engine)
     table = Marker.metadata.tables["inbox"]
@@ -70,4 +73,31 @@ def test_concurrent_deliveries(tmp_path: Path) -> None:
         assert set(results) == {"PROCESSED", "DUPLICATE"}
     finally:
         with engine.begin() as connection:
-            connection.execute(sa.delete(table).filter_by(**key.columns()))
+            connection.execute(delete(table).filter_by(**key.columns()))
+
+
+def has_stray_at(text: str) -> bool:
+    """Detect an @ in a URL's password, whose rest would be looked up as the host."""
+    user, _, after_user = text.partition("://")[2].partition(":")
+    after_password = after_user.partition("@")[2].removeprefix("@")
+    if "/" in user or "@" not in after_password:
+        return False
+    address, _, query = after_password.partition("?")
+    host, _, database = address.partition("/")
+    setting = query.partition("=")[0]
+    return "@" in host or "@" in setting or "/" in database or ":" in database
+
+
+def may_expose_password(text: str) -> bool:
+    """Detect a stray `password=` or @ that could put a URL's password in an error."""
+    url = make_url(text.replace("%", "%25"))  # An escaped character is no mistake.
+    host, database = url.host or "", url.database or ""
+    free_text = ("odbc_connect", "dsn", "conninfo", "options", "init_command")
+    values = [value for key, value in url.query.items() if key not in free_text]
+    parts = f"{url.username} {url.password} {host} {database} {values}".lower()
+    if "password=" in parts or "passwd=" in parts or "pwd=" in parts:
+        return True  # As in db/shop;password=pass
+    # A second @ belongs in a user, an @abstract socket, a plain name or a value.
+    name = "" if "/" in database or ":" in database else database
+    allowed = f"{url.username} {host[:1]} {name} {url.query.values()}"
+    return url.password is not None and text.count("@") > 1 + allowed.count("@")
