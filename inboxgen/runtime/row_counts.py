@@ -26,7 +26,8 @@ def writes_rows(
     # A connection's listeners run before its engine's. A second listen() does nothing.
     event.listen(connection, "after_cursor_execute", _read_cursor)
     readings: list[tuple[int, bool]] = []
-    connection.execute(statement, parameters, execution_options={_READINGS: readings})
+    options: dict[str, Any] = {_READINGS: readings}
+    connection.execute(statement, parameters, execution_options=options)
     row_count, has_result_set = readings[-1]
     if row_count == count:
         return True

@@ -142,8 +142,9 @@ def _count_inserted(connection: sa.Connection, marker: Mapping[str, object]) -> 
     # This runs before the engine's listeners, which could reuse the cursor.
     event.listen(connection, "after_cursor_execute", _read_count)
     counts: list[int] = []
+    options: dict[str, Any] = {__name__: counts}
     connection.execute(
-        _CLAIMS[connection.dialect.name], marker, execution_options={__name__: counts}
+        _CLAIMS[connection.dialect.name], marker, execution_options=options
     )
     return counts[-1]
 
@@ -152,9 +153,8 @@ def _read_count(*arguments: Any) -> None:
     _, cursor, _, _, context, _ = arguments
     if context and __name__ in context.execution_options:
         is_unknown = cursor.description and cursor.rowcount != 1  # A query's count.
-        context.execution_options[__name__].append(
-            -1 if is_unknown else cursor.rowcount
-        )
+        counts = context.execution_options[__name__]
+        counts.append(-1 if is_unknown else cursor.rowcount)
 
 
 def _abort(connection: sa.Connection, reason: str) -> NoReturn:
