@@ -36,7 +36,7 @@ def purge(sessions: Callable[[], Session]) -> Purged:
             if not session.in_transaction():  # A test's commit() may only flush.
                 session.begin()  # The session may have autobegin=False.
             connection = session.connection({**BIND})
-            ids = list(connection.scalars(batch))
+            ids: list[int] = list(connection.scalars(batch))
             if not ids:
                 return Purged(rows)
             delete = sa.delete(TABLE).where(marker_id.in_(ids), is_expired, is_old)

@@ -47,7 +47,7 @@ async def purge(sessions: Callable[[], AsyncSession]) -> Purged:
             if not session.in_transaction():  # A test's commit() may only flush.
                 await session.begin()  # The session may have autobegin=False.
             connection = await session.connection({**BIND})
-            ids = list(await connection.scalars(batch))
+            ids: list[int] = list(await connection.scalars(batch))
             if not ids:
                 return Purged(rows)
             delete = sa.delete(TABLE).where(marker_id.in_(ids), is_expired, is_old)
