@@ -114,7 +114,7 @@ def _try_insert(connection: sa.Connection, marker: Mapping[str, object]) -> bool
     try:
         # SQL Server returns the id, because SET NOCOUNT hides the row count.
         result = connection.execute(_CLAIMS[connection.dialect.name], marker)
-        columns = result.cursor.description if result.cursor else None
+        columns = getattr(result.cursor, "description", None)
         ids: list[int] = list(result.scalars())
         if not ids and columns and columns[0][0] != "id":
             _abort(connection, "a listener must not reuse the claim's cursor")
