@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 import pytest
+from sqlalchemy import event
 
 from tests.databases.sql_server import test_deliveries, test_rejected_claims
 from tests.databases.sql_server.deliveries import SPEC, Bench
@@ -50,8 +51,17 @@ def instead(bench: Bench) -> None:
     test_rejected_claims.test_instead_of_trigger_does_not_make_a_duplicate_look_new(bench, "")
 
 
-def language(bench: Bench) -> None:
-    test_rejected_claims.test_duplicate_under_xact_abort_on_a_non_english_server(bench)
+def failing_rollback(bench: Bench) -> None:
+    """Send a ROLLBACK after the server has ended the transaction. pymssql 2.4 hides that error only in English."""
+    sessions = bench.sessions("SET XACT_ABORT ON")
+    message = bench.message()
+    assert bench.deliver(sessions, message).status == "PROCESSED"
+
+    @event.listens_for(bench.engines[-1], "rollback")
+    def roll_back(connection):
+        connection.connection.cursor().execute("ROLLBACK TRAN")
+
+    assert bench.deliver(sessions, message).status == "DUPLICATE"
 
 
 MUTATIONS: dict[str, tuple[str, Change, Scenario]] = {
@@ -63,7 +73,7 @@ MUTATIONS: dict[str, tuple[str, Change, Scenario]] = {
     "an id that is new": ("pymssql", NO_NEWNESS, instead),
     "connection that leaves the pool": ("pymssql", NO_INVALIDATION, implicit),
     "no autocommit": ("pymssql", NO_PRECONDITION, without_a_transaction),
-    "rollback that hides nothing": ("pymssql", NO_WAIT, language),
+    "rollback that hides nothing": ("pymssql", NO_WAIT, failing_rollback),
     "errors behind counts": ("pyodbc", NO_COUNTS, refused("half of a batch")),
 }
 

@@ -59,7 +59,7 @@ def test_marker_with_the_id_of_an_earlier_insert_is_processed_once(scripted: Ben
 
 
 def test_duplicate_under_xact_abort_on_a_non_english_server(scripted: Bench) -> None:
-    """The violation ends the transaction, and pymssql recognizes the resulting ROLLBACK error only in English."""
+    """The violation ends the transaction, and pymssql 2.4 recognizes the resulting ROLLBACK error only in English."""
     scripted.database.configure(language="German")
     sessions = scripted.sessions("SET XACT_ABORT ON")
     message = scripted.message()
