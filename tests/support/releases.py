@@ -24,6 +24,7 @@ COMMITS = {
     "0.11": "eef02c8f8",
     "0.12": "6551b7354",
     "0.13": "df448f571",
+    "0.14": "cf14812eb",
 }
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 

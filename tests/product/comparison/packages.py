@@ -26,6 +26,7 @@ RELEASES = {
     "0.11": "eef02c8f8",
     "0.12": "6551b7354",
     "0.13": "df448f571",
+    "0.14": "cf14812eb",
 }
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"

@@ -257,6 +257,21 @@ def relay_waiting_model(inbox, sessions):
     return message.body
 
 
+def publish_values(inbox, sessions, message_id, values):
+    """Leave a Pydantic model with untyped values in the outbox."""
+    with sessions.begin() as session:
+        inbox.publish(session, importlib.import_module("contracts").Measured(id=message_id, values=values))
+
+
+def relay_values_to_webhook(inbox, sessions):
+    """Post the rows from `publish_values` to the inbox's own webhook. Return the values that reached the handler."""
+    sent = []
+    inbox.outbox.relay_once(sessions, sent.append)
+    status, applied = post(inbox, sessions, [json.loads(message.body) for message in sent])
+    assert status == 204, status
+    return [message.values for message in applied]
+
+
 def _command(sessions, *arguments):
     os.environ["DATABASE_URL"] = sessions.kw["bind"].url.render_as_string(hide_password=False)
     sys.argv[1:] = arguments

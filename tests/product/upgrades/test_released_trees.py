@@ -15,6 +15,8 @@ from tests.product.upgrades.programs import (
     leave_traced_messages_waiting,
     message_fields,
     post,
+    publish_values,
+    relay_values_to_webhook,
     relay_waiting_messages,
     relay_waiting_model,
     replay_all,
@@ -70,6 +72,7 @@ def upgrade(tree, url):
             (recorded("0.11", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (recorded("0.12", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (recorded("0.13", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
+            (recorded("0.14", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (KEY_CHANGE, ["settle_tenant"], "postgresql"),
             (KEY_CHANGE, ["settle_tenant"], "mariadb"),
             (KEY_CHANGE, ["settle_tenant"], "sqlite"),
@@ -88,6 +91,7 @@ def upgrade(tree, url):
             (recorded("0.11", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.12", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.13", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.14", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
@@ -97,11 +101,13 @@ def upgrade(tree, url):
             (recorded("0.11", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.12", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.13", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.14", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (TABLE_RENAME, ["drop_old_name"], "mariadb"),
             (recorded("0.10", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.11", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.12", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.13", "table_rename"), ["drop_old_name"], "mariadb"),
+            (recorded("0.14", "table_rename"), ["drop_old_name"], "mariadb"),
         ]
     ),
     indirect=["url"],
@@ -135,6 +141,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
             (recorded("0.11", "all_tables"), True),
             (recorded("0.12", "all_tables"), True),
             (recorded("0.13", "all_tables"), True),
+            (recorded("0.14", "all_tables"), True),
         ]
     ),
 )
@@ -164,6 +171,7 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
             recorded("0.11", "caller"),
             recorded("0.12", "caller"),
             recorded("0.13", "caller"),
+            recorded("0.14", "caller"),
         ]
     ),
 )
@@ -200,6 +208,9 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
             recorded("0.13", "extra_column_added"),
             recorded("0.13", "standalone_extra_column"),
             recorded("0.13", "standalone_extra_column_added"),
+            recorded("0.14", "extra_column_added"),
+            recorded("0.14", "standalone_extra_column"),
+            recorded("0.14", "standalone_extra_column_added"),
         ]
     ),
 )
@@ -231,6 +242,7 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
             recorded("0.11", "standalone_extra_column_removed"),
             recorded("0.12", "standalone_extra_column_removed"),
             recorded("0.13", "standalone_extra_column_removed"),
+            recorded("0.14", "standalone_extra_column_removed"),
         ]
     ),
 )
@@ -276,6 +288,7 @@ def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, ur
             (recorded("0.11", "webhook_each"), "sqlite"),
             (recorded("0.12", "webhook_each"), "sqlite"),
             (recorded("0.13", "webhook_each"), "sqlite"),
+            (recorded("0.14", "webhook_each"), "sqlite"),
         ]
     ),
     indirect=["url"],
@@ -322,6 +335,7 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
             recorded("0.11", "webhook_own_decoder"),
             recorded("0.12", "webhook_own_decoder"),
             recorded("0.13", "webhook_own_decoder"),
+            recorded("0.14", "webhook_own_decoder"),
         ]
     ),
 )
@@ -357,6 +371,7 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
             recorded("0.11", "outbox"),
             recorded("0.12", "outbox"),
             recorded("0.13", "outbox"),
+            recorded("0.14", "outbox"),
         ]
     ),
 )
@@ -374,7 +389,9 @@ def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path)
 
 @pytest.mark.parametrize(
     "released",
-    oldest_and_latest([recorded(version, "outbox_traced") for version in ("0.6", "0.10", "0.11", "0.12", "0.13")]),
+    oldest_and_latest(
+        [recorded(version, "outbox_traced") for version in ("0.6", "0.10", "0.11", "0.12", "0.13", "0.14")]
+    ),
 )
 def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, tmp_path):
     pytest.importorskip("opentelemetry.trace")
@@ -390,7 +407,9 @@ def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, t
 
 
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
-@pytest.mark.parametrize("released", oldest_and_latest([recorded("0.13", "outbox_model")]))
+@pytest.mark.parametrize(
+    "released", oldest_and_latest([recorded(version, "outbox_model") for version in ("0.13", "0.14")])
+)
 def test_a_waiting_pydantic_model_is_sent_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
@@ -402,7 +421,23 @@ def test_a_waiting_pydantic_model_is_sent_by_either_release(released, url, tmp_p
     assert run(relay_waiting_model, old, url) == released_body
 
 
-@pytest.mark.parametrize("released", oldest_and_latest([recorded("0.13", "package_rename")]))
+@pytest.mark.parametrize("released", oldest_and_latest([recorded("0.14", "json_mode")]))
+def test_json_mode_keeps_a_float_between_releases(released, sqlite_url, tmp_path):
+    tree = Tree.copy_of(released, tmp_path)
+    tree.migrate(sqlite_url, "upgrade head")
+    old = released_tree(released)
+    # Without JSON mode, this would arrive as Decimal("0.1"), which does not equal the float.
+    values = {"rate": 0.1}
+    run(publish_values, old, sqlite_url, "a", values)
+    upgrade(tree, sqlite_url)
+    assert run(relay_values_to_webhook, tree.root, sqlite_url) == [values]
+    run(publish_values, tree.root, sqlite_url, "b", values)
+    assert run(relay_values_to_webhook, old, sqlite_url) == [values]
+
+
+@pytest.mark.parametrize(
+    "released", oldest_and_latest([recorded(version, "package_rename") for version in ("0.13", "0.14")])
+)
 def test_the_import_of_a_renamed_package_is_changed_after_the_upgrade(released, sqlite_url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     env = tree.root / "migrations/env.py"
@@ -433,6 +468,7 @@ def test_the_import_of_a_renamed_package_is_changed_after_the_upgrade(released, 
             recorded("0.11", "library"),
             recorded("0.12", "library"),
             recorded("0.13", "library"),
+            recorded("0.14", "library"),
         ]
     ),
     ids=version_of,
@@ -471,6 +507,8 @@ def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
             recorded("0.12", "standalone_spellings"),
             recorded("0.13", "spellings"),
             recorded("0.13", "standalone_spellings"),
+            recorded("0.14", "spellings"),
+            recorded("0.14", "standalone_spellings"),
         ]
     ),
 )
