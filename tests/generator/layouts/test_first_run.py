@@ -204,3 +204,12 @@ def test_the_table_of_results_covers_a_hook_that_filters_schemas(tmp_path, postg
     moved = repository.new(f"{README_SPEC}{setting.replace('NAME', 'shop')}\n", "--configure").output
     run_printed(moved, "alembic", "upgrade", cwd=tmp_path)
     assert "No new upgrade operations" in run_printed(output, "alembic", "check", cwd=tmp_path)
+
+
+def test_init_file_next_to_pyproject_is_not_part_of_the_import_name(tmp_path):
+    create_application(tmp_path, LAYOUTS["backend with a package"])
+    project = tmp_path / "backend"
+    write(project, {"__init__.py": "", "pyproject.toml": '[project]\nname = "app"\n'})
+    run_command("inboxgen init orders.yaml --standalone", cwd=project)
+    run_printed(run_command("inboxgen new orders.yaml --configure", cwd=project), "alembic upgrade", cwd=project)
+    assert "No new upgrade operations" in run_command("alembic check", cwd=project)
