@@ -1,4 +1,4 @@
-# orders.yaml, for a new project. In an existing one, run `inboxgen init`.
+# orders.yaml, for a new project. In an existing one, leave out `inbox`.
 inbox: orders
 runtime: none  # standalone: the package needs only SQLAlchemy
 extras: []  # leave out the optional parts

@@ -35,4 +35,5 @@ class _Generator(GenerateJsonSchema):
 def json_schema() -> dict[str, Any]:
     """Return the JSON Schema (draft 2020-12) that `inboxgen schema` prints."""
     schema = Spec.model_json_schema(schema_generator=_Generator)
+    schema["required"].remove("inbox")  # The first `new` adds it.
     return {"$schema": _Generator.schema_dialect, **schema, "title": "inboxgen spec"}

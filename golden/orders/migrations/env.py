@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import io
+import logging
 import os
 import re
 import sys
@@ -10,6 +11,7 @@ from configparser import InterpolationError
 from logging.config import fileConfig
 
 from alembic import context
+from alembic.config import Config
 from alembic.util import CommandError
 from sqlalchemy import URL, Connection, create_engine, make_url
 from sqlalchemy.exc import ArgumentError, NoSuchModuleError
@@ -21,12 +23,24 @@ from orders_inbox.models import with_inbox
 target_metadata = with_inbox([])
 
 
+def callers_url() -> str | None:
+    """Return the URL that a program, such as a test, has set with set_main_option()."""
+    config = context.config
+    section = config.config_ini_section
+    current, saved = (
+        source.file_config.get(section, "sqlalchemy.url", raw=True, fallback=None)
+        for source in (config, Config(config.config_file_name))
+    )
+    return None if current == saved else config.get_main_option("sqlalchemy.url")
+
+
 def database_url() -> URL:
-    """Read the URL from `-x url=...`, DATABASE_URL or alembic.ini, in that order."""
+    """Use the first of `-x url=...`, the caller's URL, DATABASE_URL and alembic.ini."""
     # Each `from None` suppresses an error that may contain the password.
     try:
         url = (
             context.get_x_argument(as_dictionary=True).get("url")
+            or callers_url()
             or os.environ.get("DATABASE_URL")
             or context.config.get_main_option("sqlalchemy.url")
         )
@@ -103,15 +117,22 @@ def run_migrations(connection: Connection) -> None:
 
 def run_online() -> None:
     """Connect to the database and run the migrations."""
-    url = database_url()
+    # A program may pass its connection. pytest-alembic passes an engine instead.
+    given = context.config.attributes.get("connection")
+    if isinstance(given, Connection):
+        run_migrations(given)
+        return
+    url = given.url if given else database_url()
     if url.get_dialect().is_async and "async_fallback" not in url.query:
         raise CommandError(f"Use a synchronous driver instead of {url.drivername}")
-    engine = create_engine(url, poolclass=NullPool)
+    engine = given or create_engine(url, poolclass=NullPool)
     with engine.connect() as connection:
         run_migrations(connection)
 
 
-if context.config.config_file_name is not None:
+# A program that calls Alembic keeps its own logging.
+sets_logging = context.config.cmd_opts or not logging.root.handlers
+if context.config.config_file_name is not None and sets_logging:
     fileConfig(context.config.config_file_name, disable_existing_loggers=False)
 
 if context.is_offline_mode():

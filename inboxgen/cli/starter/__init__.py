@@ -1,1 +1,1 @@
-"""The spec that `init` and `adopt` write."""
+"""The spec that `init` and `adopt` write, and that the first `new` completes."""

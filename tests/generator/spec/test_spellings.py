@@ -44,6 +44,8 @@ SAME = [
         for word in ("alternate_key", "AlternateKey", "constraint", "unique-constraint")
     ),
     ("uniqueness: index", "uniqueness: unique-index"),
+    ("key: [message_id]", "key: message-id"),
+    ("key_columns: [message_id, consumer]", "key: {message_id: uuid}"),
     ("async: true", "api: async"),
     ("Async: false", "api: sync"),
     ("schema: Per_Tenant", "table: {schema: Per_Tenant}"),

@@ -17,6 +17,7 @@ name. There are two exceptions. A preset in `key` needs its exact spelling, beca
 FORMS = (
     ("Top level", "`api: async`", "`async: true`"),
     ("Top level", "`table: {schema: shop}`", "`schema: shop`, also next to a table's name"),
+    ("Top level", "`key: {message_id: uuid}`", "`key: [message_id]` or `[message_id, consumer]`, without `producer`"),
     ("A list of names", "`[credit]`", "`credit`"),
     ("A key's type", "`bigint`", "`int` and its other spellings"),
     ("A key's type", "`string(N)`", "`text(N)`"),

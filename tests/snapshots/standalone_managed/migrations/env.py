@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import io
+import logging
 import os
 import re
 import sys
@@ -11,10 +12,11 @@ from configparser import InterpolationError
 from logging.config import fileConfig
 
 from alembic import context
+from alembic.config import Config
 from alembic.util import CommandError
 from sqlalchemy import URL, Connection, create_engine, make_url
 from sqlalchemy.exc import ArgumentError, NoSuchModuleError
-from sqlalchemy.ext.asyncio import create_async_engine
+from sqlalchemy.ext.asyncio import AsyncEngine, create_async_engine
 from sqlalchemy.pool import NullPool
 
 from standalone_managed_inbox.models import with_inbox
@@ -23,12 +25,24 @@ from standalone_managed_inbox.models import with_inbox
 target_metadata = with_inbox([])
 
 
+def callers_url() -> str | None:
+    """Return the URL that a program, such as a test, has set with set_main_option()."""
+    config = context.config
+    section = config.config_ini_section
+    current, saved = (
+        source.file_config.get(section, "sqlalchemy.url", raw=True, fallback=None)
+        for source in (config, Config(config.config_file_name))
+    )
+    return None if current == saved else config.get_main_option("sqlalchemy.url")
+
+
 def database_url() -> URL:
-    """Read the URL from `-x url=...`, DATABASE_URL or alembic.ini, in that order."""
+    """Use the first of `-x url=...`, the caller's URL, DATABASE_URL and alembic.ini."""
     # Each `from None` suppresses an error that may contain the password.
     try:
         url = (
             context.get_x_argument(as_dictionary=True).get("url")
+            or callers_url()
             or os.environ.get("DATABASE_URL")
             or context.config.get_main_option("sqlalchemy.url")
         )
@@ -103,30 +117,36 @@ def run_migrations(connection: Connection) -> None:
         context.run_migrations()
 
 
-async def run_async(url: URL) -> None:
+async def run_async(engine: AsyncEngine) -> None:
     """Run the migrations through an async driver."""
-    engine = create_async_engine(url, poolclass=NullPool)
     async with engine.connect() as connection:
         await connection.run_sync(run_migrations)
-    await engine.dispose()
+    await engine.dispose()  # Pooled connections cannot outlive this event loop.
 
 
 def run_online() -> None:
     """Connect to the database and run the migrations."""
-    url = database_url()
-    if url.get_dialect().is_async:
+    # A program may pass its connection. pytest-alembic passes an engine instead.
+    given = context.config.attributes.get("connection")
+    if isinstance(given, Connection):
+        run_migrations(given)
+        return
+    url = given.url if given else database_url()
+    if isinstance(given, AsyncEngine) or url.get_dialect().is_async:
         # psycopg cannot use the default event loop of Windows.
         needs_selector = os.name == "nt" and url.get_dialect().driver == "psycopg"
         loop_factory = asyncio.SelectorEventLoop if needs_selector else None
         with asyncio.Runner(loop_factory=loop_factory) as runner:
-            runner.run(run_async(url))
+            runner.run(run_async(given or create_async_engine(url, poolclass=NullPool)))
         return
-    engine = create_engine(url, poolclass=NullPool)
+    engine = given or create_engine(url, poolclass=NullPool)
     with engine.connect() as connection:
         run_migrations(connection)
 
 
-if context.config.config_file_name is not None:
+# A program that calls Alembic keeps its own logging.
+sets_logging = context.config.cmd_opts or not logging.root.handlers
+if context.config.config_file_name is not None and sets_logging:
     fileConfig(context.config.config_file_name, disable_existing_loggers=False)
 
 if context.is_offline_mode():
