@@ -57,7 +57,9 @@ def test_callers_database_overrides_the_variable(tmp_path, postgresql_url, api, 
     ],
     ids=["sync", "async"],
 )
+@pytest.mark.slow
 def test_pytest_alembic_leaves_the_development_database_alone(tmp_path, api, engine):
+    pytest.importorskip("pytest_alembic")
     tree = project(tmp_path, api)
     write(tmp_path, {"test_migrations.py": MIGRATION_TESTS.format(engine=engine), "pytest.ini": ""})
     options = ["-p", "pytest_alembic.plugin", "test_migrations.py", "--basetemp=temporary"]
