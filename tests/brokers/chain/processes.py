@@ -31,13 +31,13 @@ class Process:
         )
 
     def wait_until_started(self):
-        wait_until(lambda: self._has_exited() or self._health_file.exists(), f"the start of {self.log.stem}")
-        assert not self._has_exited()
+        wait_until(lambda: self.has_exited() or self._health_file.exists(), f"the start of {self.log.stem}")
+        assert not self.has_exited()
 
     def end(self, signal_number):
         """Send a signal, and return the exit code."""
         os.kill(self._id, signal_number)
-        wait_until(self._has_exited, f"the exit of {self.log.stem}")
+        wait_until(self.has_exited, f"the exit of {self.log.stem}")
         return self._exit_code
 
     @contextmanager
@@ -48,7 +48,7 @@ class Process:
         finally:
             os.kill(self._id, signal.SIGCONT)
 
-    def _has_exited(self):
+    def has_exited(self):
         if self._exit_code is None:
             self._exit_code = self._forks.poll(self._id)
         return self._exit_code is not None

@@ -2,24 +2,22 @@
 
 import atexit
 import os
-import random
 import signal
-import socket
 import subprocess
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from uuid import uuid4
 
 from tests.brokers.transport.certificates import certificates
+from tests.brokers.transport.ports import is_listening, unused_ports
 from tests.brokers.transport.workers import wait_until
 from tests.conftest import missing
 from tests.support.servers import DOWNLOADS
 
 MAX_BODY_SIZE = 1024 * 1024
 _STARTUP_SECONDS = 180
-_PORTS = range(10000, 24000)  # below the ephemeral range
 _ERLANG_OPTIONS = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}"
 
 
@@ -31,7 +29,7 @@ class Node:
         programs = next(prefix.glob("lib/erlang/erts-*/bin"))
         memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
         folder = Path(stack.enter_context(TemporaryDirectory(dir=memory, ignore_cleanup_errors=True)))
-        port, self.tls_port, mapper_port, distribution_port = _unused_ports(4)
+        port, self.tls_port, mapper_port, distribution_port = unused_ports(4)
         cookie = uuid4().hex
         self.url = f"amqp://guest:guest@127.0.0.1:{port}/%2F"
         self._call = [programs / "erl_call", "-address", f"127.0.0.1:{distribution_port}", "-c", cookie, "-r", "-e"]
@@ -141,18 +139,8 @@ def _start(program, ports, environment, stack):
     stack.callback(process.wait)
     stack.callback(os.killpg, process.pid, signal.SIGKILL)
 
-    def is_listening(port):
+    def has_started():
         assert process.poll() is None, f"{program} exited"
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", port)) == 0
+        return all(map(is_listening, ports))
 
-    wait_until(lambda: all(map(is_listening, ports)), f"{program} to start", _STARTUP_SECONDS)
-
-
-def _unused_ports(count):
-    ports = set()
-    while len(ports) < count:
-        port = random.SystemRandom().choice(_PORTS)
-        with suppress(OSError), socket.create_server(("127.0.0.1", port)):
-            ports.add(port)
-    return ports
+    wait_until(has_started, f"{program} to start", _STARTUP_SECONDS)

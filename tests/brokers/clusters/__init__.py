@@ -1,0 +1,1 @@
+"""Workers on three-node clusters, whose nodes crash and freeze."""
