@@ -6,7 +6,7 @@ a URL cannot be rejected, because a virtual host or a socket's path may contain 
 
 import re
 
-# NATS and Celery accept a list of URLs.
+# RabbitMQ, NATS and Celery accept a list of URLs.
 _URL_SEPARATOR = re.compile(r"[,;](?=\s*[\w+]+://)")
 # The password can reach up to the last @ before the query's first value.
 _QUERY = re.compile(r"\?[\w.]+=.*")
