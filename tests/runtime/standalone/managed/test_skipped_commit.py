@@ -36,7 +36,8 @@ def deliver(counter, api, listener, **session_options):
         engine = sa.create_engine(counter.engine.url, poolclass=sa.NullPool)
         sa.event.listen(engine, "engine_connect", listener)
         return counter.deliver(sessions=sessionmaker(engine, **session_options))
-    engine = create_async_engine(counter.engine.url, poolclass=sa.NullPool)
+    url = counter.engine.url.set(drivername="sqlite+aiosqlite") if counter.on == "sqlite" else counter.engine.url
+    engine = create_async_engine(url, poolclass=sa.NullPool)
     sa.event.listen(engine.sync_engine, "engine_connect", listener)
     sessions = async_sessionmaker(engine, **session_options)
     delivery = consume(counter.package, sessions, "credit", counter.key, counter.message, async_delivery.apply)
@@ -57,6 +58,23 @@ def test_a_listener_that_leaves_a_transaction_open_loses_no_message(full_counter
         assert "does not call connection.commit()" in str(result.error)
         result = deliver(counter, api, commit_as_advised, join_transaction_mode=mode)
     assert result == PROCESSED
+
+
+@pytest.mark.parametrize("api", ["sync", "async"])
+@pytest.mark.parametrize("extras", [NO_EXTRAS, ALL_EXTRAS], ids=["no extras", "all extras"])
+@pytest.mark.parametrize(
+    ("mode", "sql", "commits"),
+    [
+        ("create_savepoint", "PRAGMA foreign_keys = ON", True),
+        ("create_savepoint", "BEGIN", False),
+        ("conditional_savepoint", "PRAGMA foreign_keys = ON", False),
+    ],
+)
+def test_sqlite_commits_only_with_its_outermost_savepoint(full_counter_on, api, extras, mode, sql, commits):
+    counter = full_counter_on("sqlite", standalone("sqlite", api, extras))
+    result = deliver(counter, api, lambda connection: connection.exec_driver_sql(sql), join_transaction_mode=mode)
+    is_skipped = sa.__version__.startswith("2.0.") and not commits
+    assert result == (rolled_back() if is_skipped else PROCESSED)
 
 
 def test_a_handler_may_leave_a_savepoint_open(full_counter_on):
