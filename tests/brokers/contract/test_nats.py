@@ -52,9 +52,11 @@ def test_missing_stream_needs_declare(service):
 
 def test_declared_stream_without_a_filter_receives_its_name(service):
     service.source.client.call(f"STREAM.DELETE.{service.source.name}")
-    service.wait_until_healthy(service.start("--declare"))
+    worker = service.start("--declare")
+    service.wait_until_healthy(worker)
     service.publish(message("m"))
     service.assert_outcome(["m"])
+    assert "one replica" not in worker.log()  # only a cluster could hold more
 
 
 def test_durable_that_expires_is_used_with_a_warning(service):

@@ -1,11 +1,14 @@
-"""NATS servers and accounts with other versions, limits and flags."""
+"""NATS servers and accounts with other versions, limits and flags, and frozen servers."""
 
 import asyncio
+import os
+import signal
 from contextlib import closing, contextmanager
 from importlib import import_module
 
 import pytest
 
+from inboxgen.runtime.deliveries.decisions import Unusable
 from tests.brokers.contract.nats_startup import start_filtered, startup_error
 from tests.brokers.contract.service import message
 from tests.brokers.transport.nats import PlainClient, private_server
@@ -19,6 +22,46 @@ def moved(service, stream_config=(), **settings):
     with private_server(**settings) as server, closing(PlainClient(server.port)) as client:
         service.source = type(service.source)(server, client, **dict(stream_config))
         yield service.source
+
+
+@pytest.fixture
+def frozen_url():
+    """The URL of a server for which the kernel still accepts connections."""
+    with private_server() as server:
+        server.process.send_signal(signal.SIGSTOP)
+        os.waitpid(server.process.pid, os.WUNTRACED)
+        yield server.url("worker")
+
+
+def connected_port(url, **settings):
+    async def connect():
+        connection = import_module("inboxgen.runtime.brokers.nats.connection").Connection()
+        try:
+            await connection.open(url, settings)
+            await connection.call("INFO")
+            return connection.client.connected_url.port
+        finally:
+            await connection.close()
+
+    return asyncio.run(connect())
+
+
+def test_frozen_server_is_skipped(source, frozen_url):
+    assert connected_port(f"{frozen_url},{source.url}", dont_randomize=True) == source.server.port
+
+
+def test_frozen_server_still_requires_tls_of_the_next(source, frozen_url):
+    with pytest.raises(Unusable, match="TLS"):
+        connected_port(f"{frozen_url.replace('nats:', 'tls:')},{source.url}", dont_randomize=True)
+
+
+def test_frozen_server_is_named_as_the_cause(service, frozen_url):
+    assert "no server answered within 5 seconds" in startup_error(service.start(broker_url=frozen_url))
+
+
+def test_connection_function_replaces_the_listed_servers(source, frozen_url):
+    for servers in (source.url, [source.url]):
+        assert connected_port(frozen_url, servers=servers) == source.server.port
 
 
 def test_oldest_server(service):

@@ -4,6 +4,7 @@ import asyncio
 import json
 import logging
 from contextlib import suppress
+from random import sample
 from typing import Any
 
 from nats.aio.msg import Msg
@@ -62,9 +63,12 @@ class Connection:
             "error_cb": self._on_error,
         }
         try:
-            await self.client.connect(**settings)
+            await self._connect(settings)
         except NoServersError as error:
             cause = describe_error(self._last_error or error)
+            if isinstance(self._last_error, TimeoutError):  # which has no text
+                seconds = settings["connect_timeout"]
+                cause = f"no server answered within {seconds} seconds"
             raise Unreachable(
                 f"cannot connect to NATS: {cause}. Check the broker URL."
             ) from None
@@ -162,6 +166,17 @@ class Connection:
             await self.call(f"CONSUMER.INFO.{stream}.{durable}")
         return messages
 
+    async def _connect(self, settings: dict[str, Any]) -> None:
+        """Skip frozen servers. nats-py stops at the first that accepts a socket."""
+        for servers in _server_orders(settings):
+            order = {"servers": servers, "dont_randomize": True}
+            with suppress(TimeoutError):  # _on_error() has received it
+                await self.client.connect(**settings | order)
+                return
+            await self.close()
+            self.client = TlsCheckingClient()
+        raise NoServersError
+
     def _watch_for_denial(self, subject: str) -> None:
         self._subject = subject.lower()  # nats-py converts errors to lower case
         self._denial = asyncio.Future()
@@ -182,6 +197,16 @@ class Connection:
             self._denial.set_result(text)
         elif self.client.is_connected:
             _client_log.warning("%s", error)
+
+
+def _server_orders(settings: dict[str, Any]) -> list[Any]:
+    """Put each server first once. Omit none, as one tls:// requires TLS of them all."""
+    servers = settings["servers"]
+    if not isinstance(servers, list):  # one URL from connection_settings()
+        return [servers]
+    if not settings.get("dont_randomize"):
+        servers = sample(servers, len(servers))
+    return [servers[first:] + servers[:first] for first in range(len(servers))]
 
 
 def _check_status(message: Msg) -> None:
