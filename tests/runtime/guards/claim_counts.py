@@ -10,7 +10,7 @@ from typing import Any
 from uuid import UUID, uuid4
 
 import sqlalchemy
-from sqlalchemy import create_engine
+from sqlalchemy import Connection, create_engine
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
@@ -48,12 +48,12 @@ MODULES = {
     "aiomysql-on-mysql": "aiomysql",
     "asyncmy-on-mysql": "asyncmy",
 }
-NEW_THEN_AGAIN = [1, 0]
-NEW_THEN_VIOLATION = [1, "UNIQUE_OURS"]
+NEW_THEN_AGAIN = [True, False]
+NEW_THEN_VIOLATION = [True, "UNIQUE_OURS"]
 
 
 def expected(on: str) -> list[object]:
-    """Return the expected row counts of two claims, and the outcomes of two deliveries."""
+    """Return whether each of two claims should count a row, and the outcomes of two deliveries."""
     return [*(NEW_THEN_VIOLATION if on in ("mariadb", "mysql") else NEW_THEN_AGAIN), "PROCESSED", "DUPLICATE"]
 
 
@@ -65,6 +65,11 @@ def measured(url: str, package: str, is_async: bool) -> list[object]:
     return asyncio.run(_await(url, made, *keys)) if is_async else _call(url, made, *keys)
 
 
+def _claim(connection: Connection, package: Any, marker: dict[str, object]) -> bool:
+    statement = package.runtime.INBOX.backends[connection.dialect.name].claim
+    return package._core.row_counts.writes_rows(connection, statement, marker)
+
+
 def _call(url: str, package: Any, claimed: Any, delivered: Any) -> list[object]:
     engine = create_engine(url)
     found: list[object] = []
@@ -72,8 +77,7 @@ def _call(url: str, package: Any, claimed: Any, delivered: Any) -> list[object]:
     for _ in range(2):
         with engine.connect() as connection:
             try:
-                statement = package.runtime.INBOX.backends[connection.dialect.name].claim
-                found.append(connection.execute(statement, marker).rowcount)
+                found.append(_claim(connection, package, marker))
                 connection.commit()
             except IntegrityError as error:
                 found.append(package.classifier.CLASSIFIER.diagnose(error).name)
@@ -95,8 +99,7 @@ async def _await(url: str, package: Any, claimed: Any, delivered: Any) -> list[o
     for _ in range(2):
         async with engine.connect() as connection:
             try:
-                statement = package.runtime.INBOX.backends[connection.dialect.name].claim
-                found.append((await connection.execute(statement, marker)).rowcount)
+                found.append(await connection.run_sync(_claim, package, marker))
                 await connection.commit()
             except IntegrityError as error:
                 found.append(package.classifier.CLASSIFIER.diagnose(error).name)
