@@ -11,7 +11,7 @@ from types import ModuleType
 from typing import Any
 
 import pytest
-from sqlalchemy import Engine, event
+from sqlalchemy import Connection, Engine, event
 from sqlalchemy.orm import Session
 
 from inboxgen.model import Inbox
@@ -37,7 +37,7 @@ def temporary_listeners() -> Iterator[None]:
 
         def record(target: Any, *what: Any, **options: Any) -> None:
             listen(target, *what, **options)
-            if target in (Engine, Session):
+            if target in (Connection, Engine, Session):
                 listeners.append((target, *what))
 
         patch.setattr(event, "listen", record)
