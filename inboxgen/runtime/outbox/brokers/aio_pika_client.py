@@ -48,18 +48,10 @@ class WaveClient(Client):
             _, pending = await asyncio.wait(pending, timeout=_ALARM_POLL_SECONDS)
             if not self.is_open or self._aiormq.is_closed:
                 self.alarm.reason = None  # The timeout applies again.
-            elif await self._is_blocked():
+            elif await self.is_blocked():
                 self.alarm.begin(_ALARM_REASON)
             else:
                 self.alarm.end()
-
-    async def _is_blocked(self) -> bool:
-        try:
-            async with asyncio.timeout(0):
-                await self._aiormq.ready()
-        except TimeoutError:
-            return True
-        return False
 
     async def _publish_one(self, message: OutgoingMessage) -> str | None:
         exchange, routing_key = address_of(message)

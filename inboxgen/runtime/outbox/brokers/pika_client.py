@@ -36,7 +36,6 @@ class WaveClient(Client):
         """Open a connection that outlasts any alarm."""
         settings = settings | {"blocked_connection_timeout": None}
         super().connect(url, settings, confirms=confirms)
-        self._connection.add_on_connection_unblocked_callback(self._on_unblocked)
 
     def publish_all(self, wave: Sequence[OutgoingMessage]) -> list[str | None]:
         """Publish messages with distinct ids. Return None or an error for each."""

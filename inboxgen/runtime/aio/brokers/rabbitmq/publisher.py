@@ -14,13 +14,18 @@ from .flavor import new_client
 from .topology import Topology
 
 _CONFIRM_SECONDS = 3  # then the consumer continues with other messages
-_ABANDON_SECONDS = 300  # then the copy is published again, on a new connection
-_UNCONFIRMED = "RabbitMQ has not confirmed a copy. Check for a memory or disk alarm."
+_SILENCE_SECONDS = 30  # then the copy is published again, on a new connection
+_ABANDON_SECONDS = 300  # the same during an alarm, when each new attempt adds a copy
+_UNCONFIRMED = (
+    "RabbitMQ has not confirmed a copy. "
+    "Check for a memory or disk alarm, or a node that does not respond."
+)
 
 
 @dataclass
 class _Attempt:
     started: float = field(default_factory=monotonic)
+    silent_since: float = field(default_factory=monotonic)
     done: tasks.Event = field(default_factory=tasks.Event)
     error: str | None = _UNCONFIRMED
 
@@ -46,7 +51,7 @@ class Publisher:
         """
         for pending in self._attempts.values():
             if not pending.done.is_set():
-                if monotonic() > pending.started + _ABANDON_SECONDS:
+                if await self._is_overdue(pending):
                     await self.close()
                 raise Rejected(_UNCONFIRMED)
         if key not in self._attempts:
@@ -62,6 +67,14 @@ class Publisher:
         """Disconnect, and stop waiting for a confirmation."""
         await tasks.finish(self._tasks, 0)
         await self._client.close()
+
+    async def _is_overdue(self, attempt: _Attempt) -> bool:
+        """Return whether to give up. Heartbeats take minutes to find a frozen node."""
+        if not self._client.is_open or await self._client.is_blocked():
+            attempt.silent_since = monotonic()  # connecting has its own timeout
+        return monotonic() > min(
+            attempt.silent_since + _SILENCE_SECONDS, attempt.started + _ABANDON_SECONDS
+        )
 
     async def _run(self, attempt: _Attempt, queue: str, content: Content) -> None:
         try:
