@@ -12,6 +12,8 @@ from tests.brokers.transport.workers import wait_until
 
 NODES = (0, 1, 2)
 STARTUP_SECONDS = 240
+# Kills the command's process group when its input closes, so that no node outlives a test process that is killed.
+_UNTIL_INPUT_CLOSES = 'exec 3<&0 </dev/null; (read _ <&3; kill -KILL 0) & exec "$@" 3<&-'
 
 
 class Cluster(ABC):
@@ -50,8 +52,9 @@ class Cluster(ABC):
 
     def spawn(self, name, command, environment=None):
         """Run a command in `folder`, in a process group of its own."""
+        command = ["/bin/sh", "-c", _UNTIL_INPUT_CLOSES, "sh", *command]
         with self._log(name).open("a") as log:
-            streams = {"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log}
+            streams = {"stdin": subprocess.PIPE, "stdout": log, "stderr": log}
             process = subprocess.Popen(command, env=environment, cwd=self.folder, start_new_session=True, **streams)
         self._stack.callback(_kill_group, process)
         self._processes[name] = process
@@ -60,7 +63,7 @@ class Cluster(ABC):
     def start(self, *nodes):
         for node in nodes:
             self.launch(node)
-        wait_until(lambda: all([self._is_listening(node) for node in nodes]), "the nodes to start", STARTUP_SECONDS)
+        wait_until(lambda: all(map(self._is_listening, nodes)), "the nodes to start", STARTUP_SECONDS)
         self.up = self.up | set(nodes)
 
     def stop(self, node, signal_number=signal.SIGTERM):
@@ -72,6 +75,8 @@ class Cluster(ABC):
     def kill(self, node):
         self.up = self.up - {node}
         _kill_group(self._processes[node])
+        # A server can outlast the script that started it.
+        wait_until(lambda: not is_listening(self.ports[node]), "the node's port to close")
 
     def freeze(self, node):
         """Suspend a node. Its connections stay open, and its port accepts new ones."""
@@ -101,3 +106,4 @@ def _kill_group(process):
     if process.poll() is None:
         os.killpg(process.pid, signal.SIGKILL)
         process.wait()
+    process.stdin.close()

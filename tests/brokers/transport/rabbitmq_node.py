@@ -21,20 +21,18 @@ _STARTUP_SECONDS = 180
 _ERLANG_OPTIONS = "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none -kernel inet_dist_use_interface {127,0,0,1}"
 
 
-class Node:
-    """A node that runs from the programs that `.ci/services` installs."""
+class NodePrograms:
+    """The programs that run and control one node. `.ci/services` installs them."""
 
-    def __init__(self, version, stack):
-        prefix, server = _installation(version)
+    def __init__(self, version, name, folder, cookie, ports):
+        prefix, self.server = _installation(version)
         programs = next(prefix.glob("lib/erlang/erts-*/bin"))
-        memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
-        folder = Path(stack.enter_context(TemporaryDirectory(dir=memory, ignore_cleanup_errors=True)))
-        port, self.tls_port, mapper_port, distribution_port = unused_ports(4)
-        cookie = uuid4().hex
+        port, mapper_port, distribution_port = ports
+        # Start this first. Erlang would otherwise start it as a daemon that outlives the node.
+        self.port_mapper = programs / "epmd"
         self.url = f"amqp://guest:guest@127.0.0.1:{port}/%2F"
         self._call = [programs / "erl_call", "-address", f"127.0.0.1:{distribution_port}", "-c", cookie, "-r", "-e"]
-        (folder / "rabbitmq.conf").write_text(_configuration(self.tls_port))
-        environment = {
+        self.environment = {
             "PATH": f"{prefix}/bin:{os.environ['PATH']}",
             "LANG": "C.UTF-8",
             "HOME": folder,
@@ -44,19 +42,16 @@ class Node:
             "RABBITMQ_MNESIA_BASE": folder,
             "RABBITMQ_LOG_BASE": folder,
             "RABBITMQ_ENABLED_PLUGINS_FILE": folder / "plugins",
-            "RABBITMQ_NODENAME": "private@localhost",
+            "RABBITMQ_NODENAME": name,
             "RABBITMQ_NODE_IP_ADDRESS": "127.0.0.1",
             "RABBITMQ_NODE_PORT": str(port),
             "RABBITMQ_DIST_PORT": str(distribution_port),
             "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": f"{_ERLANG_OPTIONS} -setcookie {cookie}",
         }
-        self._shell_environment = environment | {
-            "PATH": f"{server.parent}:{environment['PATH']}",
+        self._shell_environment = self.environment | {
+            "PATH": f"{self.server.parent}:{self.environment['PATH']}",
             "RABBITMQ_CTL_ERL_ARGS": f"{_ERLANG_OPTIONS} -setcookie {cookie}",
         }
-        # Erlang would otherwise start its port mapper as a daemon that outlives the node.
-        _start(programs / "epmd", [mapper_port], environment, stack)
-        _start(server, [port, self.tls_port], environment, stack)
 
     def shell(self, command):
         """Run a shell command in which `rabbitmqctl` controls this node."""
@@ -67,6 +62,19 @@ class Node:
         result = subprocess.run(self._call, input=f"{expression}.\n", capture_output=True, text=True, timeout=60)
         assert result.stdout.startswith("{ok, "), result
         return result.stdout.strip().removeprefix("{ok, ").removesuffix("}")
+
+
+class Node(NodePrograms):
+    """A running node without peers."""
+
+    def __init__(self, version, stack):
+        memory = "/dev/shm" if os.access("/dev/shm", os.W_OK) else None
+        folder = Path(stack.enter_context(TemporaryDirectory(dir=memory, ignore_cleanup_errors=True)))
+        port, self.tls_port, mapper_port, distribution_port = unused_ports(4)
+        super().__init__(version, "private@localhost", folder, uuid4().hex, (port, mapper_port, distribution_port))
+        (folder / "rabbitmq.conf").write_text(_configuration(self.tls_port))
+        _start(self.port_mapper, [mapper_port], self.environment, stack)
+        _start(self.server, [port, self.tls_port], self.environment, stack)
 
     def count(self, queues):
         """Count the messages in these quorum queues, including unacknowledged ones."""
