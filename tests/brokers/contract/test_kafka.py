@@ -4,6 +4,8 @@ import json
 import time
 from contextlib import closing
 from importlib import import_module
+from inspect import getsource
+from textwrap import dedent
 from unittest.mock import patch
 
 import pytest
@@ -14,6 +16,7 @@ from tests.brokers.contract.packages import Variant, package_for
 from tests.brokers.contract.service import message
 from tests.brokers.transport.servers import kafka_settings, kafka_user, private_kafka
 from tests.brokers.transport.workers import wait_until
+from tests.support.generated import Change
 
 confluent_kafka = pytest.importorskip("confluent_kafka")
 kafka = import_module("tests.brokers.contract.adapters.kafka")
@@ -225,6 +228,25 @@ def test_dead_letter_of_a_large_compressed_record_is_complete(service, source):
     assert headers["x-inbox-consumer"] == b"credit"
     assert headers["x-inbox-place"].decode() == f"{source.name}/0/0"
     assert int(headers["x-inbox-timestamp"]) == timestamp
+
+
+def test_dead_letter_is_sent_although_a_tracer_has_replaced_the_producer(adapter, source, deploy, monkeypatch):
+    class TracedProducer(confluent_kafka.Producer):
+        def produce(self, *arguments, headers, **options):
+            headers["traceparent"] = "another trace"  # like ddtrace, this fails on a list
+            super().produce(*arguments, headers=headers, **options)
+
+    tracer = f"import confluent_kafka\n{dedent(getsource(TracedProducer))}confluent_kafka.Producer = TracedProducer\n"
+    first_import = "from typing import Any\n"
+    change = Change("_core/brokers/kafka/dead_letters", first_import, tracer + first_import)
+    monkeypatch.setattr(adapter, "changes", (*adapter.changes, change))
+    monkeypatch.setattr(confluent_kafka, "Producer", confluent_kafka.Producer)  # in case this process imports it
+    service = deploy()
+    repeated = [("hop", b"first"), ("hop", b"second")]
+    service.publish(Message("bad", b"{", repeated), message("next"))
+    service.start()
+    service.assert_outcome(["next"], dead=["bad"])
+    assert [header for header in source.dead_letters()[0].headers if header[0] == "hop"] == repeated
 
 
 def test_dead_letter_omits_headers_that_are_too_large(service, source):
