@@ -1,5 +1,6 @@
 """Read and reset the committed offsets of a Kafka consumer group."""
 
+import json
 import re
 import shlex
 import time
@@ -13,6 +14,11 @@ kafka = import_module("tests.brokers.contract.adapters.kafka")
 
 def an_hour_ago():
     return int(1000 * (time.time() - 3600))
+
+
+def next_epoch(service):
+    overrides = json.loads(service.variant.overrides) | {"broker": service.adapter.broker | {"epoch": "2"}}
+    return service.variant._replace(overrides=json.dumps(overrides))
 
 
 def offsets(source):

@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy.orm import sessionmaker
 
 from tests.brokers.contract.adapter import Message
-from tests.brokers.contract.kafka_offsets import an_hour_ago, reset_as_advised
+from tests.brokers.contract.kafka_offsets import an_hour_ago, next_epoch, reset_as_advised
 from tests.brokers.contract.service import message
 from tests.brokers.transport.servers import server_url
 
@@ -24,11 +24,6 @@ def keyed_service(request, deploy):
 
 def without_id(name, headers=()):
     return message(name, headers=headers)._replace(id=None)
-
-
-def next_epoch(service):
-    overrides = json.loads(service.variant.overrides) | {"broker": service.adapter.broker | {"epoch": "2"}}
-    return service.variant._replace(overrides=json.dumps(overrides))
 
 
 def consume_and_stop(service, names):
