@@ -9,23 +9,21 @@ Run: python -m tests.benchmarks.kafka_restart
 import json
 import sys
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, suppress
 from itertools import pairwise
-from pathlib import Path
-from tempfile import TemporaryDirectory
 from threading import Event
 from time import sleep
 from uuid import uuid4
 
 from confluent_kafka import KafkaException, Producer
-from confluent_kafka.admin import AdminClient, NewTopic
 
 from tests.benchmarks.consumer_process import PLAIN, SINGLE, WARM_UP_MESSAGES, running
-from tests.brokers.transport.servers import KafkaNode, kafka_settings
+from tests.brokers.clusters.kafka import KafkaCluster
+from tests.brokers.clusters.nodes import NODES
 from tests.brokers.transport.workers import wait_until
 
 TOPIC = "payments"
-REPLICAS = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]  # each node leads one partition
+REPLICAS = [[0, 1, 2], [1, 2, 0], [2, 0, 1]]  # each node leads one partition
 RECORDS_PER_SECOND = 30
 SETTLING_SECONDS = 3
 TIMEOUT_SECONDS = 120
@@ -41,17 +39,13 @@ class SharedTopic:
     driver = "psycopg"
     name = TOPIC
 
-    def __init__(self, nodes):
-        servers = ",".join(kafka_settings(node.url)["bootstrap.servers"] for node in nodes)
-        self.url = f"kafka://{servers}"
+    def __init__(self, cluster):
+        self.url = cluster.url
         self.count = 0
-        settings = {"bootstrap.servers": servers, "log_level": 0}
-        self._admin = AdminClient(settings)
-        self._producer = Producer(settings | {"enable.idempotence": True})
-        wait_until(lambda: len(self._admin.list_topics().brokers) == len(nodes), "all nodes", TIMEOUT_SECONDS)
-        topics = [NewTopic(name, len(REPLICAS), replica_assignment=REPLICAS) for name in (TOPIC, f"{TOPIC}.dead")]
-        for future in self._admin.create_topics(topics).values():
-            future.result()
+        self._admin = cluster.admin
+        self._producer = Producer(cluster.settings | {"enable.idempotence": True})
+        for name in (TOPIC, f"{TOPIC}.dead"):
+            cluster.create(name, REPLICAS)
 
     def publish(self, amounts):
         """Make the topic hold the records up to the end of this range."""
@@ -75,26 +69,15 @@ class SharedTopic:
         """The topic is deleted with its cluster."""
 
 
-@contextmanager
-def cluster():
-    with ExitStack() as stack:
-        nodes = KafkaNode.cluster([Path(stack.enter_context(TemporaryDirectory())) for _ in REPLICAS])
-        for node in nodes:
-            stack.callback(node.kill)
-        with ThreadPoolExecutor() as threads:
-            list(threads.map(KafkaNode.start, nodes))
-        yield nodes
-
-
-def restart_under_load(nodes, topic):
+def restart_under_load(cluster, topic):
     stop = Event()
     with ThreadPoolExecutor() as threads:
         feeding = threads.submit(topic.feed, stop)
         try:
-            for node in nodes:
+            for node in NODES:
                 sleep(SETTLING_SECONDS)
-                node.stop()
-                node.start()
+                cluster.stop(node)
+                cluster.start(node)
                 wait_until(topic.is_replicated, "the node to catch up", TIMEOUT_SECONDS)
             sleep(SETTLING_SECONDS)
         finally:
@@ -119,10 +102,11 @@ def has_each_record_once(ledger, count):
 
 
 def main():
-    with cluster() as nodes, ExitStack() as stack:
-        topic = SharedTopic(nodes)
+    with ExitStack() as stack:
+        cluster = KafkaCluster(stack)
+        topic = SharedTopic(cluster)
         plain, worker = (stack.enter_context(running(lambda _: topic, variant)) for variant in (PLAIN, SINGLE))
-        restart_under_load(nodes, topic)
+        restart_under_load(cluster, topic)
         for consumer in (plain, worker):
             wait_until(
                 lambda consumer=consumer: len(dict(consumer.ledger())) == topic.count, "all effects", TIMEOUT_SECONDS

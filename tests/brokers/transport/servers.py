@@ -22,7 +22,7 @@ _DEFAULT_URLS = {
     "rabbitmq4": "amqp://guest:guest@127.0.0.1:5673/%2F",
 }
 _DEFAULT_PORTS = {"kafka": 9092, "amqp": 5672, "amqps": 5671}
-_KAFKA_SCRIPT = Path(__file__).parents[3] / ".ci" / "kafka"
+KAFKA_SCRIPT = Path(__file__).parents[3] / ".ci" / "kafka"
 _TIMEOUT_SECONDS = 180
 # Below the ephemeral range, so that no outgoing connection takes the port of a node while it is stopped.
 _PRIVATE_PORTS = range(10000, 24000)
@@ -92,22 +92,13 @@ class KafkaNode:
         candidates = random.SystemRandom().sample(_PRIVATE_PORTS, 20)
         self._ports = [port for port in candidates if _is_free(port)][:3]
         self._process = None
-        self._arguments = ["run", *self._ports]
         self.url = f"kafka://127.0.0.1:{self._ports[0]}"
-
-    @classmethod
-    def cluster(cls, folders):
-        """Return the three nodes of a cluster. None accepts connections until two have been started."""
-        nodes = [cls(folder) for folder in folders]
-        for number, node in enumerate(nodes, 1):
-            node._arguments = ["join", number, node._ports[0], *(other._ports[2] for other in nodes)]
-        return nodes
 
     def start(self):
         """Start the node and wait until it accepts connections."""
         log = self._folder / "log"
         with log.open("ab") as output:
-            command = [_KAFKA_SCRIPT, *map(str, self._arguments)]
+            command = [KAFKA_SCRIPT, "run", *map(str, self._ports)]
             self._process = subprocess.Popen(command, cwd=self._folder, stdout=output, stderr=output)
         deadline = time.monotonic() + _TIMEOUT_SECONDS
         while not _is_listening("127.0.0.1", self._ports[0]):
@@ -130,7 +121,7 @@ class KafkaNode:
 @contextmanager
 def private_kafka(tmp_path):
     """Yield a running KafkaNode, which the test may stop and start."""
-    if subprocess.run([_KAFKA_SCRIPT, "installed"], check=False).returncode:
+    if subprocess.run([KAFKA_SCRIPT, "installed"], check=False).returncode:
         missing("Kafka is not installed; run `.ci/kafka install`")
     folder = tmp_path / "kafka"
     folder.mkdir()
