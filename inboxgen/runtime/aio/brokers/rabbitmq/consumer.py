@@ -80,7 +80,11 @@ class Consumer:
         """Detect a closed or silent connection, and a deleted or re-created queue."""
         self._require_channel()
         if monotonic() > self._active_at + _IDLE_CHECK_SECONDS:
-            await self._client.count_ready(self._queue)
+            try:
+                await self._client.count_ready(self._queue)
+            except TimeoutError:
+                await self._client.close()  # or stopping would wait for it again
+                raise
             self._active_at = monotonic()
             is_used = self._last_delivery_tag > 0
             is_replaceable = not self._unsettled and not self.stays_subscribed
