@@ -123,7 +123,7 @@ class RabbitCluster(Cluster):
             raise ConnectionError("the connection to RabbitMQ was lost") from None
 
 
-def start_services(stack, cluster, tables=(False,)):
+def start_services(stack, cluster, *options, tables=(False,)):
     """Start sync and async services with `--relay` and a list of URLs. Node 0 has their connections and queues.
 
     `tables` has the values of `dead_letters`. Without a table, the workers use the crash counters.
@@ -132,7 +132,7 @@ def start_services(stack, cluster, tables=(False,)):
     with cluster.only(0):
         for service in services:
             cluster.declare(service.destination, 0, {"x-queue-type": "quorum"})
-            service.start(cluster.url, "--declare", f"--startup-wait={TIMEOUT_SECONDS}")
+            service.start(cluster.url, "--declare", f"--startup-wait={TIMEOUT_SECONDS}", *options)
             assert cluster.home_of(f"{service.source}.owner") == 0
             # Any third delivery during the last day would have left this queue.
             cluster.declare(f"{service.source}.crashes-running", 0, _NOTES_ARGUMENTS)
