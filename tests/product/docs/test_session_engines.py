@@ -1,6 +1,7 @@
-"""Run the manual's advice on connection options and second engines on PostgreSQL."""
+"""Run the manual's advice on sessions, engines and out-of-order messages on PostgreSQL."""
 
 import asyncio
+import re
 from functools import partial
 from inspect import isawaitable
 from unittest.mock import patch
@@ -11,7 +12,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column, sessionmaker
 
 from tests.support.generated import generated
-from tests.support.pages import blocks, section
+from tests.support.pages import blocks, read_page, section
 from tests.support.servers import POSTGRESQL_DRIVER, postgresql_database
 
 pytestmark = pytest.mark.slow
@@ -31,6 +32,7 @@ class Account(Base):
     __tablename__ = "account"
     id: Mapped[int] = mapped_column(primary_key=True)
     paid: Mapped[int]
+    version: Mapped[int] = mapped_column(default=0)
 
 
 async def resolved(result):
@@ -57,11 +59,11 @@ class Application:
             exec(block.text, names)
         return names[name]
 
-    def deliver(self, sessions, handler, options_before_claim=None):
+    def deliver(self, sessions, handler, options_before_claim=None, message_id="m-1"):
         def handle(session, message=None):
             return session.run_sync(handler) if self.is_async else handler(session)
 
-        key = self.package.MessageKey(message_id="m-1")
+        key = self.package.MessageKey(message_id=message_id)
         if self.function == "consume":
             with patch(f"{self.package.__name__}.handlers.credit.handle", handle):
                 self.runner.run(resolved(self.package.consume_credit(sessions, key, {})))
@@ -182,6 +184,45 @@ def test_the_engines_schema_map_applies_to_the_row_and_the_marker(app):
     assert app.stored() == (0, 0)
     app.deliver(tenant_sessions("public"), pay)
     assert app.stored("north") == app.stored() == (10, 1)
+
+
+def test_the_schema_map_does_not_apply_to_text(app):
+    def handle(session):
+        session.execute(sa.text("UPDATE account SET paid = 10"))
+
+    app.deliver(app.documented("tenant_sessions")("north"), handle)
+    assert (app.stored("north"), app.stored()) == ((0, 1), (10, 0))
+
+
+def test_only_the_version_check_keeps_the_newer_state(app):
+    (check,) = re.findall("`(WHERE version.*?)`", read_page("guarantees.md"))
+
+    def deliver(version, condition):
+        def handle(session):
+            update = sa.text(f"UPDATE account SET paid = :paid, version = :version {condition}")
+            session.execute(update, {"paid": 10 * version, "version": version})
+
+        app.deliver(app.sessionmaker(app.engine), handle, message_id=f"m-{version}")
+        return app.stored()
+
+    assert [deliver(version, check) for version in (2, 4, 3)] == [(20, 1), (40, 2), (40, 3)]
+    assert deliver(1, "") == (10, 4)
+
+
+@pytest.mark.parametrize("form", ["none-consume", "copy-consume"])
+def test_a_factory_passes_the_key_to_the_handler(app):
+    factory, lookup = re.search(r"`(lambda: SessionLocal.*?)`.* read `(.*?)`", read_page("standalone.md")).groups()
+    sessions = app.sessionmaker(app.engine)
+    seen = []
+
+    def handle(session):
+        seen.append(eval(lookup, {"session": session}).message_id)
+        pay(session)
+
+    for message_id in ("m-1", "m-2", "m-1"):
+        names = {"SessionLocal": sessions, "key": app.package.MessageKey(message_id=message_id)}
+        app.deliver(eval(factory, names), handle, message_id=message_id)
+    assert (seen, app.stored()) == (["m-1", "m-2"], (20, 2))
 
 
 def test_a_placeholder_schema_keeps_one_inbox_table(app):
