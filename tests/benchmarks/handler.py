@@ -23,6 +23,7 @@ def comparisons(url, folders):
     plain = Variant(bare, "plain")
     plain_asyncpg = Variant(bare_asyncpg, "plain")
     return {
+        "`consume_*`, only new messages": (Variant(inbox, "new"), plain),
         "`consume_*`, 10% duplicates": (Variant(inbox, "some_duplicates"), plain),
         "`consume_*`, only duplicates": (Variant(inbox, "duplicates"), plain),
         "`consume_*` with `fast_path`": (Variant(inbox, "fast_path"), plain),

@@ -51,8 +51,7 @@ def main():
         case "costs":
             print_costs([NO_INBOX, *INBOXES, *PEERS])
         case "throughput":
-            # The `choices` benchmark measures the inboxes, with the same handler and baseline.
-            print_throughput(PEERS, NO_INBOX, NO_INBOX_ASYNCPG, options)
+            print_throughput([*INBOXES, *PEERS], NO_INBOX, NO_INBOX_ASYNCPG, options)
 
 
 if __name__ == "__main__":
