@@ -7,7 +7,7 @@ a URL cannot be rejected, because a virtual host or a socket's path may contain 
 import re
 
 # RabbitMQ, NATS and Celery accept a list of URLs.
-_URL_SEPARATOR = re.compile(r"[,;](?=\s*[\w+]+://)")
+_URL_SEPARATOR = re.compile(r"[,;\s](?=\s*[\w+]+://)")
 # The password can reach up to the last @ before the query's first value.
 _QUERY = re.compile(r"\?[\w.]+=.*")
 _SPLIT_PASSWORD = re.compile(r"://[^:/]*:(.*[/?#\[].*)@")
