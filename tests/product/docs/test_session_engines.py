@@ -195,16 +195,21 @@ def test_the_schema_map_does_not_apply_to_text(app):
 
 
 def test_only_the_version_check_keeps_the_newer_state(app):
-    (check,) = re.findall("`(WHERE version.*?)`", read_page("guarantees.md"))
+    (check,) = re.findall("`(WHERE account.version.*?)`", read_page("guarantees.md"))
 
     def deliver(version, condition):
         def handle(session):
-            update = sa.text(f"UPDATE account SET paid = :paid, version = :version {condition}")
-            session.execute(update, {"paid": 10 * version, "version": version})
+            upsert = sa.text(
+                "INSERT INTO account VALUES (1, :paid, :version) "
+                f"ON CONFLICT (id) DO UPDATE SET paid = :paid, version = :version {condition}"
+            )
+            session.execute(upsert, {"paid": 10 * version, "version": version})
 
         app.deliver(app.sessionmaker(app.engine), handle, message_id=f"m-{version}")
         return app.stored()
 
+    with app.observer.begin() as connection:
+        connection.execute(sa.delete(Account))
     assert [deliver(version, check) for version in (2, 4, 3)] == [(20, 1), (40, 2), (40, 3)]
     assert deliver(1, "") == (10, 4)
 
