@@ -15,6 +15,7 @@ from sqlalchemy import create_engine, text
 from sqlalchemy.orm import sessionmaker
 
 from inboxgen.changes import detect
+from inboxgen.dialects.fragments import spelled_out
 from inboxgen.model import Dialect
 from inboxgen.schema import create_statements
 from inboxgen.spec import load
@@ -43,7 +44,7 @@ def run_transaction(engine, statements):
     started = perf_counter()
     with engine.begin() as connection:
         for statement in statements:
-            connection.exec_driver_sql(statement)
+            connection.exec_driver_sql(spelled_out(statement))
     seconds = perf_counter() - started
     with autocommit_engine(engine.url).connect() as connection:
         connection.exec_driver_sql("VACUUM ANALYZE inbox")
