@@ -201,7 +201,7 @@ class Connection:
 
 def _server_orders(settings: dict[str, Any]) -> list[Any]:
     """Put each server first once. Omit none, as one tls:// requires TLS of them all."""
-    servers = settings["servers"]
+    servers: list[str] | str = settings["servers"]
     if not isinstance(servers, list):  # one URL from connection_settings()
         return [servers]
     if not settings.get("dont_randomize"):
