@@ -4,7 +4,8 @@ import random
 import socket
 from contextlib import suppress
 
-_PORTS = range(10000, 24000)  # below the ephemeral range
+# Below the ephemeral range, so that no outgoing connection takes the port of a node while it is stopped.
+_PORTS = range(10000, 24000)
 
 
 def unused_ports(count):

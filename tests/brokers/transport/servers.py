@@ -1,7 +1,6 @@
 """The addresses of the Kafka and RabbitMQ servers, Kafka users with limited access, and private Kafka nodes."""
 
 import os
-import random
 import socket
 import subprocess
 import time
@@ -12,6 +11,7 @@ from uuid import uuid4
 
 import pytest
 
+from tests.brokers.transport.ports import unused_ports
 from tests.conftest import missing
 
 _DEFAULT_URLS = {
@@ -24,8 +24,6 @@ _DEFAULT_URLS = {
 _DEFAULT_PORTS = {"kafka": 9092, "amqp": 5672, "amqps": 5671}
 KAFKA_SCRIPT = Path(__file__).parents[3] / ".ci" / "kafka"
 _TIMEOUT_SECONDS = 180
-# Below the ephemeral range, so that no outgoing connection takes the port of a node while it is stopped.
-_PRIVATE_PORTS = range(10000, 24000)
 
 
 def server_url(server):
@@ -89,8 +87,7 @@ class KafkaNode:
 
     def __init__(self, folder):
         self._folder = folder
-        candidates = random.SystemRandom().sample(_PRIVATE_PORTS, 20)
-        self._ports = [port for port in candidates if _is_free(port)][:3]
+        self._ports = list(unused_ports(3))
         self._process = None
         self.url = f"kafka://127.0.0.1:{self._ports[0]}"
 
@@ -141,14 +138,6 @@ def _complete(futures):
 def _is_listening(host, port):
     try:
         socket.create_connection((host, port), timeout=10).close()
-    except OSError:
-        return False
-    return True
-
-
-def _is_free(port):
-    try:
-        socket.create_server(("127.0.0.1", port)).close()
     except OSError:
         return False
     return True
