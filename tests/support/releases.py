@@ -25,6 +25,7 @@ COMMITS = {
     "0.12": "6551b7354",
     "0.13": "df448f571",
     "0.14": "cf14812eb",
+    "0.15": "097c010ac",
 }
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 

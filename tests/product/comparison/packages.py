@@ -27,6 +27,7 @@ RELEASES = {
     "0.12": "6551b7354",
     "0.13": "df448f571",
     "0.14": "cf14812eb",
+    "0.15": "097c010ac",
 }
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"
