@@ -6,12 +6,12 @@ from typing import NamedTuple
 import pytest
 import yaml
 
-from tests.product.docs.readme_specs import README_SPEC
+from tests.product.docs.small_specs import MANAGED_SPEC
 from tests.support.alembic_projects import write
 from tests.support.printed import CHANGE_FOLDER, run_command, run_printed
 from tests.support.repositories import Repository, execute
 
-HAND_WRITTEN = README_SPEC.replace("[postgresql]", "[sqlite]")
+HAND_WRITTEN = MANAGED_SPEC.replace("[postgresql]", "[sqlite]")
 DATABASE_MODULE = """\
 from sqlalchemy import create_engine
 from sqlalchemy.orm import DeclarativeBase, sessionmaker
@@ -61,7 +61,7 @@ SCRIPT_LOCATIONS = {"old ini": "{}", "current ini": "%(here)s/{}"}
 def create_application(root, layout, script_location="%(here)s/{}"):
     project = root / layout.project
     *package, module = layout.database_module.split(".")
-    files = {f"{layout.code}/{name}/__init__.py": "" for name in package}
+    files = {"/".join((layout.code, *package, "__init__.py")): ""} if package else {}
     files["/".join((layout.code, *package, f"{module}.py"))] = DATABASE_MODULE
     write(project, {**files, "requirements.txt": "sqlalchemy\n"})
     (root / ".git").mkdir()
@@ -194,14 +194,14 @@ def test_the_table_of_results_covers_a_hook_that_filters_schemas(tmp_path, postg
     env = tmp_path / "migrations/env.py"
     hook = "include_schemas=True, include_name=lambda name, kind, _: kind != 'schema' or name == 'shop'"
     env.write_text(env.read_text().replace("connection=connection,", f"connection=connection, {hook},"))
-    output = repository.new(README_SPEC, "--configure").output
+    output = repository.new(MANAGED_SPEC, "--configure").output
     run_printed(output, "alembic", "upgrade", cwd=tmp_path)
     with pytest.raises(AssertionError, match="add_table"):
         run_printed(output, "alembic", "check", cwd=tmp_path)
 
     results = run_printed(output, "inboxgen explain", "check-the-result", cwd=tmp_path)
     (setting,) = re.findall(r"`add_table`.*`(table: .*?)`", results)
-    moved = repository.new(f"{README_SPEC}{setting.replace('NAME', 'shop')}\n", "--configure").output
+    moved = repository.new(f"{MANAGED_SPEC}{setting.replace('NAME', 'shop')}\n", "--configure").output
     run_printed(moved, "alembic", "upgrade", cwd=tmp_path)
     assert "No new upgrade operations" in run_printed(output, "alembic", "check", cwd=tmp_path)
 
@@ -213,3 +213,15 @@ def test_init_file_next_to_pyproject_is_not_part_of_the_import_name(tmp_path):
     run_command("inboxgen init orders.yaml --standalone", cwd=project)
     run_printed(run_command("inboxgen new orders.yaml --configure", cwd=project), "alembic upgrade", cwd=project)
     assert "No new upgrade operations" in run_command("alembic check", cwd=project)
+
+
+@pytest.mark.parametrize(
+    "layout", [LAYOUTS["src"], Layout(".", ".", "src.shop.db", "src/shop/orders_inbox")], ids=["stray", "imported"]
+)
+def test_the_imports_decide_whether_src_is_a_package(tmp_path, layout):
+    repository = create_application(tmp_path, layout)
+    write(tmp_path, {"src/__init__.py": "", "src/main.py": f"from {layout.database_module} import Base\n"})
+    output = repository.new("dialects: [sqlite]\nconsumers: [credit]\n", "--configure").output
+    assert repository.inbox().module == layout.database_module.replace(".db", ".orders_inbox")
+    run_printed(output, "alembic upgrade", cwd=tmp_path)
+    assert_deduplicates(repository, layout, output)

@@ -12,7 +12,7 @@ from sqlalchemy import Column, MetaData, String, Table, create_engine, insert, s
 from sqlalchemy.exc import DataError, InvalidRequestError
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.product.docs.readme_specs import CALLER_SPEC, README_SPEC
+from tests.product.docs.small_specs import CALLER_SPEC, MANAGED_SPEC
 from tests.support.generated import consume, generated
 from tests.support.pages import read_page
 from tests.support.servers import POSTGRESQL_DRIVER
@@ -109,7 +109,7 @@ def route(claims):
 
 
 def deliver_to_consume(sessions, message_id, handle):
-    package = generated(README_SPEC)
+    package = generated(MANAGED_SPEC)
     key = package.MessageKey(message_id=message_id)
     handled = consume(package, sessions, "credit", key, None, lambda session, _: handle(session))
     assert handled.outcome is not package.Outcome.IN_PROGRESS
@@ -126,7 +126,7 @@ COLUMNS = {
 def engine(postgresql_url):
     engine = create_engine(postgresql_url.set(drivername=POSTGRESQL_DRIVER))
     EFFECT.create(engine)
-    generated(README_SPEC).Marker.metadata.create_all(engine)
+    generated(MANAGED_SPEC).Marker.metadata.create_all(engine)
     yield engine
     engine.dispose()
 
@@ -135,7 +135,7 @@ def result_of(deliver, handle, isolation_level, engine):
     """Deliver one message until it is acknowledged, and describe the result in the table's words."""
     message_id = uuid4()
     result = "Applied once"
-    rejections = (generated(README_SPEC).AtomicityError, generated(CALLER_SPEC).AtomicityError, InvalidRequestError)
+    rejections = (generated(MANAGED_SPEC).AtomicityError, generated(CALLER_SPEC).AtomicityError, InvalidRequestError)
     try:
         deliver(sessionmaker(engine.execution_options(isolation_level=isolation_level)), message_id, handle)
     except (HandlerFailed, *rejections) as error:
