@@ -114,7 +114,7 @@ TABLE = (
     Row(_GENERATED, _REPLACEABLE, _disk(Disk.UNMODIFIED), Action.UPDATE),
     Row(_GENERATED, _REPLACEABLE, _disk(Disk.OTHER), Action.REJECT, "R406", Action.UPDATE),
     Row(_GENERATED, _USER_OWNED | _UNTRACKED, _disk(Disk.UNMODIFIED, Disk.OTHER), Action.REJECT, "R407"),
-    # User-owned files, which are written once.
+    # User-owned files, which are kept. The planner makes one exception, for an unedited handler's signature.
     Row(_STUB, _ANY_RECORD, _disk(Disk.MISSING), Action.CREATE),
     Row(_STUB, _ANY_RECORD, _disk(Disk.BLOCKED), Action.REJECT, "R403"),
     Row(_STUB, _ANY_RECORD, _disk(Disk.EQUAL, Disk.UNMODIFIED, Disk.OTHER), Action.KEEP),

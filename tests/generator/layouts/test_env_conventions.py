@@ -78,13 +78,18 @@ def test_parts_of_the_templates_upgrade_need_no_copy(tmp_path):
     assert "db/script.py.mako adds (check_data) " in tree.generate(spec=STANDALONE)
 
 
-def test_async_step_leads_to_async_code(tmp_path):
-    tree = project(tmp_path, imports=ASYNC_IMPORT)
+@pytest.mark.parametrize(
+    "code",
+    [ASYNC_IMPORT, "async def migrate(connection): await connection.run_sync(hook)"],
+    ids=["own engine", "imported engine"],
+)
+def test_async_step_leads_to_async_code(tmp_path, code):
+    tree = project(tmp_path, imports=code)
     assert ASYNC_STEP in tree.generate("--configure", spec=STANDALONE)
     assert ASYNC_STEP not in tree.generate(spec=f"{STANDALONE}tests: checks\n")
     (tmp_path / "orders.yaml").write_text(f"{tree.spec}api: async\n")
-    # The handler belongs to the user, who is shown its new signature.
-    assert "async def handle(" in run_command("inboxgen regenerate", cwd=tmp_path)
+    run_command("inboxgen regenerate", cwd=tmp_path)
+    assert "async def handle(" in tree.files()["orders_inbox/handlers/credit.py"]
     assert "async def consume_credit(" in "".join(tree.files().values())
 
 
