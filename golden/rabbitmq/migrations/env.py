@@ -120,9 +120,12 @@ def run_online() -> None:
     # A program may pass its connection. pytest-alembic passes an engine instead.
     given = context.config.attributes.get("connection")
     if isinstance(given, Connection):
+        was_idle = not given.in_transaction()
         run_migrations(given)
+        if was_idle:  # Alembic leaves its transaction open if no revision has run.
+            given.commit()
         return
-    url = given.url if given else database_url()
+    url = given.engine.url if given else database_url()
     if url.get_dialect().is_async and "async_fallback" not in url.query:
         raise CommandError(f"Use a synchronous driver instead of {url.drivername}")
     engine = given or create_engine(url, poolclass=NullPool)

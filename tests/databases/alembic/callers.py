@@ -19,12 +19,19 @@ config = Config("alembic.ini")
 UPGRADE = "command.upgrade(config, 'head')"
 SET_URL = f"config.set_main_option('sqlalchemy.url', url.replace('%', '%%'))\n{UPGRADE}"
 PASS = "config.attributes['connection'] ="
+AFTER_CURRENT = f"""\
+with create_engine(url).connect() as connection:
+    {PASS} connection
+    command.current(config)
+    {UPGRADE}
+"""
 CALLS = {
     "url": SET_URL,
     "url with cmd_opts": f"config.cmd_opts = Namespace(x=[])\n{SET_URL}",
     "url without a file": f"config = Config()\nconfig.set_main_option('script_location', 'migrations')\n{SET_URL}",
     "engine": f"{PASS} create_engine(url)\n{UPGRADE}",
     "connection": f"with create_engine(url).connect() as connection:\n    {PASS} connection\n    {UPGRADE}",
+    "connection after current": AFTER_CURRENT,
     "transaction": f"with create_engine(url).begin() as connection:\n    {PASS} connection\n    {UPGRADE}",
 }
 # The second command runs in another event loop.

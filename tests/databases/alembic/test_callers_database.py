@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy import inspect
 
-from tests.databases.alembic.callers import ASYNC_ENGINE, CALLS, DEVELOPMENT, SET_URL, UPGRADE, call, databases
+from tests.databases.alembic.callers import ASYNC_ENGINE, CALLS, DEVELOPMENT, PASS, SET_URL, UPGRADE, call, databases
 from tests.support.alembic_projects import write
 from tests.support.releases import Tree
 from tests.support.servers import autocommit_engine
@@ -66,6 +66,25 @@ def test_pytest_alembic_leaves_the_development_database_alone(tmp_path, api, eng
     variables = DEVELOPMENT | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""}
     assert "3 passed" in call(tree, f"import pytest\nsys.exit(pytest.main({options}))", env=variables).stdout
     assert databases(tree) == []
+
+
+OWN_TRANSACTIONS = f"""\
+with create_engine(url).connect() as connection:
+    {PASS} connection
+    connection.begin()
+    {UPGRADE}
+    connection.rollback()
+    print(connection.exec_driver_sql("SELECT to_regclass('inbox')").scalar())
+    connection.rollback()
+    for _ in range(2):  # The second upgrade runs no revision.
+        {UPGRADE}
+        print(connection.in_transaction())
+"""
+
+
+def test_only_a_connection_that_arrived_idle_is_committed(tmp_path, postgresql_url):
+    url = postgresql_url.set(drivername="postgresql+psycopg").render_as_string(hide_password=False)
+    assert call(project(tmp_path), OWN_TRANSACTIONS, url).stdout.split() == ["None", "False", "False"]
 
 
 WITH_ARGUMENT = f"config = Config('alembic.ini', config_args=dict(url=url))\n{UPGRADE}"

@@ -129,9 +129,12 @@ def run_online() -> None:
     # A program may pass its connection. pytest-alembic passes an engine instead.
     given = context.config.attributes.get("connection")
     if isinstance(given, Connection):
+        was_idle = not given.in_transaction()
         run_migrations(given)
+        if was_idle:  # Alembic leaves its transaction open if no revision has run.
+            given.commit()
         return
-    url = given.url if given else database_url()
+    url = given.engine.url if given else database_url()
     if isinstance(given, AsyncEngine) or url.get_dialect().is_async:
         # psycopg cannot use the default event loop of Windows.
         needs_selector = os.name == "nt" and url.get_dialect().driver == "psycopg"
