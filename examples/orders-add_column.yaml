@@ -1,10 +1,13 @@
 # A later edit, which adds a plain column. Copy this file over your orders.yaml, and run inboxgen again.
-inbox: orders
-runtime: none  # standalone: the package needs only SQLAlchemy
-extras: []  # leave out the optional parts
-dialects: [postgresql]  # also mssql, mysql, mariadb and sqlite
-messages:
-  OrderPaid: {account_id: int, amount: decimal}
-consumers:
+dialects: [postgresql, sqlite]  # the databases of production and of your tests; also mssql, mysql, mariadb
+key: {message_id: string(255)}  # the id that is the same in every copy; or uuid, bigint
+uniqueness: unique-index  # or alternate-key
+consumers:  # each one is a job that you do once per message
   credit: {handles: OrderPaid}
+messages:
+  OrderPaid: {account_id: int, cents: int}
+
+inbox: orders
+runtime: none
+extras: []
 extra_columns: {event_type: string(100)}

@@ -21,6 +21,12 @@ def name_from_file(path: Path) -> str:
     return name if re.fullmatch(INBOX.pattern, name) and not is_yaml_literal else ""
 
 
+def indentation(path: Path) -> str:
+    """Return the spaces before a spec's first key. A spec that was copied from `--help` has some."""
+    first_key = re.search(r"^( *)[^\s#%-]", read(path, Report(path.as_posix())) or "", re.MULTILINE)
+    return first_key[1] if first_key else ""
+
+
 def completion_obstacle(path: Path) -> str:
     """Return the reason why `new` cannot append settings to a spec, or an empty string if it can."""
     if os.path.lexists(path.with_suffix(".lock")):
@@ -40,7 +46,6 @@ def completion_obstacle(path: Path) -> str:
 def _can_be_continued(path: Path) -> bool:
     """Return whether an appended setting is read as one, and leaves the other values as they are."""
     text = read(path, Report(path.as_posix())) or ""
-    before, after = (
-        parse(variant, Report(path.as_posix(), variant.split("\n"))) for variant in (text, f"{text}\nappended: true\n")
-    )
+    continued = f"{text}\n{indentation(path)}appended: true\n"
+    before, after = (parse(variant, Report(path.as_posix(), variant.split("\n"))) for variant in (text, continued))
     return before is not None and after == before | {"appended": True}

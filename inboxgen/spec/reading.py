@@ -6,8 +6,6 @@ import codecs
 import re
 from pathlib import Path
 
-from inboxgen.diagnostics.commands import as_phrase, make_folder
-from inboxgen.runtime.shell import quote
 from inboxgen.spec.characters import describe
 from inboxgen.spec.report import Position, Report
 
@@ -52,10 +50,7 @@ def _read_bytes(path: Path, report: Report) -> bytes | None:
         elif path.exists():
             report.file("E102", "the path is not a regular file", fix="pass the path of the spec file")
         else:
-            commands = [f"inboxgen init --standalone {quote(path.as_posix())}"]
-            if not path.parent.exists():
-                commands.insert(0, make_folder(path.parent.as_posix()))
-            report.file("E101", "no such file", fix=f"check the path, or create a spec with {as_phrase(*commands)}")
+            report.file("E101", "no such file", fix="check the path, or save the spec that `inboxgen --help` shows")
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) and error.strerror else str(error)
         report.file("E102", f"cannot read the file: {reason}", fix="check the path and its permissions")

@@ -9,7 +9,7 @@ from inboxgen.model import FileKind, Inbox, RenderedFile
 from inboxgen.model.deployed import Deployed
 from inboxgen.model.upgrades import BEHAVIOR_CHANGES, SCHEMA_UPGRADES
 from inboxgen.names import CORE_FOLDER
-from inboxgen.repository.lock.file import NO_FEATURES, NOTHING_EARLIER, Earlier, Features, Lock, PendingRevision
+from inboxgen.repository.lock.file import Features, Lock, PendingRevision
 from inboxgen.repository.lock.scripts import is_migration_script
 from inboxgen.repository.revisions.environment import new_environment
 from inboxgen.repository.revisions.graph import AlembicEnvironment
@@ -34,29 +34,22 @@ from inboxgen.targets.tests.concurrency import concurrency_test_files
 class Tree:
     """The rendered files, and the state to record in the lock file.
 
-    `head` is the last generated revision and `parent` its parent, if any. `spec_lines` is the rendered normal form,
-    which is an intermediate state during a change that takes several releases. `unsettled` is the normal form before
-    the change that awaits `--settled`. `earlier` is the state that `--amend` restores. `protected` is `head` if the
-    schema has changed since without a new revision.
-
-    `order` holds the new revision's deployment notes, and `notes` the messages to print. `absent` has the schema hashes
-    of removed dialects. `leading` lists the upgrade revision and all but the last change revision among the files.
-    `manual_steps` has those of all the new revisions.
+    Attributes:
+        lock: The next lock file, before planning adds the hashes, the version and the list of files. During a change
+            that takes several releases, its spec is an intermediate state.
+        parent: The parent of `lock.head`, if any.
+        notes: The messages to print.
+        order: The new revision's deployment notes.
+        leading: The upgrade revision and all but the last change revision among the files.
+        manual_steps: The manual steps of all the new revisions.
     """
 
     files: tuple[RenderedFile, ...]
-    spec_lines: tuple[str, ...]
-    head: str
+    lock: Lock
     parent: str
-    unsettled: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
-    earlier: Earlier = NOTHING_EARLIER
-    absent: tuple[str, ...] = ()
     order: str = ""
-    features: Features = NO_FEATURES
     leading: tuple[PendingRevision, ...] = ()
-    history: tuple[str, ...] = ()
-    protected: str = ""
     manual_steps: tuple[str, ...] = ()
 
 
@@ -90,28 +83,29 @@ def render_tree(
         *(file for file in revision.files if has_scripts or not is_migration_script(file.path)),
         *(alembic.init_files(inbox) if creates_environment else ()),
     )
-    spec_lines = normal_form(replace(inbox, leftover=None))
     notes = revision.notes + broker_notes(inbox, lock) + (key_notes(inbox) if revision.files else ())
     return Tree(
         # The package and its test share some of the runtime's modules.
-        tuple(scripts.with_encoding(_with_header(file, inbox), inbox) for file in dict.fromkeys(files)),
-        spec_lines,
-        revision.id,
-        revision.parent,
-        revision.unsettled,
-        notes + script_notes(inbox, lock),
-        revision.earlier,
-        removed_dialect_entries(inbox, lock) if lock else (),
-        revision.order,
-        Features(
-            upgraded=tuple(sorted(SCHEMA_UPGRADES)),
-            current=tuple(sorted(BEHAVIOR_CHANGES.keys() - inbox.legacy_behaviors)),
-            legacy=inbox.legacy_behaviors,
+        files=tuple(scripts.with_encoding(_with_header(file, inbox), inbox) for file in dict.fromkeys(files)),
+        lock=Lock(
+            spec_lines=normal_form(replace(inbox, leftover=None)),
+            head=revision.id,
+            unsettled=revision.unsettled,
+            earlier=revision.earlier,
+            protected=revision.id if revision.is_protected else "",
+            absent=removed_dialect_entries(inbox, lock) if lock else (),
+            features=Features(
+                upgraded=tuple(sorted(SCHEMA_UPGRADES)),
+                current=tuple(sorted(BEHAVIOR_CHANGES.keys() - inbox.legacy_behaviors)),
+                legacy=inbox.legacy_behaviors,
+            ),
+            history=format_history(inbox.history),
         ),
-        revision.leading,
-        format_history(inbox.history),
-        revision.id if revision.is_protected else "",
-        revision.manual_steps,
+        parent=revision.parent,
+        notes=notes + script_notes(inbox, lock),
+        order=revision.order,
+        leading=revision.leading,
+        manual_steps=revision.manual_steps,
     )
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Mapping
+from difflib import unified_diff
 from pathlib import Path
 
 import pytest
@@ -29,14 +30,14 @@ class Golden:
         assert not missing, f"{self.root.name}/{folder} lacks {missing}: run pytest --update-golden"
         assert not surplus, f"{self.root.name}/{folder} has {surplus}, which nothing produces any more"
         for path, text in produced.items():
-            assert text == expected[path], f"{self.root.name}/{folder}/{path} differs"
+            assert text == expected[path], _difference(f"{self.root.name}/{folder}/{path}", expected[path], text)
 
     def check_file(self, path: str, text: str) -> None:
         """Assert that the file contains exactly `text`."""
         if self.update:
             (self.root / path).write_bytes(text.encode())
         else:
-            assert text == self.read_file(path), f"{self.root.name}/{path} differs"
+            assert text == self.read_file(path), _difference(f"{self.root.name}/{path}", self.read_file(path), text)
 
     def read_file(self, path: str) -> str:
         """Return one snapshot, with its line endings preserved."""
@@ -58,6 +59,11 @@ class Golden:
         for folder in sorted(root.glob("**/"), reverse=True):
             if not any(folder.iterdir()):
                 folder.rmdir()
+
+
+def _difference(path: str, stored: str, produced: str) -> str:
+    lines = unified_diff(stored.splitlines(keepends=True), produced.splitlines(keepends=True), "stored", "produced")
+    return f"{path} differs:\n{''.join(lines)}"
 
 
 def add_option(parser: pytest.Parser) -> None:

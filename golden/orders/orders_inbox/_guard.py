@@ -41,19 +41,25 @@ class Guard:
         self.awaits_commit: bool = True
         self.may_commit: bool = False
         self.violation: str = ""  # Kept, because the handler can catch the exception.
+        self.has_failed: bool = False  # Whether the last statement did not finish.
         event.listen(connection, "commit", self._before_commit)
         event.listen(connection, "before_cursor_execute", self._before_statement)
+        event.listen(connection, "after_cursor_execute", self._after_statement)
 
     def close(self) -> None:
         """Stop watching. A closed connection is never reused, so it needs no work."""
         if not (connection := self.connection).closed:
             event.remove(connection, "commit", self._before_commit)
             event.remove(connection, "before_cursor_execute", self._before_statement)
+            event.remove(connection, "after_cursor_execute", self._after_statement)
 
     def check(self) -> None:
         """Raise unless the marker's transaction is intact."""
         if self.violation:
             raise AtomicityError(self.violation)
+        if self.has_failed:
+            _reject_lost_connection(self.connection)
+            raise AtomicityError(_CAUGHT_ERROR)
         if not (self.transaction and self.transaction.is_active):
             raise AtomicityError("the handler rolled back, or caught a failed flush")
 
@@ -76,7 +82,9 @@ class Guard:
             )
         self.check()
         self._check_driver()
-        if _is_aborted(self.connection):
+        if self.connection.dialect.name == "postgresql" and _is_aborted(
+            self.connection
+        ):
             raise AtomicityError(_CAUGHT_ERROR)
 
     def _before_commit(self, connection: sa.Connection) -> None:
@@ -99,6 +107,14 @@ class Guard:
                 self.violation = f"the handler must not end the transaction: {end}"
             self.check()
             self._check_driver()
+        self.has_failed = True
+
+    def _after_statement(self, *_: object) -> None:
+        self.has_failed = False
+        is_committing = self.may_commit and not self.session.is_active
+        if self.connection.dialect.name == "sqlite" and is_committing:
+            # Without a BEGIN, releasing the session's savepoint commits.
+            self.awaits_commit &= not _is_idle(self.connection)
 
 
 def _read(statement: str) -> tuple[bool, str]:
@@ -124,7 +140,7 @@ def reject_scoped(sessions: object) -> None:
 
 def reject_other_dialect(name: str) -> None:
     """Raise for a database that the spec lacks."""
-    supported = ["postgresql"]
+    supported = ["postgresql", "sqlite"]
     if name not in supported:
         raise AtomicityError(
             f"the inbox was not generated for {name}. "
@@ -135,18 +151,27 @@ def reject_other_dialect(name: str) -> None:
 
 def reject_autocommit(connection: sa.Connection) -> None:
     """Raise if each statement would commit by itself, the marker's INSERT first."""
+    reject_other_dialect(connection.dialect.name)
     pooled: Any = connection.connection
+    driver: Any = connection.connection.driver_connection
     if connection.dialect.driver in ("psycopg", "psycopg2", "pg8000"):
         autocommits = pooled.autocommit
+    elif connection.dialect.driver == "pysqlite":
+        autocommits = not (_begins_lazily(driver) or driver.in_transaction)
     else:
-        reject_other_dialect(connection.dialect.name)
         raise AtomicityError(
             "the inbox was not generated for this driver. Use a URL for psycopg or "
-            "psycopg2 or pg8000. If inboxgen supports the driver, you can instead add "
-            "it to `drivers` and regenerate."
+            "psycopg2 or pg8000 or pysqlite. If inboxgen supports the driver, you can "
+            "instead add it to `drivers` and regenerate."
         )
     if autocommits:
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")
+
+
+def _reject_lost_connection(connection: sa.Connection) -> None:
+    """Report a caught disconnect with a cause that `classify` calls TRANSIENT."""
+    if connection.invalidated:
+        raise AtomicityError("the connection was lost") from exc.DisconnectionError()
 
 
 def _is_idle(connection: sa.Connection) -> bool:
@@ -156,7 +181,15 @@ def _is_idle(connection: sa.Connection) -> bool:
         return bool(driver.pgconn.transaction_status == 0)  # PQTRANS_IDLE
     if connection.dialect.driver == "psycopg2":
         return bool(driver.info.transaction_status == 0)  # PQTRANS_IDLE
+    if connection.dialect.driver == "pysqlite":
+        return not driver.in_transaction
     return False
+
+
+def _begins_lazily(driver: Any) -> bool:
+    """Return whether SQLite's driver delays BEGIN until the first write."""
+    has_legacy_control = getattr(driver, "autocommit", -1) == -1
+    return has_legacy_control and driver.isolation_level is not None
 
 
 def _is_aborted(connection: sa.Connection) -> bool:

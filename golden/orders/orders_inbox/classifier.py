@@ -28,6 +28,8 @@ def classify(error: BaseException) -> Verdict:
             return Verdict.TRANSIENT
         if package in ("psycopg", "psycopg2", "pg8000"):
             return _classify_postgresql(cause)
+        if package == "sqlite3":
+            return _classify_sqlite(cause)
     return Verdict.OTHER
 
 
@@ -36,6 +38,9 @@ def is_lock_timeout(error: BaseException) -> bool:
     for package, cause in _causes(error):
         if package in ("psycopg", "psycopg2", "pg8000"):
             return _postgresql_field(cause, "sqlstate") == "55P03"
+        if package == "sqlite3":
+            code = getattr(cause, "sqlite_errorcode", 0)
+            return code & 0xFF in (5, 6) and code != 517  # SQLITE_BUSY_SNAPSHOT
     return False
 
 
@@ -54,7 +59,11 @@ def _causes(error: Any) -> Iterator[tuple[str, Any]]:
     while isinstance(error, BaseException) and id(error) not in seen:
         seen.add(id(error))
         yield type(error).__module__.partition(".")[0], error
-        error = getattr(error, "orig", None) or error.__cause__
+        cause = getattr(error, "orig", None) or error.__cause__
+        if cause and "ROLLBACK T" in str(getattr(error, "statement", "")):
+            # The savepoint is gone because an earlier error ended the transaction.
+            cause = cause.__context__ or cause
+        error = cause
 
 
 # Two characters stand for a whole class of codes.
@@ -102,3 +111,22 @@ def _postgresql_field(error: BaseException, name: str) -> str:
         letters = {"sqlstate": "C", "table_name": "t", "constraint_name": "n"}
         return str(error.args[0].get(letters[name], ""))
     return getattr(getattr(error, "diag", error), name, None) or ""
+
+
+# Primary result codes, which are the low byte of an extended one.
+_SQLITE_TRANSIENT = (
+    5,  # SQLITE_BUSY
+    6,  # SQLITE_LOCKED
+    10,  # SQLITE_IOERR
+    13,  # SQLITE_FULL
+    14,  # SQLITE_CANTOPEN
+    15,  # SQLITE_PROTOCOL
+)
+
+
+def _classify_sqlite(error: BaseException) -> Verdict:
+    code = getattr(error, "sqlite_errorcode", 0)
+    if code in (1555, 2067, 2579):  # SQLITE_CONSTRAINT_PRIMARYKEY, _UNIQUE, _ROWID
+        ours = ["UNIQUE constraint failed: inbox.message_id, inbox.consumer"]
+        return Verdict.DUPLICATE if str(error) in ours else Verdict.CONFLICT
+    return Verdict.TRANSIENT if code & 0xFF in _SQLITE_TRANSIENT else Verdict.OTHER

@@ -2,7 +2,6 @@
 """The message types that the spec declares."""
 
 from dataclasses import dataclass
-from decimal import Decimal
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -10,4 +9,4 @@ class OrderPaid:
     """The content of a message."""
 
     account_id: int
-    amount: Decimal
+    cents: int

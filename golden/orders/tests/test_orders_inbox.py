@@ -32,25 +32,27 @@ WITHHELD = (
 )
 
 
-@pytest.mark.skipif(not URL, reason="ORDERS_INBOX_TEST_URL is not set")
-def test_concurrent_deliveries() -> None:
+def test_concurrent_deliveries(tmp_path: Path) -> None:
+    default_url = f"sqlite:///{tmp_path / 'inbox.sqlite'}"
     if has_stray_at(URL):
         pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
     try:  # A traceback would show the password.
-        engine = create_engine(URL, poolclass=NullPool)
+        engine = create_engine(URL or default_url, poolclass=NullPool)
         if engine.dialect.is_async and "async_fallback" not in URL:
             pytest.fail("Name a synchronous driver in the URL.", pytrace=False)
         with engine.connect(), engine.connect():  # The race needs two.
             pass
     except Exception as error:  # noqa: BLE001, RUF100
         may_quote_url = type(error) in (ArgumentError, ValueError)
-        is_unsafe = may_quote_url or may_expose_password(URL)
+        is_unsafe = may_quote_url or (URL and may_expose_password(URL))
         reason = WITHHELD if is_unsafe else str(error)
         raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
     sessions = sessionmaker(engine)
     table = Marker.metadata.tables["inbox"]
+    if not URL:
+        table.create(engine)
     message = uuid4()
-    key = MessageKey(message_id=message)
+    key = MessageKey(message_id=message.hex)
 
     def handle(*_: object) -> None:
         time.sleep(0.2)  # The other delivery arrives before the commit.

@@ -13,11 +13,11 @@ from inboxgen.diagnostics import Diagnostic, Location, SpecError
 from inboxgen.diagnostics.report import printable
 from inboxgen.repository.plan.apply import append
 from inboxgen.spec import load, written_keys
-from inboxgen.spec.first_spec import completion_obstacle, name_from_file
+from inboxgen.spec.first_spec import completion_obstacle, indentation, name_from_file
 from inboxgen.spec.hints.fixes import for_unwritten_name
 
-_HEADING = "# Added by inboxgen. You may edit these settings."
-_STANDALONE = "none  # a small package that needs only SQLAlchemy; `copy` adds workers and more guards"
+_HEADING = "# Added by inboxgen. Except for `inbox`, you may edit these settings."
+_STANDALONE = "none  # `none` needs only SQLAlchemy; `copy` adds workers and more guards"
 _NO_EXTRAS = "[]  # the optional parts: service_session, scoped_session and simulate_commits"
 _SCOPED_EXTRA = "[scoped_session]  # pass your scoped session to the inbox; another factory would lose its writes"
 # The keys of a group depend on each other. `app` is left out: with `app.metadata`, a test's create_all() would need a
@@ -25,37 +25,39 @@ _SCOPED_EXTRA = "[scoped_session]  # pass your scoped session to the inbox; anot
 _GROUPS = (("runtime",), ("extras",), ("api",), ("package", "import_name"), ("tests",), ("migrations",))
 
 
-def complete_spec(path: Path) -> bool:
-    """Append the inbox's name and the project's settings, and return whether the file has changed.
+def complete_spec(path: Path, *, dry_run: bool = False) -> tuple[str, ...]:
+    """Append the inbox's name and the project's settings, and return those lines. A dry run only prints them.
 
     Raises SpecError, and leaves the file as it was, if the spec has another mistake or the write fails.
     """
     written = written_keys(path)
     if "inbox" in written or completion_obstacle(path):
-        return False
+        return ()
     lines = _missing_lines(path, written)
     try:
-        append(path, ["", _HEADING, *lines])
+        if not dry_run:
+            append(path, ["", indentation(path) + _HEADING, *lines])
     except OSError as error:
         fix = for_unwritten_name(f"the write failed: {error.strerror}")
         location = Location(path.as_posix())
         raise SpecError([Diagnostic(location, "E202", "required key `inbox` is missing", fix=fix)]) from None
     shown = printable(path.as_posix())
     print_result(f"update {shown}\n")
-    print_message(f"note: added to {shown}:\n" + "".join(f"  {line}\n" for line in lines))
-    return True
+    verb = "would add" if dry_run else "added"
+    print_message(f"note: {verb} to {shown}:\n" + "".join(f"  {line.lstrip()}\n" for line in lines))
+    return tuple(lines)
 
 
 def _missing_lines(path: Path, written: frozenset[str]) -> list[str]:
     """Return the settings that the author has neither written nor ruled out."""
-    name = name_from_file(path)
-    lines = [f"inbox: {name}"]
+    name, indent = name_from_file(path), indentation(path)
+    lines = [f"{indent}inbox: {name}"]
     inbox = load(path, appended=lines)
     application = detect_application(path.parent, standalone=True)
     extras = _SCOPED_EXTRA if application.has_scoped_session else _NO_EXTRAS
     settings = {"runtime": _STANDALONE, "extras": extras, **detected_settings(application, name)}
     for group in filter(written.isdisjoint, _GROUPS):
-        proposed = [f"{key}: {settings[key]}" for key in group if key in settings]
+        proposed = [f"{indent}{key}: {settings[key]}" for key in group if key in settings]
         if not proposed or ("extras" in group and not inbox.standalone):
             continue
         try:

@@ -5,7 +5,7 @@ from sqlalchemy import create_engine, inspect
 from sqlalchemy.pool import NullPool
 
 from tests.support.alembic_projects import alembic
-from tests.support.trees import generate, tree
+from tests.support.trees import generate
 
 WARNING = "This revision creates no inbox: the spec's `dialects` lacked sqlite."
 SPEC = "inbox: orders\nconsumers: [credit]\n"
@@ -40,8 +40,10 @@ def test_warns_once_and_adding_the_dialect_creates_the_table(tmp_path, dialects,
     assert inspect(engine).has_table("inbox")
 
 
-def test_script_of_two_revisions_warns_once_and_stays_valid():
-    result = run(tree("orders-add_column"), "sqlite://", "upgrade head --sql")
+def test_script_of_two_revisions_warns_once_and_stays_valid(tmp_path):
+    for edit in ("", "extra_columns: {event_type: string(100)}\n"):
+        generate(f"{SPEC}runtime: none\ndialects: [postgresql]\n{edit}".encode(), "orders.yaml", tmp_path)
+    result = run(tmp_path, "sqlite://", "upgrade head --sql")
     assert result.stderr.count(WARNING) == 1
     with create_engine("sqlite://", poolclass=NullPool).connect() as connection:
         connection.connection.executescript(result.stdout)

@@ -68,7 +68,7 @@ def test_an_internal_error_exits_70_and_saves_the_traceback(
     project: Path, inboxgen: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("tempfile.tempdir", str(project))
-    monkeypatch.setattr("inboxgen.pipeline.loading.load_tolerating", lambda path, codes: 1 / 0)
+    monkeypatch.setattr("inboxgen.pipeline.loading.load_tolerating", lambda *arguments: 1 / 0)
     answer = inboxgen("new", "orders.yaml")
     assert answer.code == 70
     assert "internal error" in answer.err
@@ -79,7 +79,7 @@ def test_an_internal_error_exits_70_and_saves_the_traceback(
 
 
 def test_interrupt_exits_with_130(project: Path, inboxgen: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    def interrupt(path: Path, codes: object) -> None:
+    def interrupt(*arguments: object) -> None:
         raise KeyboardInterrupt
 
     monkeypatch.setattr("inboxgen.pipeline.loading.load_tolerating", interrupt)
@@ -98,7 +98,7 @@ def test_a_broken_pipe_prints_no_error(arguments: list[str]) -> None:
 
 
 def test_a_windows_error_is_not_taken_for_a_broken_pipe(project, inboxgen, monkeypatch):
-    def fail(path, codes):
+    def fail(*arguments):
         raise OSError(errno.EINVAL, "This program is blocked by group policy", None, 1260)
 
     monkeypatch.setattr("inboxgen.pipeline.loading.load_tolerating", fail)

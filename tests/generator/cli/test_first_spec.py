@@ -15,29 +15,24 @@ def empty_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-def test_missing_spec_is_created_and_generated(inboxgen):
-    answer = inboxgen("new", SPEC)
-    assert answer.code == 2
-    assert "E101" in answer.err
-    created = run_printed(answer.err, "mkdir", "inboxgen init")
-    run_printed(created, "inboxgen new")
-    assert inboxgen("check").code == 0
-
-
-def test_missing_spec_in_an_existing_directory(inboxgen):
-    run_printed(inboxgen("new", "my orders.yaml").err, "inboxgen init")
-    assert load(Path("my orders.yaml")).standalone
-
-
-def test_empty_spec_is_replaced(inboxgen):
-    path = Path("my orders.yaml")
-    path.touch()
+@pytest.mark.parametrize("option", ["--init-alembic", "--configure"])
+@pytest.mark.parametrize("code", ["E101", "E114"])
+def test_a_missing_or_empty_spec_leads_to_the_helps_own_text(inboxgen, code, option):
+    path = Path("orders.yaml")
+    if option == "--configure":
+        run_command("alembic init migrations")
+    if code == "E114":
+        path.touch()
     answer = inboxgen("new", path.name)
-    assert "E114" in answer.err
-    assert "delete the file" in answer.err
-    path.unlink()
-    run_printed(answer.err, "inboxgen init")
+    assert (answer.code, code in answer.err) == (2, True)
+
+    shown = run_printed(answer.err, "inboxgen --help")
+    path.write_text(shown.partition("Write orders.yaml:\n")[2].partition("\n\n")[0])
+    run_printed(shown, "inboxgen new", option)
+
     assert load(path).standalone
+    assert "message: OrderPaid" in Path("orders_inbox/handlers/credit.py").read_text()
+    assert inboxgen("check").code == 0
 
 
 def test_existing_spec_is_generated_then_restored_then_renamed(inboxgen):

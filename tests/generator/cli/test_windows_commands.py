@@ -55,11 +55,6 @@ def test_alembic_runs_in_another_folder_without_a_subshell():
     assert line == '`pushd "my shop"`, then `alembic upgrade head`, then `popd`'
 
 
-def test_a_missing_spec_is_created_in_two_steps(project, inboxgen):
-    error = inboxgen("check", "my shop/a.yaml")
-    assert '`mkdir "my shop"`, then `inboxgen init --standalone "my shop/a.yaml"`' in error.out + error.err
-
-
 def test_each_installation_command_has_its_own_line(monkeypatch):
     monkeypatch.setattr(runtime_steps, "_git_url", lambda: None)
     *lines, _note = runtime_steps.install_instructions()

@@ -19,7 +19,8 @@ IN_SHOWCASE = ("orders", "unique_index", "unique_constraint", "rabbitmq")
 AS_DIFF = "orders-add_column"
 IN_SNAPSHOTS = tuple(name for name in ALL_TREES if name not in (*IN_SHOWCASE, AS_DIFF))
 WITH_FOLDER = (*IN_SHOWCASE, *IN_SNAPSHOTS)
-WHOLE_TREES = (*IN_SHOWCASE, "smallest", "three_consumers")
+# `no_extras` is the standalone package for PostgreSQL alone.
+WHOLE_TREES = (*IN_SHOWCASE, "no_extras", "smallest", "three_consumers")
 # The generator writes most of a revision without templates, so covering their branches would keep too few.
 WITH_REVISIONS = ("changes/three_consumers", "changes/scaling", "existing_table")
 # The other examples' first migrations repeat these or their own schema.sql, as test_first_migrations.py checks.

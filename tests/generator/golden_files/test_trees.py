@@ -103,3 +103,12 @@ def test_every_snapshot_has_an_example():
 def test_selection_covers_what_the_whole_trees_miss():
     coverage = {"smallest/a.py": {"1"}, "w/a.py": {"1", "2"}, "x/a.py": {"2", "3"}, "y/a.py": {"4"}, "z/a.py": {"4"}}
     assert select(coverage, previous={"z/a.py"}) == ["x/a.py", "z/a.py"]
+
+
+def test_a_failed_snapshot_shows_its_diff(tmp_path):
+    Golden(True, tmp_path).check("tree", {"schema.sql": "same\nold\n"})
+    golden = Golden(False, tmp_path)
+    with pytest.raises(AssertionError, match=r" same\n-old\n\+new\n"):
+        golden.check("tree", {"schema.sql": "same\nnew\n"})
+    with pytest.raises(AssertionError, match=r" same\n-old\n\+new\n"):
+        golden.check_file("tree/schema.sql", "same\nnew\n")

@@ -48,6 +48,8 @@ def codes(folder: Path, **changes: object) -> list[str]:
 
 def with_required_keys(text: str, like: str = "") -> str:
     """Add each required key that `like`, by default the text itself, lacks."""
+    if re.search("^- dialects:", text, re.MULTILINE):  # A list cannot be continued with keys.
+        return text
     required = {"inbox": "orders", "dialects": "[postgresql]", "consumers": "[credit]"}
-    missing = [key for key in required if not re.search(rf"^(- )?{key}:", like or text, re.MULTILINE)]
+    missing = [key for key in required if not re.search(rf"^{key}:", like or text, re.MULTILINE)]
     return text.removesuffix("\n") + "\n" + "".join(f"{key}: {required[key]}\n" for key in missing)

@@ -71,7 +71,6 @@ def test_error_uses_path_as_given(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
     with pytest.raises(SpecError) as raised:
         spec.load(Path("specs/orders.yaml"))
     assert raised.value.diagnostics[0].location == Location("specs/orders.yaml")
-    assert "inboxgen init --standalone specs/orders.yaml" in raised.value.diagnostics[0].fix
 
 
 def test_unreadable_path_is_rejected(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

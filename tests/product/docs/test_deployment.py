@@ -113,8 +113,7 @@ def test_the_monitoring_query_counts_each_consumers_markers(deployed):
 
 def add_second_inbox(project):
     """Follow the section, and return the output of its last command."""
-    init, spec, commands = blocks(section("deployment.md", "Add a second inbox"))
-    run_command(init.text, cwd=project)
+    spec, commands = blocks(section("deployment.md", "Add a second inbox"))
     Terminal(project).write(spec.text)
     *setup, check = commands.text.splitlines()
     for command in setup:

@@ -1,6 +1,4 @@
-"""Run the README's example to its end on PostgreSQL."""
-
-import shutil
+"""Run the README's example from an empty directory to its end, on both of its databases."""
 
 import pytest
 from sqlalchemy import NullPool, create_engine
@@ -8,19 +6,32 @@ from sqlalchemy import NullPool, create_engine
 from tests.product.docs.terminal import Terminal
 from tests.support.pages import blocks, read_page
 from tests.support.printed import printed_command
-from tests.support.trees import tree
+from tests.support.trees import files, tree
 
-DOCUMENTED_URL = "postgresql+psycopg://postgres@localhost/shop"
+DOCUMENTED_URL = "sqlite:///shop.db"
 
 
 @pytest.mark.slow
-def test_the_example_stores_one_credit(postgresql_url, tmp_path):
-    # test_pages.py checks that the README's earlier commands generate this tree.
-    terminal = Terminal(shutil.copytree(tree("orders"), tmp_path / "orders-demo"))
-    url = postgresql_url.set(drivername="postgresql+psycopg")
-    _, steps = read_page("../README.md").split("Create the table")
-    migrate, handler, script, output, edit, diff = blocks(steps)
+def test_the_example_on_sqlite(sqlite_url, tmp_path):
+    follow_the_example(sqlite_url, tmp_path / "demo")
+
+
+@pytest.mark.slow
+def test_the_example_on_postgresql(postgresql_url, tmp_path):
+    follow_the_example(postgresql_url.set(drivername="postgresql+psycopg"), tmp_path / "demo")
+
+
+def follow_the_example(url, directory):
+    terminal = Terminal(directory)
+    _, steps = read_page("../README.md").split("## Generate an inbox")
+    # test_readme_start.py runs the two commands for an existing project.
+    _install, spec, generate, _configure, _sql, migrate, handler, script, output, edit, diff = blocks(steps)
     assert DOCUMENTED_URL in migrate.text
+
+    terminal.follow(spec)
+    terminal.follow(generate)
+    differences = {path for path, _ in files(directory).items() ^ files(tree("orders")).items()}
+    assert differences <= {"orders.yaml", "orders.lock"}  # The example has other comments.
 
     terminal.run(migrate.text.replace(DOCUMENTED_URL, url.render_as_string(hide_password=False)))
     terminal.follow(handler)
@@ -29,12 +40,13 @@ def test_the_example_stores_one_credit(postgresql_url, tmp_path):
 
     assert terminal.output == output.text
     with create_engine(url, poolclass=NullPool).connect() as connection:
-        assert connection.exec_driver_sql("SELECT account, amount FROM credit").all() == [(7, 10)]
+        assert connection.exec_driver_sql("SELECT account, cents FROM credit").all() == [(7, 1000)]
 
     terminal.run(edit.text, exit_code=1)
     terminal.follow(diff)
     assert terminal.output == read_page("../golden/orders-add_column.diff")
-    check = printed_command(steps, "inboxgen check")
+    _, after_the_diff = steps.split(diff.text)
+    check = printed_command(after_the_diff, "inboxgen check")
     terminal.run(check, exit_code=1)
-    terminal.run(printed_command(steps, "inboxgen new"))
+    terminal.run(printed_command(after_the_diff, "inboxgen new"))
     terminal.run(check)

@@ -17,5 +17,7 @@ def handle(session: Session, message: OrderPaid) -> None:
     Other messages may be processed concurrently. Update totals in SQL
     (`SET paid = paid + :amount`). Or call `session.flush()`, and then read the
     row with `with_for_update=True, populate_existing=True`.
+
+    On SQLite, every other writer waits until this returns.
     """
     raise NotImplementedError("credit does not handle its messages yet")

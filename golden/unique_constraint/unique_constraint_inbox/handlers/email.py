@@ -19,5 +19,7 @@ def handle(session: Session, message: Mapping[str, object]) -> None:
     row with `with_for_update=True, populate_existing=True`.
 
     On SQLite, every other writer waits until this returns.
+
+    To get a typed message, see `inboxgen explain docs/typed-messages.md`.
     """
     raise NotImplementedError("email does not handle its messages yet")

@@ -17,5 +17,7 @@ def handle(session: Session, message: Mapping[str, object]) -> None:
     `with session.begin_nested():`.
 
     On SQLite, every other writer waits until this returns.
+
+    To get a typed message, see `inboxgen explain docs/typed-messages.md`.
     """
     raise NotImplementedError("search does not handle its messages yet")

@@ -14,5 +14,7 @@ def handle(message: Mapping[str, object], claim: Claim) -> None:
     Raise NotApplied if the effect certainly did not happen, which allows a retry.
     After any other exception, the result is unknown.
     The message can then be retried too (`on_unknown: retry`).
+
+    To get a typed message, see `inboxgen explain docs/typed-messages.md`.
     """
     raise NotApplied("email does not handle its messages yet")

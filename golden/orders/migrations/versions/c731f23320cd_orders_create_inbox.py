@@ -11,23 +11,31 @@ import sqlalchemy as sa
 from alembic import op
 from alembic.util import CommandError
 
-revision = "b5b0b72facbe"
+revision = "c731f23320cd"
 down_revision = None
 
+DIALECTS = ("postgresql", "sqlite")
 COMMENT = "Processed messages. Deleting a row lets its message be processed again."
 
 
 def upgrade() -> None:
     dialect = op.get_context().dialect.name
-    if dialect != "postgresql":
+    if dialect not in DIALECTS:
         warning = "This revision creates no inbox: the spec's `dialects` lacked %s."
         logging.getLogger("alembic").warning(warning, dialect)
         return
+    id_type = sa.BigInteger().with_variant(sa.Integer(), "sqlite")
+    message_id_type = sa.String(255, collation="C").with_variant(
+        sa.String(255, collation="BINARY"), "sqlite"
+    )
+    consumer_type = sa.String(200, collation="C").with_variant(
+        sa.String(200, collation="BINARY"), "sqlite"
+    )
     op.create_table(
         "inbox",
-        sa.Column("id", sa.BigInteger(), sa.Identity(), nullable=False),
-        sa.Column("message_id", sa.Uuid(), nullable=False),
-        sa.Column("consumer", sa.String(200, collation="C"), nullable=False),
+        sa.Column("id", id_type, sa.Identity(), nullable=False),
+        sa.Column("message_id", message_id_type, nullable=False),
+        sa.Column("consumer", consumer_type, nullable=False),
         sa.Column("received_at", sa.DateTime(timezone=True), nullable=False),
         sa.Column("processed_at", sa.DateTime(timezone=True), nullable=True),
         sa.PrimaryKeyConstraint("id", name=op.f("pk_inbox")),
@@ -35,11 +43,12 @@ def upgrade() -> None:
             op.f("ix_inbox_message_id_consumer"), "message_id", "consumer", unique=True
         ),
         comment=COMMENT,
+        sqlite_autoincrement=True,
     )
 
 
 def downgrade() -> None:
-    if op.get_context().dialect.name != "postgresql":
+    if op.get_context().dialect.name not in DIALECTS:
         return
     context = op.get_context()
     environment = context.environment_context

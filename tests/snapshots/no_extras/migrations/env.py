@@ -1,0 +1,144 @@
+"""Alembic environment, created by `inboxgen new --init-alembic`. You may edit it."""
+
+from __future__ import annotations
+
+import io
+import logging
+import os
+import re
+import sys
+from configparser import InterpolationError
+from logging.config import fileConfig
+
+from alembic import context
+from alembic.config import Config
+from alembic.util import CommandError
+from sqlalchemy import URL, Connection, create_engine, make_url
+from sqlalchemy.exc import ArgumentError, NoSuchModuleError
+from sqlalchemy.pool import NullPool
+
+from no_extras_inbox.models import with_inbox
+
+# Add the metadata of your own tables to the list.
+target_metadata = with_inbox([])
+
+
+def callers_url() -> str | None:
+    """Return the URL that a program, such as a test, has set with set_main_option()."""
+    config = context.config
+    section = config.config_ini_section
+    current, saved = (
+        source.file_config.get(section, "sqlalchemy.url", raw=True, fallback=None)
+        for source in (config, Config(config.config_file_name))
+    )
+    return None if current == saved else config.get_main_option("sqlalchemy.url")
+
+
+def database_url() -> URL:
+    """Use the first of `-x url=...`, the caller's URL, DATABASE_URL and alembic.ini."""
+    # Each `from None` suppresses an error that may contain the password.
+    try:
+        url = (
+            context.get_x_argument(as_dictionary=True).get("url")
+            or callers_url()
+            or os.environ.get("DATABASE_URL")
+            or context.config.get_main_option("sqlalchemy.url")
+        )
+    except InterpolationError:
+        raise CommandError("In alembic.ini, write each % of the URL as %%") from None
+    if not url:
+        raise CommandError(
+            "No database URL. Pass `alembic -x url=...`, set DATABASE_URL, "
+            "or set sqlalchemy.url in alembic.ini"
+        )
+    try:
+        parsed = make_url(re.sub(r"^postgres\b", "postgresql", url))
+        parsed.get_dialect()
+    except NoSuchModuleError:
+        scheme = url.partition(":")[0]
+        raise CommandError(f"Unknown database or driver in {scheme}://") from None
+    except (ArgumentError, ValueError):
+        raise CommandError(
+            "The database URL is not of the form driver://user@host/database"
+        ) from None
+    if may_expose_password(url) and not context.is_offline_mode():
+        raise CommandError(
+            "The database URL has a stray @ or password setting. Start its query "
+            "with ? and separate settings with &. In a password, name or value, "
+            "write @ as %40 and = as %3D"
+        )
+    return parsed
+
+
+def may_expose_password(text: str) -> bool:
+    """Detect a stray `password=` or @ that could put a URL's password in an error."""
+    url = make_url(text.replace("%", "%25"))  # An escaped character is no mistake.
+    host, database = url.host or "", url.database or ""
+    free_text = ("odbc_connect", "dsn", "conninfo", "options", "init_command")
+    values = [value for key, value in url.query.items() if key not in free_text]
+    parts = f"{url.username} {url.password} {host} {database} {values}".lower()
+    if "password=" in parts or "passwd=" in parts or "pwd=" in parts:
+        return True  # As in db/shop;password=pass
+    # A second @ belongs in a user, an @abstract socket, a plain name or a value.
+    name = "" if "/" in database or ":" in database else database
+    allowed = f"{url.username} {host[:1]} {name} {url.query.values()}"
+    return url.password is not None and text.count("@") > 1 + allowed.count("@")
+
+
+def run_offline() -> None:
+    """Print the SQL instead of executing it: `alembic upgrade head --sql`."""
+    stdout = sys.stdout
+    if isinstance(stdout, io.TextIOWrapper):
+        # Windows would write a redirected script in its code page.
+        stdout.reconfigure(encoding="utf-8")
+    context.configure(
+        url=database_url(),
+        target_metadata=target_metadata,
+        literal_binds=True,
+        dialect_opts={"paramstyle": "named"},
+    )
+    with context.begin_transaction():
+        context.run_migrations()
+
+
+def run_migrations(connection: Connection) -> None:
+    """Run the revisions on `connection`."""
+    context.configure(
+        connection=connection,
+        target_metadata=target_metadata,
+        # Release each revision's locks before the next one starts. Do not set this
+        # offline: after an error, psql would go on and commit the next revision
+        # without recording it, and a retry would repeat that revision.
+        transaction_per_migration=True,
+    )
+    with context.begin_transaction():
+        context.run_migrations()
+
+
+def run_online() -> None:
+    """Connect to the database and run the migrations."""
+    # A program may pass its connection. pytest-alembic passes an engine instead.
+    given = context.config.attributes.get("connection")
+    if isinstance(given, Connection):
+        was_idle = not given.in_transaction()
+        run_migrations(given)
+        if was_idle:  # Alembic leaves its transaction open if no revision has run.
+            given.commit()
+        return
+    url = given.engine.url if given else database_url()
+    if url.get_dialect().is_async and "async_fallback" not in url.query:
+        raise CommandError(f"Use a synchronous driver instead of {url.drivername}")
+    engine = given or create_engine(url, poolclass=NullPool)
+    with engine.connect() as connection:
+        run_migrations(connection)
+
+
+# A program that calls Alembic keeps its own logging.
+sets_logging = context.config.cmd_opts or not logging.root.handlers
+if context.config.config_file_name is not None and sets_logging:
+    fileConfig(context.config.config_file_name, disable_existing_loggers=False)
+
+if context.is_offline_mode():
+    run_offline()
+else:
+    run_online()
