@@ -61,7 +61,7 @@ SCRIPT_LOCATIONS = {"old ini": "{}", "current ini": "%(here)s/{}"}
 def create_application(root, layout, script_location="%(here)s/{}"):
     project = root / layout.project
     *package, module = layout.database_module.split(".")
-    files = {"/".join((layout.code, *package, "__init__.py")): ""} if package else {}
+    files = {f"{layout.code}/{name}/__init__.py": "" for name in package}
     files["/".join((layout.code, *package, f"{module}.py"))] = DATABASE_MODULE
     write(project, {**files, "requirements.txt": "sqlalchemy\n"})
     (root / ".git").mkdir()
@@ -216,7 +216,7 @@ def test_init_file_next_to_pyproject_is_not_part_of_the_import_name(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "layout", [LAYOUTS["src"], Layout(".", ".", "src.shop.db", "src/shop/orders_inbox")], ids=["stray", "imported"]
+    "layout", [LAYOUTS["src"], Layout(".", ".", "src.db", "src/orders_inbox")], ids=["stray", "imported"]
 )
 def test_the_imports_decide_whether_src_is_a_package(tmp_path, layout):
     repository = create_application(tmp_path, layout)
