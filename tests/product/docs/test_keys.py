@@ -9,6 +9,7 @@ from sqlalchemy.orm import Session
 
 from tests.support.generated import generated
 from tests.support.pages import read_page, snippets
+from tests.support.repositories import Repository
 from tests.support.trees import generate
 
 PAGE = read_page("keys.md")
@@ -37,6 +38,40 @@ def test_each_consumer_claims_the_key_once(setting, expression):
             claimed.append(claim(session, key))
     engine.dispose()
     assert claimed == [True, True, False, False]
+
+
+def test_a_derived_uuid_keeps_the_old_markers_and_accepts_other_ids():
+    (code,) = [each for each in snippets("keys.md", "python") if "def as_uuid" in each]
+    exec(code, names := {})
+    as_uuid, package, earlier = names["as_uuid"], generated(SPEC), uuid4()
+    engine = create_engine("sqlite://")
+    package.Marker.metadata.create_all(engine)
+    claimed = []
+    for value in [earlier, *map(as_uuid, [str(earlier), earlier.hex.upper(), "evt_1", "evt_1", "evt_2"])]:
+        with Session(engine) as session, session.begin():
+            claimed.append(package.claim_credit(session, package.MessageKey(message_id=value)))
+    engine.dispose()
+    assert claimed == [True, False, False, True, False, True]
+    with pytest.raises(ValueError, match="no id"):
+        as_uuid("")
+
+
+WORKER = (
+    "inbox: orders\nruntime: library\ndialects: [sqlite]\nconsumers: [credit]\nbroker: {kind: rabbitmq, client: pika}\n"
+)
+
+
+@pytest.mark.parametrize(
+    ("spec", "new_type", "is_advised"),
+    [(SPEC, "string(255)", True), (SPEC, "ascii(255)", True), (SPEC, "bigint", False), (WORKER, "string(255)", False)],
+    ids=["string", "ascii", "bigint", "worker"],
+)
+def test_r608_advises_that_only_for_text_ids_in_own_code(tmp_path, spec, new_type, is_advised):
+    tree = Repository(tmp_path)
+    assert tree.new(spec, "--init-alembic").code == 0
+    answer = tree.new(f"{spec}key: {{message_id: {new_type}}}\n")
+    assert (answer.code, "R608" in answer.output) == (3, True)
+    assert ("`UUID(id)` or, only if that raises ValueError, `uuid5(NAMESPACE_URL, id)`" in answer.output) is is_advised
 
 
 def test_every_column_is_explained():
