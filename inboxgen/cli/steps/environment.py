@@ -34,4 +34,4 @@ def numbering_steps(inbox: Inbox, plan: Plan) -> list[str]:
     number = str(int(heads[0]) + 1).zfill(len(heads[0]))
     # With `revision_environment = true`, `revision` would run the hook that cannot read our id.
     command = environment.command.phrase("merge", "--rev-id", number, "-m", "numbering", "head")
-    return [f"env.py numbers your revisions, but this one must keep its id: add an empty one with {command}"]
+    return [f"env.py numbers your revisions, but this one has no number: add an empty one with {command}"]

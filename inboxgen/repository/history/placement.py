@@ -113,7 +113,7 @@ def check_history(inbox: Inbox, lock: Lock, environment: AlembicEnvironment, rep
             f"the spec now selects the history in {folders}, which does not have the inbox's revision {lock.head}",
             "the next revision must descend from it, and no revision moves an inbox between histories",
             "restore `section` and `alembic` under `migrations`, and the `version_locations` that they select; "
-            "or move the inbox's revisions into this history",
+            "or move the inbox's revisions into this history. If you changed that id, see `inboxgen explain R421`",
         )
 
 

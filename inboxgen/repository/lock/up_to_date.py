@@ -16,6 +16,7 @@ from inboxgen.repository.revisions.generated_revisions import generated_change
 from inboxgen.repository.tree import Presence, Repository, read_file
 from inboxgen.spec.paths import parent_package
 
+_REVISION = re.compile(r"""^revision\b[^=\n]*=\s*["']([^"']+)""", re.MULTILINE)
 _DOWN_REVISION = re.compile(r"""^down_revision\b[^=\n]*=\s*["']([^"']+)""", re.MULTILINE)
 
 
@@ -32,7 +33,7 @@ def is_fresh(lock: Lock, source: str, repository: Repository) -> bool:
         return False
     expected = signatures(lock.spec_lines)
     return all(_unchanged(entry, expected.get(entry.path), repository) for entry in lock.entries) and not (
-        _may_have_forked(lock, repository) or _may_lack_metadata(lock, repository)
+        _may_have_broken_history(lock, repository) or _may_lack_metadata(lock, repository)
     )
 
 
@@ -59,14 +60,18 @@ def _unchanged(entry: Entry, signature: Signature | None, repository: Repository
     return found.text is not None and same_code(entry.fingerprint, entry.path, found.text)
 
 
-def _may_have_forked(lock: Lock, repository: Repository) -> bool:
-    """Return whether an unlisted file looks like a revision of this inbox, or has the same parent as one."""
+def _may_have_broken_history(lock: Lock, repository: Repository) -> bool:
+    """Return whether a generated revision lacks its parent, or an unlisted file looks like one or shares its parent."""
     inbox_name = recorded_settings(lock).get("name", "")
     file_name = re.compile(rf"[0-9a-f]{{12}}_{re.escape(snake_case(inbox_name))}_")
     frozen = {PurePosixPath(entry.path) for entry in lock.entries if entry.kind == "frozen"}
     folders = {path.parent for path in frozen if path.suffix == ".py"}
     texts = {folder / name: text for folder in folders for name, text in repository.module_texts(str(folder)).items()}
     parents = {parent for path in texts.keys() & frozen for parent in _DOWN_REVISION.findall(texts[path])}
+    for parent in parents:
+        # The search for a substring is much faster than the pattern, and skips most files.
+        if not any(parent in text and parent in _REVISION.findall(text) for text in texts.values()):
+            return True  # It is missing, as after a cherry-pick, or is in another folder.
     return any(
         file_name.match(path.name)
         or generated_change(texts[path], inbox_name)
