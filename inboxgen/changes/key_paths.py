@@ -14,6 +14,8 @@ def changed_key_paths(old: Inbox, new: Inbox) -> list[str]:
     """Describe each key column whose source changes. Added and removed columns are schema changes instead."""
     if old.producer is None and new.producer is None:
         return []
+    if old.transport is None:  # The application built the key, so no source can be restored. The run warns instead.
+        return []
     changes = []
     for before, after in kept(old, new):
         old_source = _source(old, before.field)

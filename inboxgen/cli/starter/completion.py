@@ -17,7 +17,7 @@ from inboxgen.spec.first_spec import completion_obstacle, indentation, name_from
 from inboxgen.spec.hints.fixes import for_unwritten_name
 
 _HEADING = "# Added by inboxgen. Except for `inbox`, you may edit these settings."
-_STANDALONE = "none  # `none` needs only SQLAlchemy; `copy` adds workers and more guards"
+_STANDALONE = "none  # `none` needs only SQLAlchemy; for a generated worker, use `library`"
 _NO_EXTRAS = "[]  # the optional parts: service_session, scoped_session and simulate_commits"
 _SCOPED_EXTRA = "[scoped_session]  # pass your scoped session to the inbox; another factory would lose its writes"
 # The keys of a group depend on each other. `app` is left out: with `app.metadata`, a test's create_all() would need a

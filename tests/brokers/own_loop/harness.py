@@ -109,14 +109,15 @@ class Service:
         self._instances = {}
         self._starts = 0
 
-    def start(self, instances=1):
+    def start(self, instances=1, *, arguments=None, cwd=None, **settings):
+        """Start the loop, or Python with other `arguments` and environment variables."""
         for _ in range(instances):
             self._starts += 1
             name = f"instance-{self._starts}"
-            variables = self._variables | {"PGAPPNAME": name}
-            command = [sys.executable, "-u", self._script]
+            variables = self._variables | settings | {"PGAPPNAME": name}
+            command = [sys.executable, "-u", *(arguments or [self._script])]
             with self._log.open("ab") as log:
-                self._instances[name] = subprocess.Popen(command, env=variables, stdout=log, stderr=log)
+                self._instances[name] = subprocess.Popen(command, cwd=cwd, env=variables, stdout=log, stderr=log)
 
     def kill(self, name):
         process = self._instances.pop(name)

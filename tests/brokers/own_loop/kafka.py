@@ -18,9 +18,9 @@ JSON_HEADERS = {"content-type": "application/json"}
 class Topic:
     """A second send goes to the second partition, so that two instances race for the message."""
 
-    def __init__(self):
+    def __init__(self, name=None):
         server = kafka_settings()
-        self._name = f"own_loop_{uuid4().hex}"
+        self._name = name or f"own_loop_{uuid4().hex}"
         self._group = f"{self._name}_credit"
         self._admin = admin.AdminClient(server)
         self._admin.create_topics([admin.NewTopic(self._name, PARTITIONS, 1)])[self._name].result(WAIT_SECONDS)

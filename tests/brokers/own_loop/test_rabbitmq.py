@@ -4,16 +4,13 @@ import time
 
 import pytest
 
-pika = pytest.importorskip("pika")
+pytest.importorskip("pika")
 pytest.importorskip("faststream")
 
-from tests.brokers.own_loop.amqp_proxy import amqp_proxy  # noqa: E402
-from tests.brokers.own_loop.harness import EXAMPLE, KILLED_BEFORE_COMMIT, event, trial  # noqa: E402
-from tests.brokers.transport import rabbitmq  # noqa: E402
-from tests.brokers.transport.servers import server_url  # noqa: E402
+from tests.brokers.own_loop.harness import EXAMPLE, KILLED_BEFORE_COMMIT, event, trial
+from tests.brokers.own_loop.rabbitmq import quorum_queue
 
 LOOPS = ["on_pika", "on_aio_pika", "on_faststream_rabbit"]
-QUEUE_ARGUMENTS = {"x-queue-type": "quorum", "x-delivery-limit": -1}
 # By default, RabbitMQ 4 drops a message after 21 deliveries.
 FAIL_25_TIMES = "ALTER TABLE payment ADD CHECK (nextval('attempts') > 25)"
 
@@ -36,40 +33,10 @@ sqlalchemy.pool.base.time = types.SimpleNamespace(time=lambda: time.time() + 60 
 """
 
 
-class Queue:
-    def __init__(self, channel, name, url, removals):
-        self.settings = {"BROKER_URL": url, "SOURCE": name}
-        self._channel = channel
-        self._name = name
-        self._removals = removals
-        self._published = 0
-
-    def publish(self, body, copy=0):
-        self._channel.basic_publish("", self._name, body, pika.BasicProperties(content_type="application/json"))
-        self._published += 1
-
-    def is_ready(self, instances):
-        return self._status().consumer_count == instances
-
-    def is_drained(self):
-        return self.undelivered() == 0 and len(self._removals) >= self._published
-
-    def undelivered(self):
-        return self._status().message_count
-
-    def delete(self):
-        self._channel.queue_delete(self._name)
-
-    def _status(self):
-        return self._channel.queue_declare(self._name, passive=True).method
-
-
 @pytest.fixture
 def queue():
-    url = server_url("rabbitmq4")
-    with rabbitmq.queue(url, **QUEUE_ARGUMENTS) as created, amqp_proxy(url) as (proxy_url, removals):
-        channel = created.connection.channel()
-        yield Queue(channel, created.name, proxy_url, removals)
+    with quorum_queue() as created:
+        yield created
 
 
 @pytest.mark.parametrize("loop", LOOPS)

@@ -140,3 +140,14 @@ def test_changed_preset_requires_confirmation_once(tmp_path, inboxgen, monkeypat
     run_printed(answer.err, "inboxgen new", "--accept-key-paths")
     assert contents(tmp_path).keys() == before.keys()
     assert inboxgen("check", str(path)).code == 0
+
+
+@pytest.mark.parametrize("command", ["new", "new --dry-run", "diff", "regenerate"])
+def test_a_first_client_warns_instead_of_offering_to_restore_a_source(tmp_path, inboxgen, command):
+    path = tmp_path / "orders.yaml"
+    path.write_text(SPEC.replace("broker: {kind: webhook, client: fastapi}", "runtime: none"))
+    assert inboxgen("new", str(path)).code == 0
+    path.write_text(SPEC + BODY_ID)
+    answer = inboxgen(*command.split(), str(path))
+    assert "R624" not in answer.err
+    assert "The key is now read from `body.id`" in answer.err

@@ -38,7 +38,7 @@ def test_option_that_needs_the_runtime_gets_one_error(option, lines, tmp_path):
     (found,) = findings(tmp_path, yaml.safe_dump(data))
     assert found.code == "E326"
     assert found.what.startswith(f"`{option}`")
-    assert found.fix.startswith("set `runtime: copy`")
+    assert found.fix.startswith("set `runtime: library`" if "client" in lines else "set `runtime: copy`")
 
 
 def test_disabled_options_are_accepted(tmp_path):
