@@ -66,3 +66,13 @@ def test_adding_the_runtime_names_the_fixtures_that_its_test_needs(tree):
     tree.generate(spec=SPEC)
     output = tree.generate(spec=tree.spec.replace("runtime: none", "runtime: copy"))
     assert "returns a message for each handler: credit_message" in output
+
+
+@pytest.mark.parametrize("runtime", ["none", "copy"])
+def test_the_generated_test_is_skipped_in_an_async_project_without_aiosqlite(tree, runtime):
+    """The README's spec lists SQLite, whether or not the project has its async driver."""
+    tree.generate(spec=SPEC.replace("postgresql", "postgresql, sqlite") + f"api: async\nruntime: {runtime}\n")
+    write(tree.root, {"tests/conftest.py": "import sys\n\nsys.modules['aiosqlite'] = None\n"})
+    write(tree.root, {"orders_inbox/handlers/credit.py": "async def handle(session, message):\n    print(message)\n"})
+    output = run_command("python -m pytest -rs", cwd=tree.root, env={"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"})
+    assert re.search("SKIPPED .*aiosqlite", output)

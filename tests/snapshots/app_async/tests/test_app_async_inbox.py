@@ -56,6 +56,7 @@ def sessions(
 ) -> Sessions:
     """Return a session factory for a temporary SQLite database, or for yours."""
     if request.param == "SQLite":
+        pytest.importorskip("aiosqlite")
         monkeypatch.setenv(
             URL_VARIABLE, f"sqlite+aiosqlite:///{tmp_path / 'inbox.sqlite'}"
         )

@@ -36,6 +36,8 @@ WITHHELD = (
 
 
 def test_concurrent_deliveries(tmp_path: Path) -> None:
+    if not URL:
+        pytest.importorskip("aiosqlite")
     default_url = f"sqlite+aiosqlite:///{tmp_path / 'inbox.sqlite'}"
     # psycopg cannot use the default event loop of Windows.
     is_psycopg = "+psycopg" in URL
