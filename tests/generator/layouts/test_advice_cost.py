@@ -15,7 +15,7 @@ SPEC = "inbox: orders\nruntime: none\ndialects: [sqlite]\nmigrations: none\ncons
     ("module", "function", "calls"),
     [
         pytest.param(import_names, "parse_or_empty", 1, id="a recurring import is parsed once"),
-        pytest.param(import_names, "parent_package", 2, id="each directory is examined once"),
+        pytest.param(import_names, "parent_package", 1, id="each directory is examined once"),
         pytest.param(settings, "detect_app", 0, id="sessions are not detected"),
     ],
 )
