@@ -35,6 +35,12 @@ _EXIT_CODES = (
 _Command = OfflineCommand | TransactionCommand | SessionCommand[Any]
 
 
+class _Options(Namespace):
+    def __repr__(self) -> str:
+        """Omit the URLs, because error trackers report local variables."""
+        return "<options>"
+
+
 class CommandLine:
     """The command line of one inbox.
 
@@ -63,7 +69,7 @@ class CommandLine:
         escape_unencodable_output()
         if len(sys.argv) > 1 and sys.argv[1] in self.disabled:
             return explain_disabled(self._package, self.disabled)
-        options = self._parse_arguments()
+        options = _Options(**vars(self._parse_arguments()))
         command = self.commands[options.command]
         try:
             # What the application's code prints must not become part of the JSON.
