@@ -27,6 +27,11 @@ class Consumer:
         self._has_seen_all = True
         self._active_at = monotonic()
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether every delivery that was taken is settled."""
+        return not self._unsettled
+
     async def start(self, window: int) -> None:
         """Start consuming. The prefetch count of a running consumer cannot change."""
         if self.window:

@@ -28,6 +28,11 @@ class Consumer:
         self._has_seen_all = True
         self._active_at = monotonic()
 
+    @property
+    def is_idle(self) -> bool:
+        """Whether every delivery that was taken is settled."""
+        return not self._unsettled
+
     def start(self, window: int) -> None:
         """Start consuming. The prefetch count of a running consumer cannot change."""
         if self.window:
