@@ -77,7 +77,7 @@ def test_message_is_kept_while_its_dead_letter_queue_cannot_be_created(service):
     privileged = service.start()
     service.wait_until_healthy(privileged)
     privileged.stop()
-    worker = service.start(broker_url=source.least_privilege_url())
+    worker = service.start(broker_url=source.node.add_user(write="^amq[.]default$", read=f"^{source.name}"))
     service.wait_until_healthy(worker)
     source.delete_dead_letter_destination()
     service.publish(Message("bad", b"{"), message("good"))

@@ -81,6 +81,8 @@ class Publisher:
         try:
             is_accepted = self._send(queue, content)
             attempt.error = None if is_accepted else "it is full or unavailable"
+        except Unroutable:
+            attempt.error = "it does not exist, and the worker could not create it"
         except Exception as error:
             attempt.error = describe_error(error)
         finally:

@@ -38,6 +38,7 @@ class Topology:
         self._may_declare = subscription.declare
         self._destinations = subscription.worker.destinations
         self._settings = settings
+        self._forbidden: set[str] = set()
 
     @property
     def has_default_limit(self) -> bool:
@@ -97,11 +98,19 @@ class Topology:
         return missing
 
     def _exists(self, name: str) -> bool:
+        """Return whether a queue exists, or is a destination that we may not check."""
+        if name in self._forbidden:  # the server logs an error for each request
+            return True
         try:
             self._client.declare(name, passive=True)
         except ChannelError as error:
             if str(error).startswith("NOT_FOUND"):
                 return False
+            # From RabbitMQ 4.2.6, asking needs a permission on the queue. If the queue
+            # is missing after all, a copy is returned and its original is kept.
+            if str(error).startswith("ACCESS_REFUSED") and name != self._source:
+                self._forbidden.add(name)
+                return True
             raise Unusable(str(error)) from None
         return True
 
