@@ -123,26 +123,30 @@ class RabbitCluster(Cluster):
             raise ConnectionError("the connection to RabbitMQ was lost") from None
 
 
-def start_services(stack, cluster, *options, tables=(False,)):
+def start_services(stack, cluster, *, tables=(False,), batch_api=None):
     """Start sync and async services with `--relay` and a list of URLs. Node 0 has their connections and queues.
 
     `tables` has the values of `dead_letters`. Without a table, the workers use the crash counters.
+    The services with `batch_api` have a batch consumer.
     """
-    services = [_new_service(stack, cluster, api, has_table) for api in CLIENTS for has_table in tables]
+    services = [
+        _new_service(stack, cluster, api, has_table, api == batch_api) for api in CLIENTS for has_table in tables
+    ]
     with cluster.only(0):
         for service in services:
             cluster.declare(service.destination, 0, {"x-queue-type": "quorum"})
-            service.start(cluster.url, "--declare", f"--startup-wait={TIMEOUT_SECONDS}", *options)
+            service.start(cluster.url, "--declare", f"--startup-wait={TIMEOUT_SECONDS}")
             assert cluster.home_of(f"{service.source}.owner") == 0
             # Any third delivery during the last day would have left this queue.
             cluster.declare(f"{service.source}.crashes-running", 0, _NOTES_ARGUMENTS)
     return services
 
 
-def _new_service(stack, cluster, api, has_table):
+def _new_service(stack, cluster, api, has_table, has_batches):
     name = f"{api}-table" if has_table else api
     broker = {"kind": "rabbitmq", "client": CLIENTS[api]}
-    return Service(stack, cluster, name, broker, outbox=True, api=api, dead_letters=has_table)
+    consumers = {"credit": {"handles": "Paid"} | ({"batch": "each"} if has_batches else {})}
+    return Service(stack, cluster, name, broker, outbox=True, api=api, dead_letters=has_table, consumers=consumers)
 
 
 async def _publish(channel, queue, message):

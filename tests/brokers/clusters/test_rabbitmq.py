@@ -23,9 +23,7 @@ ABOVE_THE_FAILURE_LIMIT = 14
 def test_workers_outlive_their_node():
     with ExitStack() as stack:
         cluster = RabbitCluster(stack)
-        # To change its prefetch count, a worker cancels its consumer. If the node crashes just then, RabbitMQ keeps
-        # that consumer's messages from the other workers.
-        services = start_services(stack, cluster, "--prefetch=1")
+        services = start_services(stack, cluster, batch_api="sync")
         trial = Trial(stack, cluster, services)
         cluster.kill(0)
         trial.wait_for_every_worker()
