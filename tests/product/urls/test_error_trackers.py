@@ -7,7 +7,7 @@ import pytest
 pytest.importorskip("aio_pika")
 
 from tests.product.urls.programs import run
-from tests.product.urls.test_rabbitmq_nodes import COMMANDS, SPEC
+from tests.product.urls.rabbitmq import COMMANDS, SPEC
 from tests.support.repositories import Repository
 
 TRACKED = """\
