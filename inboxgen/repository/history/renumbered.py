@@ -10,19 +10,19 @@ from inboxgen.model import FileKind
 from inboxgen.repository.history.renames import recorded_revisions
 from inboxgen.repository.lock.file import Entry, Lock
 from inboxgen.repository.lock.fingerprint import fingerprint, same_code
-from inboxgen.repository.revisions.generated_revisions import is_generated
+from inboxgen.repository.revisions.generated_revisions import generated_change
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import Repository
 
 
-def with_renumbered(lock: Lock, environment: AlembicEnvironment, repository: Repository) -> Lock:
+def with_renumbered(inbox_name: str, lock: Lock, environment: AlembicEnvironment, repository: Repository) -> Lock:
     """For `--squashed`, record as user-owned each revision that differs from a missing one only in its ids.
 
     Any other unlisted revision may come from a merge or a revert, and have another schema than the lock file.
     """
     recorded = recorded_revisions(lock)
     paths = (item.path for item in environment.revisions.values() if not lock.entry(item.path))
-    unlisted = {path: text for path in paths if is_generated(text := repository.read(path).text or "")}
+    unlisted = {path: text for path in paths if generated_change(text := repository.read(path).text or "", inbox_name)}
     # The lock file does not name a revision's parent, which may have been renumbered too, or replaced in a rebase.
     parents = (None, *recorded.values(), *environment.revisions)
     renumbered = []
