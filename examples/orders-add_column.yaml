@@ -10,4 +10,5 @@ messages:
 inbox: orders
 runtime: none
 extras: []
+on_lock_timeout: raise
 extra_columns: {event_type: string(100)}

@@ -19,6 +19,7 @@ _REASONS: dict[Loc, str] = {
     ("limits",): _NO_DECODING,
     ("dead_letters",): _NO_WORKER,
     ("max_retry_age",): _NO_WORKER,
+    ("on_lock_timeout",): "a claim in your transaction always raises",
     ("telemetry",): "the outcome of a delivery is known only after your application commits",
     ("broker", "client"): _NO_WORKER,
     ("broker", "connection"): _NO_WORKER,
@@ -48,7 +49,7 @@ def reject_managed_options(report: Report) -> None:
                 continue
             option = ("app",)  # Report the other keys one by one, because the section can stay.
         value = report.scalars.get(loc)
-        is_disabled = value is False or (loc[-1], value) == ("effect", "transaction")
+        is_disabled = value is False or (loc[-1], value) in (("effect", "transaction"), ("on_lock_timeout", "raise"))
         is_for_outbox = option == ("messages",) and report.has("outbox")
         if option in _REASONS and not is_disabled and not is_for_outbox:
             report.discard(loc)

@@ -1,0 +1,80 @@
+"""With `on_lock_timeout: raise`, a caller cannot mistake a lock timeout for a success. Workers see no difference."""
+
+import sqlite3
+from contextlib import closing, contextmanager
+from importlib import import_module
+
+import pytest
+from sqlalchemy import NullPool, create_engine, exc
+from sqlalchemy.orm import sessionmaker
+
+from tests.support.generated import generated, package_sources
+from tests.support.repositories import Repository
+
+RAISE = "on_lock_timeout: raise\n"
+BASE = "inbox: orders\ndialects: [sqlite]\nkey: {message_id: string(100)}\n"
+SPEC = BASE + "consumers: [credit]\n"
+LEASED = BASE + "consumers: {credit: {effect: external, lease: 30s}}\nbroker: {kind: rabbitmq, lock_duration: 5m}\n"
+
+
+@contextmanager
+def locked(url):
+    with closing(sqlite3.connect(url.database)) as other:
+        other.execute("BEGIN IMMEDIATE")
+        yield
+
+
+def delivery(package, url, handle, monkeypatch):
+    """Return a function that delivers the same message in each call."""
+    monkeypatch.setattr(import_module(f"{package.__name__}.handlers.credit"), "handle", handle)
+    engine = create_engine(url, poolclass=NullPool, connect_args={"timeout": 0.01})
+    package.Marker.metadata.create_all(engine)
+    return lambda: package.consume_credit(sessionmaker(engine), package.MessageKey(message_id="1"), {})
+
+
+@pytest.mark.parametrize(
+    "spec",
+    [SPEC + "runtime: none\n", SPEC, SPEC + "runtime: library\n", LEASED],
+    ids=["none", "copy", "library", "lease"],
+)
+def test_a_lock_timeout_raises_a_transient_error(spec, sqlite_url, monkeypatch):
+    package = generated(spec + RAISE)
+    deliver = delivery(package, sqlite_url, lambda *_: None, monkeypatch)
+    with locked(sqlite_url), pytest.raises(exc.OperationalError) as raised:
+        deliver()
+    assert package.classify(raised.value) is package.Verdict.TRANSIENT
+    assert [deliver().outcome.name, deliver().outcome.name] == ["PROCESSED", "DUPLICATE"]
+    assert package.Outcome.IN_PROGRESS.value == "in progress"  # Existing callers name it.
+
+
+def test_another_workers_lease_is_still_an_outcome(sqlite_url, monkeypatch):
+    second = []
+    deliver = delivery(generated(LEASED + RAISE), sqlite_url, lambda *_: second.append(deliver()), monkeypatch)
+    deliver()
+    assert [(handled.outcome.name, bool(handled.retry_after)) for handled in second] == [("IN_PROGRESS", True)]
+
+
+def test_workers_and_replays_call_the_function_that_does_not_raise():
+    spec = SPEC + "broker: {kind: rabbitmq, client: pika}\ndead_letters: true\ntelemetry: true\n"
+    before, after = package_sources(spec), package_sources(spec + RAISE)
+    changed = {path for path in after if after[path] != before[path]} - {"consumers.py"}
+    assert changed == {"deliveries.py", "operations/dead_letters.py"}
+    for path in changed:
+        assert after[path] == before[path].replace("consume_credit", "attempt_credit")
+
+
+def test_the_setting_neither_adds_a_revision_nor_changes_its_id(tmp_path):
+    def revisions(name, *specs):
+        tree = Repository(tmp_path / name)
+        tree.root.mkdir()
+        for number, spec in enumerate(specs):
+            assert tree.new(spec + "runtime: none\n", *([] if number else ["--init-alembic"])).code == 0
+        return {path: text for path, text in tree.files().items() if "/versions/" in path}
+
+    assert revisions("added", SPEC, SPEC + RAISE) == revisions("first", SPEC + RAISE) == revisions("without", SPEC)
+
+
+def test_a_claim_in_the_callers_transaction_cannot_return(tmp_path):
+    caller = SPEC + "transaction: caller\nruntime: none\n"
+    assert package_sources(caller + RAISE) == package_sources(caller)
+    assert "E326" in Repository(tmp_path).new(caller + "on_lock_timeout: return\n").output
