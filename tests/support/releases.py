@@ -26,6 +26,7 @@ COMMITS = {
     "0.13": "df448f571",
     "0.14": "cf14812eb",
     "0.15": "097c010ac",
+    "0.16": "cc3c4054c",
 }
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 

@@ -28,6 +28,7 @@ RELEASES = {
     "0.13": "df448f571",
     "0.14": "cf14812eb",
     "0.15": "097c010ac",
+    "0.16": "cc3c4054c",
 }
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"

@@ -91,14 +91,11 @@ def run(user_test, release, folder):
 @pytest.mark.parametrize(
     ("user_test", "passes_with"),
     [
-        (effects_follow_the_id_in_the_response, {"0.7", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14", "0.15"}),
-        (effects_read_the_row_that_a_receipt_names, {"0.7", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14", "0.15"}),
-        (counts_receipts_and_then_finds_no_second_one, {"0.7", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14", "0.15"}),
-        (
-            counts_credits_and_then_finds_no_second_receipt,
-            {"0.7", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14", "0.15"},
-        ),
-        (finds_a_credit_for_each_receipt, {"0.7", "0.8", "0.9", "0.10", "0.11", "0.12", "0.13", "0.14", "0.15"}),
+        (effects_follow_the_id_in_the_response, set(RELEASES) - {"0.8"}),
+        (effects_read_the_row_that_a_receipt_names, set(RELEASES) - {"0.8"}),
+        (counts_receipts_and_then_finds_no_second_one, set(RELEASES) - {"0.8"}),
+        (counts_credits_and_then_finds_no_second_receipt, set(RELEASES) - {"0.8"}),
+        (finds_a_credit_for_each_receipt, set(RELEASES)),
     ],
 )
 def test_a_test_that_has_passed_still_passes(user_test, passes_with, tmp_path):
