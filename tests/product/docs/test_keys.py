@@ -40,6 +40,15 @@ def test_each_consumer_claims_the_key_once(setting, expression):
     assert claimed == [True, True, False, False]
 
 
+@pytest.mark.parametrize("event", [{}, {"id": None}], ids=["missing", "null"])
+def test_only_str_turns_an_absent_id_into_a_key(event):
+    unsafe, safe = re.findall(r"`([^`]*event[.\[][^`]*)`", section("Choose a key"))
+    package = generated(SPEC + "key: {message_id: string(255)}")
+    assert package.MessageKey(message_id=eval(unsafe, {"event": event})) == package.MessageKey(message_id="None")
+    with pytest.raises((KeyError, TypeError, ValueError), match="id"):
+        package.MessageKey(message_id=eval(safe, {"event": event}))
+
+
 def test_a_derived_uuid_keeps_the_old_markers_and_accepts_other_ids():
     (code,) = [each for each in snippets("keys.md", "python") if "def as_uuid" in each]
     exec(code, names := {})

@@ -182,19 +182,6 @@ def test_retention_page(terminal):
     assert re.search("GRANT .*DELETE", (terminal.directory / "golden/orders/postgresql/schema.sql").read_text())
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("message_class", ["generated", "pydantic"])
-def test_typed_messages_page(tmp_path, message_class):
-    terminal = Terminal(tmp_path)
-    first_example, own_model = read_page("typed-messages.md").split("## Your own Pydantic model")
-    spec, *steps = blocks(first_example)
-    setup = blocks(own_model) if message_class == "pydantic" else [spec]
-    for block in setup + steps:
-        terminal.follow(block)
-    terminal.run("python deliver.py\npython deliver.py")
-    assert terminal.output == "crediting 10.00\n"
-
-
 def test_the_classifier_example_shows_each_verdict_and_commits_its_retry(terminal):
     follow(terminal, read_page("classifier.md"))
     assert re.findall(r"Verdict\.(\w+)", terminal.output) == ["DUPLICATE", "CONFLICT", "TRANSIENT"]

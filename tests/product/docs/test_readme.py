@@ -9,6 +9,7 @@ from tests.support.printed import printed_command
 from tests.support.trees import files, tree
 
 DOCUMENTED_URL = "sqlite:///shop.db"
+OTHER_FIELDS = '"evt_2", "account_id": 8, "cents": "1000", "undeclared": 1'
 
 
 @pytest.mark.slow
@@ -41,6 +42,15 @@ def follow_the_example(url, directory):
     assert terminal.output == output.text
     with create_engine(url, poolclass=NullPool).connect() as connection:
         assert connection.exec_driver_sql("SELECT account, cents FROM credit").all() == [(7, 1000)]
+
+    # The key comes from the body, and a number in quotes is converted before the handler multiplies it.
+    terminal.write(handler.text.replace("message.cents", "message.cents * 2"))
+    terminal.write(script.text.replace('"evt_1", "account_id": 7, "cents": 1000', OTHER_FIELDS))
+    terminal.run("python deliver.py")
+    assert terminal.output == output.text
+    with create_engine(url, poolclass=NullPool).connect() as connection:
+        assert connection.exec_driver_sql("SELECT cents FROM credit WHERE account = 8").all() == [(2000,)]
+    assert "\non_lock_timeout: raise" in (directory / "orders.yaml").read_text(encoding="utf-8")
 
     terminal.run(edit.text, exit_code=1)
     terminal.follow(diff)
