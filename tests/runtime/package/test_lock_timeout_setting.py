@@ -1,13 +1,15 @@
 """With `on_lock_timeout: raise`, a caller cannot mistake a lock timeout for a success. Workers see no difference."""
 
 import sqlite3
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from importlib import import_module
 
 import pytest
-from sqlalchemy import NullPool, create_engine, exc
+from sqlalchemy import NullPool, create_engine, event, exc
 from sqlalchemy.orm import sessionmaker
 
+from tests.support.databases import SHORT_LOCK_TIMEOUT, database
 from tests.support.generated import generated, package_sources
 from tests.support.repositories import Repository
 
@@ -47,11 +49,51 @@ def test_a_lock_timeout_raises_a_transient_error(spec, sqlite_url, monkeypatch):
     assert package.Outcome.IN_PROGRESS.value == "in progress"  # Existing callers name it.
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("runtime", ["none", "copy"])
+@pytest.mark.parametrize("on", ["postgresql", "mysql", "mariadb"])
+def test_a_copy_that_times_out_on_a_server_raises(on, runtime, tmp_path, monkeypatch):
+    package = generated(SPEC.replace("[sqlite]", f"[{on}]") + f"runtime: {runtime}\n" + RAISE)
+    verdicts = []
+
+    def deliver():
+        return package.consume_credit(sessionmaker(engine), package.MessageKey(message_id="1"), {}).outcome.name
+
+    def deliver_a_copy(*_):
+        with ThreadPoolExecutor() as threads:
+            verdicts.append(package.classify(threads.submit(deliver).exception()))
+
+    monkeypatch.setattr(import_module(f"{package.__name__}.handlers.credit"), "handle", deliver_a_copy)
+    with database(on, package, tmp_path) as engine:
+        event.listen(engine, "checkout", lambda connection, *_: shorten_lock_timeout(connection, on))
+        assert [deliver(), deliver()] == ["PROCESSED", "DUPLICATE"]
+    assert verdicts == [package.Verdict.TRANSIENT]
+
+
+def shorten_lock_timeout(connection, on):
+    connection.cursor().execute(SHORT_LOCK_TIMEOUT[on])
+    connection.commit()
+
+
 def test_another_workers_lease_is_still_an_outcome(sqlite_url, monkeypatch):
     second = []
     deliver = delivery(generated(LEASED + RAISE), sqlite_url, lambda *_: second.append(deliver()), monkeypatch)
     deliver()
     assert [(handled.outcome.name, bool(handled.retry_after)) for handled in second] == [("IN_PROGRESS", True)]
+
+
+@pytest.mark.parametrize(
+    ("spec", "may_ignore_outcome"),
+    [
+        (SPEC, True),
+        (LEASED, False),
+        (BASE + "messages: {Paid: {cents: int}}\nconsumers: {credit: {handles: Paid, fingerprint: [cents]}}\n", False),
+    ],
+    ids=["plain", "lease", "fingerprint"],
+)
+def test_the_docstring_gives_the_short_rule_only_where_it_holds(spec, may_ignore_outcome):
+    docstring = generated(spec + RAISE).consume_credit.__doc__
+    assert ("Acknowledge the message if this returns" in docstring) == may_ignore_outcome
 
 
 def test_workers_and_replays_call_the_function_that_does_not_raise():
