@@ -21,6 +21,8 @@ GUIDE = read_page("deployment.md")
 _, REMOVAL = GUIDE.split("## Remove an inbox")
 STANDALONE_UPGRADE, RUNTIME_UPGRADE = (block.text for block in blocks(REMOVAL))
 SQLITE = {"DATABASE_URL": "sqlite:///shop.db"}
+# The quickstart's route imports Pydantic. The generated package must not need it.
+PYDANTIC = ["pydantic", "pydantic_core", "annotated_types", "typing_inspection"]
 OWN_UPGRADE = """\
 def upgrade() -> None:
     op.execute("CREATE TABLE account AS SELECT 7 AS id, 0 AS balance")
@@ -101,7 +103,9 @@ def test_an_image_needs_only_the_listed_files_and_libraries(deployed, tmp_path):
     shutil.rmtree(tmp_path / "site")
     shutil.rmtree(image / "migrations")
 
-    assert run_with_only(sqlalchemy, image, "route.py").split() == ["Outcome.PROCESSED", "Outcome.DUPLICATE"]
+    run_with_only(sqlalchemy, image, "-c", "import orders_inbox.handlers.credit")
+    output = run_with_only([*sqlalchemy, *PYDANTIC], image, "route.py")
+    assert output.split() == ["Outcome.PROCESSED", "Outcome.DUPLICATE"]
 
 
 def test_the_monitoring_query_counts_each_consumers_markers(deployed):
@@ -139,7 +143,8 @@ def test_the_inbox_keeps_working_without_inboxgen(project):
 
     run_with_only(libraries, project, "-m", "alembic", "upgrade", "head")
 
-    assert run_with_only(libraries, project, "route.py").split() == ["Outcome.PROCESSED", "Outcome.DUPLICATE"]
+    output = run_with_only([*libraries, *PYDANTIC], project, "route.py")
+    assert output.split() == ["Outcome.PROCESSED", "Outcome.DUPLICATE"]
 
 
 def remove_the_code(project, upgrade):
@@ -280,10 +285,10 @@ def test_the_ci_job_passes_and_then_finds_each_mistake(project):
     run_command(check, cwd=project)
     run_command(lint, cwd=project)
 
-    replace_in(project / "orders_inbox/handlers/credit.py", "message)\n", "message)\n    session.commit()\n")
+    replace_in(project / "orders_inbox/handlers/credit.py", "values)\n", "values)\n    session.commit()\n")
     with pytest.raises(AssertionError, match=r"(?s)exited with 1:.*handlers/credit\.py"):
         run_command(lint, cwd=project)
-    replace_in(project / "orders.yaml", "[credit]", "[credit, receipt]")
+    replace_in(project / "orders.yaml", "  credit:", "  receipt: {}\n  credit:")
     with pytest.raises(AssertionError, match=r"(?s)exited with 1:.*orders_inbox/__init__\.py"):
         run_command(check, cwd=project)
 

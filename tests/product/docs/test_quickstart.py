@@ -3,6 +3,7 @@
 import re
 import shutil
 import sqlite3
+import sys
 from contextlib import closing
 
 import pytest
@@ -17,6 +18,8 @@ from tests.support.pages import blocks, extras_of_section, read_page, snippets
 # The installation needs a package index, so the steps run in the tests' own environment.
 _, STEPS = read_page("quickstart.md").split("## 1. Generate the inbox")
 MALFORMED_ID = "22222222-2222-4222-8222-222222222222"
+# The route acknowledges whenever `consume_credit` returns, so a guide that replaces the spec must keep this.
+SHORT_RULE_SETTING = "\non_lock_timeout: raise"
 ENGINE_FIXTURE = """\
 # tests/test_credit.py
 import os
@@ -31,14 +34,14 @@ def engine():
 REDELIVER = """\
 # redeliver.py
 import sys
-from uuid import UUID
 
 import orders_inbox
 from route import sessions
 
-message_id = UUID("{message_id}")
+message_id = "{message_id}"
 {build_key}
-print(getattr(orders_inbox, "consume_" + sys.argv[1])(sessions, key, dict()).outcome)
+message = orders_inbox.OrderPaid(account_id=7, cents=1)
+print(getattr(orders_inbox, "consume_" + sys.argv[1])(sessions, key, message).outcome)
 """
 
 
@@ -66,10 +69,18 @@ def test_the_quickstart_applies_each_credit_once_without_the_runtime(terminal):
     assert not (terminal.directory / "orders_inbox/testing.py").exists()  # an optional part
 
 
+def test_the_quickstart_has_the_readmes_spec_and_installs_what_its_route_imports():
+    assert snippets("quickstart.md", "yaml")[0] == snippets("../README.md", "yaml")[0]
+    (installed,) = re.findall("pip install (.*)", snippets("quickstart.md", "sh")[0])
+    (route,) = (code for code in snippets("quickstart.md", "python") if code.startswith("# route.py"))
+    imported = set(re.findall(r"(?m)^(?:from|import) (\w+)", route))
+    assert imported - sys.stdlib_module_names - set(installed.split()) == {"orders_inbox"}
+
+
 @pytest.mark.slow
 def test_the_route_test_fails_as_the_quickstart_says(terminal):
     route = terminal.directory / "route.py"
-    route.write_text(substitute(route.read_text(), 'UUID(message["id"])', "uuid4()"))
+    route.write_text(substitute(route.read_text(), 'event["id"]', "str(uuid4())"))
     terminal.run("python -m pytest tests/test_route.py", exit_code=1)
     assert "REPEATED [twice]" in terminal.output
 
@@ -111,6 +122,7 @@ def test_testing_page(postgresql_url, terminal, runtime):
         terminal.write(snippets("runtime.md", "yaml")[0])
         terminal.write(snippets("runtime.md", "python")[-1])
         terminal.run("inboxgen new orders.yaml")
+    assert SHORT_RULE_SETTING in (terminal.directory / "orders.yaml").read_text()
     url = postgresql_url.set(drivername="postgresql+psycopg")
     with create_engine(url, poolclass=NullPool).begin() as connection:
         connection.exec_driver_sql("CREATE TABLE account (id INTEGER PRIMARY KEY, balance INTEGER)")
@@ -133,17 +145,21 @@ def test_testing_page(postgresql_url, terminal, runtime):
 @pytest.mark.slow
 def test_migration_guide(terminal):
     markers = query(terminal, "SELECT message_id, 'shop', consumer FROM inbox ORDER BY id")
+    spec = terminal.directory / "orders.yaml"
     widening, rename = read_page("migrations.md").split("## Rename a consumer")
     for block in blocks(widening + read_page("key-change.md")):
         if block.language == "python":
             terminal.write(REDELIVER.format(message_id=markers[0][0], build_key=block.text))
+        elif block.text.startswith("key:"):
+            spec.write_text(substitute(spec.read_text(), "key: {message_id: string(255)}\n", block.text))
         else:
             terminal.follow(block)
+    assert SHORT_RULE_SETTING in spec.read_text()
     terminal.run("python redeliver.py credit")
     assert terminal.output == "Outcome.DUPLICATE\n"
 
-    spec = terminal.directory / "orders.yaml"
-    spec.write_text(substitute(spec.read_text(), "consumers: [credit]\n", blocks(rename)[0].text))
+    renamed = substitute(blocks(rename)[0].text, "{stored_as", "{handles: OrderPaid, stored_as")
+    spec.write_text(substitute(spec.read_text(), "consumers:\n  credit: {handles: OrderPaid}\n", renamed))
     route = terminal.directory / "route.py"
     route.write_text(substitute(route.read_text(), "consume_credit", "consume_billing"))
     terminal.run("mv orders_inbox/handlers/credit.py orders_inbox/handlers/billing.py")
