@@ -8,12 +8,9 @@ from inboxgen.spec.messages import check_import_path
 from inboxgen.spec.report import Report
 from inboxgen.spec.shape import Spec
 
-# These keys of `app` enable nothing in the runtime, so they work with every `runtime` and `transaction`.
-UNIVERSAL_APP_KEYS = {"metadata", "scoped_sessions"}
-
 
 def app(spec: Spec, report: Report) -> App | None:
-    """Return the application's settings, or None if the spec has no `app` or only `UNIVERSAL_APP_KEYS`."""
+    """Return the application's settings, or None if the spec has no `app` or only keys that need no runtime."""
     if spec.app is None:
         return None
     paths = {name: path for name, path in spec.app if isinstance(path, str) and path}

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from inboxgen.spec.app import UNIVERSAL_APP_KEYS
 from inboxgen.spec.report import Loc, Report
+from inboxgen.spec.standalone import UNIVERSAL_APP_KEYS
 
 _NO_DECODING = "your application receives and decodes the message, and passes only its key"
 _NO_WORKER = "no worker is generated: your application receives, retries and acknowledges messages"

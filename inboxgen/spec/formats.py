@@ -83,6 +83,7 @@ EXTRA_TYPE = Format(
     why="an extra column is a nullable string with a length, so that any value can be truncated and escaped to fit",
 )
 FIELD_TYPE = _field_type_format()
+OPTIONAL_LIST_FIX = "write an optional list as in `{type: [string], optional: true}`"
 _DOTTED_NAME = r"[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)*"
 # The groups distinguish this pattern from PARSER's, because a format is looked up by its pattern.
 FLASK_APP = Format(

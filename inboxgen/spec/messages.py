@@ -14,9 +14,14 @@ from inboxgen.spec.options import required_columns
 from inboxgen.spec.producer import check_path
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.reserved import CLASSES, LETTER_CLASSES, OUTBOX_CLASSES, STANDALONE_CLASSES, TYPES, WORK_CLASSES
+from inboxgen.spec.standalone import will_be_standalone
 from inboxgen.spec.tables import identifier
 
 _MAX_PRECISION = 38
+_REMOVE_FROM = (
+    "remove `from`, which `runtime: none` ignores; name the field exactly as the JSON does, "
+    "or use your own Pydantic model"
+)
 
 
 def message_types(spec: shape.Spec, report: Report) -> dict[str, Message]:
@@ -57,7 +62,7 @@ class _Builder:
         if isinstance(form, shape.MessageField):
             field = self._field(name, form.type, (*loc, "type"))
             field = replace(field, source=form.from_ or "", optional=field.optional or form.optional)
-            check_source(self._spec, self._report, (*loc, "from"), field)
+            self._check_source((*loc, "from"), field)
             return field
         if isinstance(form, list):
             if len(form) > 1:
@@ -71,6 +76,13 @@ class _Builder:
         if form[0].isupper():
             return MessageField(name, "message", form.endswith("?"), message=self._nested(form.rstrip("?"), loc))
         return _scalar_field(name, form, loc, self._report)
+
+    def _check_source(self, loc: Loc, field: MessageField) -> None:
+        diagnostics = self._report.diagnostics
+        reported = len(diagnostics)
+        check_source(self._spec, self._report, loc, field)
+        if diagnostics[reported:] and will_be_standalone(self._report):
+            diagnostics[reported:] = [replace(found, fix=_REMOVE_FROM) for found in diagnostics[reported:]]
 
     def _nested(self, name: str, loc: Loc) -> Message | None:
         if name in self._in_progress:
@@ -159,12 +171,15 @@ def _check_field_names(report: Report, loc: Loc, fields: dict[str, MessageField]
     seen: dict[str, str] = {}
     for name, field in fields.items():
         if field.name in reserved:
+            keep_json_name = f", and set `from: {name}`"
+            if will_be_standalone(report):
+                keep_json_name = f"; if the JSON has `{name}`, use your own Pydantic model instead"
             report.key(
                 (*loc, name),
                 "E302",
                 f"field name `{name}` is reserved",
                 "it would shadow the type of the same name in the annotations of later fields",
-                f"rename it, for example to `{name.lower()}_value`, and set `from: {name}`",
+                f"rename it, for example to `{name.lower()}_value`{keep_json_name}",
             )
         other = seen.setdefault(field.name, name)
         if other != name:
