@@ -86,3 +86,27 @@ def test_stored_names_are_restored_in_a_list(repository):
     assert "R604" in rejected.output
     assert repository.new(HEAD + consumers_line(rejected.output)).code == 0
     assert stored_names(repository) == {"credit": "1", "notify": "email"}
+
+
+@pytest.mark.parametrize("old", ["credit", "credit, email"])
+def test_all_the_consumers_are_replaced_in_two_rounds(repository, old):
+    generate(repository, f"consumers: [{old}]\n")
+    rejected = repository.new_from_parent(HEAD + "consumers: [status]\n")
+    assert re.search(
+        "fix: for a rename, .*; otherwise list both the old and the new one, run `inboxgen new .*`, "
+        "then remove the old one and run it again before you deploy$",
+        rejected.output,
+        re.MULTILINE,
+    )
+    repository.follow(rejected, HEAD + f"consumers: [{old}, status]\n")
+    repository.follow(rejected, HEAD + "consumers: [status]\n")
+    assert stored_names(repository) == {"status": "status"}
+    assert repository.inboxgen("check").code == 0
+
+
+def test_the_only_consumer_is_renamed_in_one_round(repository):
+    generate(repository, "consumers: [credit]\n")
+    rejected = repository.new(HEAD + "consumers: [status]\n")
+    run_printed(rejected.output, "mkdir", cwd=repository.root)
+    assert repository.new(HEAD + consumers_line(rejected.output)).code == 0
+    assert stored_names(repository) == {"status": "credit"}
