@@ -48,4 +48,5 @@ def _can_be_continued(path: Path) -> bool:
     text = read(path, Report(path.as_posix())) or ""
     continued = f"{text}\n{indentation(path)}appended: true\n"
     before, after = (parse(variant, Report(path.as_posix(), variant.split("\n"))) for variant in (text, continued))
-    return before is not None and after == before | {"appended": True}
+    # A spec that cannot be parsed gets its own error, and nothing shows yet that it needs a hand-written `inbox`.
+    return before is None or after == before | {"appended": True}

@@ -29,6 +29,8 @@ _FENCE = re.compile(r"\s*(```|~~~)")
 # A key with its colon, or the dash of a list item, without the space that must follow it.
 _LACKS_SPACE = re.compile(r"(?:(?:^|[{,]) *[A-Za-z0-9_.-]+:|^ *-(?!-))(?=\S)")
 _QUOTES = ("'", '"')
+# `new` adds the name once it can read the spec. An author who wrote it instead would not get `runtime: none`.
+_MISSING_NAME = "required key `inbox` is missing"
 
 
 @dataclass(frozen=True, eq=False)
@@ -85,7 +87,11 @@ class _Search:
                 self.causes.append(self._diagnostic(*occurrences[harmless:]))
         if self.causes:
             changed_lines = {suspect.line for suspect in self._replaced}
-            self.other_errors = [error for error in self._errors() if error.location.line not in changed_lines]
+            self.other_errors = [
+                error
+                for error in self._errors()
+                if error.location.line not in changed_lines and error.what != _MISSING_NAME
+            ]
 
     def _undo_syntax_errors(self) -> None:
         """Restore the suspects whose replacement breaks the YAML, such as an apostrophe within single quotes."""

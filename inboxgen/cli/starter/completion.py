@@ -35,7 +35,7 @@ def complete_spec(path: Path, *, dry_run: bool = False) -> tuple[str, ...]:
     Raises SpecError, and leaves the file as it was, if the spec has another mistake or the write fails.
     """
     written = written_keys(path)
-    if "inbox" in written or completion_obstacle(path):
+    if not written or "inbox" in written or completion_obstacle(path):
         return ()
     lines = _missing_lines(path, written)
     try:

@@ -1,5 +1,6 @@
 """The printed commands lead from a missing or empty spec to a generated inbox."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -51,3 +52,27 @@ def test_existing_spec_is_generated_then_restored_then_renamed(inboxgen):
     path.rename(path.with_stem("sales"))
     run_command(printed_command(inboxgen("new", SPEC).err, "git mv").replace("NEW", "sales"))
     assert inboxgen("regenerate").code == 0
+
+
+@pytest.mark.parametrize("command", ["new", "check"])
+@pytest.mark.parametrize("name", ["", "inbox: orders\nruntime: none\n"])
+def test_a_pasted_character_is_the_only_error_of_a_first_spec(inboxgen, command, name):
+    path = Path("orders.yaml")
+    text = f"{name}dialects: [sqlite]\nconsumers:\N{NO-BREAK SPACE}[credit]\n"
+    path.write_text(text, encoding="utf-8")
+    answer = inboxgen(command, path.name)
+    assert re.findall(r"error\[(\w+)", answer.out + answer.err) == ["E118"]
+    assert path.read_text(encoding="utf-8") == text
+
+    path.write_text(text.replace("\N{NO-BREAK SPACE}", " "))
+    assert inboxgen("new", path.name, "--init-alembic").code == 0
+    assert load(path).standalone
+
+
+@pytest.mark.parametrize("line", ["name: orders", "inbox:"])
+def test_a_pasted_character_makes_no_other_fix_advise_inbox(inboxgen, line):
+    Path("orders.yaml").write_text(f"{line}\ndialects: [sqlite]\nconsumers:\N{NO-BREAK SPACE}[a]\n", encoding="utf-8")
+    answer = inboxgen("new", "orders.yaml")
+    assert "E118" in answer.err
+    assert "remove this line: `new`" in answer.err
+    assert "write `inbox" not in answer.err
