@@ -155,7 +155,17 @@ def read_application(spec_folder: Path) -> Application:
 
 def own_sources(project: Path, excluded: list[Path]) -> dict[Path, str]:
     """Read the project's modules, except for those in the `excluded` directories and in the packages of inboxes."""
-    sources = {path: read_file(path).text or "" for path in source_files(project)}
+    return _read_own(source_files(project), excluded)
+
+
+def own_tests(project: Path, excluded: list[Path]) -> dict[Path, str]:
+    """Read the project's tests, including those inside its packages, with the exceptions of `own_sources`."""
+    collected = [path for folder in pytest_folders(project) for path in source_files(folder)]
+    return _read_own([*collected, *files_of_tests(project)], excluded)
+
+
+def _read_own(paths: Iterable[Path], excluded: list[Path]) -> dict[Path, str]:
+    sources = {path: read_file(path).text or "" for path in dict.fromkeys(paths)}
     inboxes = [
         path.parent for path, text in sources.items() if path.name == "models.py" and text.startswith(_GENERATED_HEADER)
     ]
