@@ -36,8 +36,9 @@ def loaded_recipe(package, url):
     with pytest.MonkeyPatch.context() as patch:
         patch.setitem(sys.modules, "orders_inbox", package)
         patch.setenv("DATABASE_URL", url.render_as_string(hide_password=False))
-        exec(snippets("classifier.md", "python")[0], vars(recipe))
-    recipe.UUID = get_type_hints(package.MessageKey)["message_id"]  # A reader converts the id to the key's own type.
+        code = snippets("classifier.md", "python")[0]
+        exec(code.replace('message_id=message["id"]', 'message_id=id_type(message["id"])'), vars(recipe))
+    recipe.id_type = get_type_hints(package.MessageKey)["message_id"]  # A reader converts the id to the key's type.
     try:
         yield recipe
     finally:
@@ -60,7 +61,7 @@ def check_recipe(recipe, package):
 
     def is_new(message):
         with recipe.sessions.begin() as session:
-            return package.claim_credit(session, package.MessageKey(message_id=recipe.UUID(message["id"])))
+            return package.claim_credit(session, package.MessageKey(message_id=recipe.id_type(message["id"])))
 
     assert_applied_once(new_message=new_message, deliver=deliver, effects=lambda sent: count_payments(recipe, sent))
 

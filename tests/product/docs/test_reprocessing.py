@@ -28,7 +28,7 @@ def test_deleting_a_marker_repeats_one_message_for_one_consumer(engine_url, spec
     package = generated(SPECS[spec].replace("[credit]", "{billing: {stored_as: credit}, email: {}}"))
     id_type = get_type_hints(package.MessageKey)["message_id"]
     (block,) = blocks(GUIDE)
-    script = block.text.replace("UUID(", f"{id_type.__name__}(")  # A reader converts the id to the key's own type.
+    script = block.text.replace("=message_id)", "=id_type(message_id))")  # A reader converts the id to the key's type.
     engine = create_engine(engine_url, poolclass=NullPool)
     package.Marker.metadata.create_all(engine)
     monkeypatch.setitem(sys.modules, "orders_inbox", package)
@@ -42,7 +42,7 @@ def test_deleting_a_marker_repeats_one_message_for_one_consumer(engine_url, spec
 
     def run(command):
         monkeypatch.setattr("sys.argv", shlex.split(command.replace("MESSAGE_ID", wanted))[1:])
-        variables = {}
+        variables = {"id_type": id_type}
         exec(script, variables)
         variables["connection"].engine.dispose()
         return capsys.readouterr().out.strip()

@@ -185,7 +185,7 @@ class Account(Base):
     balance: Mapped[int]
 """
 CREDIT = """from shop import Account
-    session.get(Account, message["account"]).balance += message["amount"]"""
+    session.get(Account, message.account_id).balance += message.cents"""
 
 
 @pytest.mark.parametrize(("handler", "passes"), [(CREDIT, True), (CREDIT + " + 1", False)])
