@@ -11,3 +11,4 @@ messages:
 inbox: orders
 runtime: none
 extras: []
+on_lock_timeout: raise

@@ -4,13 +4,11 @@
 from collections.abc import Callable
 
 import sqlalchemy as sa
-from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from ._claim import BIND, insert_marker
 from ._guard import Guard, reject_autocommit, reject_scoped
 from ._types import AtomicityError, Handled, MessageKey, Outcome
-from .classifier import is_lock_timeout
 
 _IN_TRANSACTION = "the session is already in a transaction."
 
@@ -29,14 +27,8 @@ def consume(
         with _new_session(sessions) as session, session.begin():
             connection = session.connection({**BIND})
             reject_autocommit(connection)
-            try:
-                if not insert_marker(connection, consumer, key):
-                    return Handled(Outcome.DUPLICATE)
-            except exc.DBAPIError as error:
-                if not is_lock_timeout(error):
-                    raise
-                session.rollback()
-                return Handled(Outcome.IN_PROGRESS)
+            if not insert_marker(connection, consumer, key):
+                return Handled(Outcome.DUPLICATE)
             marker = {**key.columns(), "consumer": consumer}
             guard = Guard(connection, session, marker)
             if (result := handle(session)) is not None:

@@ -33,17 +33,6 @@ def classify(error: BaseException) -> Verdict:
     return Verdict.OTHER
 
 
-def is_lock_timeout(error: BaseException) -> bool:
-    """Return whether a statement timed out while it waited for a lock."""
-    for package, cause in _causes(error):
-        if package in ("psycopg", "psycopg2", "pg8000"):
-            return _postgresql_field(cause, "sqlstate") == "55P03"
-        if package == "sqlite3":
-            code = getattr(cause, "sqlite_errorcode", 0)
-            return code & 0xFF in (5, 6) and code != 517  # SQLITE_BUSY_SNAPSHOT
-    return False
-
-
 def _is_disconnect(error: BaseException) -> bool:
     if isinstance(error, exc.PendingRollbackError):
         # After a caught disconnect, SQLAlchemy refuses to reconnect in this function.
