@@ -77,10 +77,9 @@ class Block:
                 raise_hidden_violation(error)
                 return
             try:
-                if self._guard.violation:
-                    raise AtomicityError(self._guard.violation)
-                if self._is_intact():
+                if self._is_intact() and not self._guard.violation:
                     self._session.flush()
+                self._guard.raise_violation()
             except BaseException as failure:
                 self._undo(failure)
                 raise_hidden_violation(failure)
@@ -117,6 +116,7 @@ class Block:
             self._guard.confirm_release(self._marker)
             self._guard.may_release = True
             self._savepoint.commit()
+            self._guard.raise_violation()  # from the session's commit listeners
         except BaseException as error:
             self._abort()
             if swallowed and isinstance(error, Exception):

@@ -24,7 +24,8 @@ TRANSACTION_ENDED = (
 )
 CAUGHT_ERROR = (
     "a database error was caught outside a savepoint, after a claim. Roll back. To "
-    "recover from an error, catch it around `with session.begin_nested():`."
+    "recover from an error, catch it around `with session.begin_nested():`. Tasks or "
+    "threads that use the session at once, as with asyncio.gather, get this error too."
 )
 
 # The references are weak because an exception from a signal handler can skip close().
@@ -86,6 +87,11 @@ class Guard:
         """Remove the listeners from the session and the connection."""
         _open_guards.discard(ref(self))
         self._listeners.close()
+
+    def raise_violation(self) -> None:
+        """Raise the error of a rejected action again, in case it was caught."""
+        if self.violation:
+            raise AtomicityError(self.violation)
 
     def insert_marker(self, marker: Mapping[str, object]) -> bool:
         """Execute the claim, and return whether it inserted a row."""
