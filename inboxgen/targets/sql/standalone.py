@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import sqlalchemy as sa
 
 from inboxgen.dialects.drivers import TransactionCheck, drivers_checked_by, drivers_for
+from inboxgen.dialects.layout import INDENT
 from inboxgen.dialects.mssql.standalone import XACT_ABORT
 from inboxgen.dialects.postgresql.standalone import HAS_NO_TRIGGER, IS_OLDER, VIEW_DEFAULTS
-from inboxgen.model import Dialect, Inbox
+from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
 from inboxgen.runtime.databases.mssql import TRANCOUNT
 from inboxgen.runtime.features.extra_columns import USES_UTF8
 from inboxgen.runtime.parameters import KeyParameter
@@ -17,6 +19,61 @@ from inboxgen.targets.sql.compiler import readable_sql
 from inboxgen.targets.sql.runtime_objects import build_inbox
 
 CHECK_ENCODINGS = "Only before an extra value that is not ASCII: can the database store every character?"
+
+# A comment says when its statement runs, and then what each result means.
+_CLAIM = """\
+Claim a message: insert its marker, in the transaction that does the message's work.
+  1 row inserted: the message is new.
+  {rejection}: the claim is rejected. The next statement checks whether the message is a duplicate."""
+_NO_MARKER = """\
+there is no marker. The claim is tried once more, because a purge may have just deleted it.
+    A second miss fails the delivery: a trigger or another unique key is rejecting the claim."""
+_FIND = f"""\
+Read the marker after a rejected claim.
+  A row: the message is a duplicate.
+  No row: {_NO_MARKER}"""
+_PROVE = f"""\
+After a rejected claim, check that the marker exists, and that no trigger wrote it during the claim.
+  true: the message is a duplicate. The marker is older than this transaction (age(xmin) > 0), or the table has
+    no BEFORE INSERT row trigger. In tgtype, 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
+  false: such a trigger may have written the marker, so the delivery fails.
+  NULL: {_NO_MARKER}
+ONLY leaves out child tables, to which a trigger could have written. The last line matters only during a rename,
+when the table's name belongs to a view: it supplies the xmin and tableoid that a view lacks."""
+_ENCODINGS = f"""\
+{CHECK_ENCODINGS}
+  true: the value keeps those characters.
+  false: they are stored as backslash escapes."""
+_IS_ABORTED = """\
+Detect an aborted transaction before COMMIT ({drivers} only).
+  1: the transaction can commit.
+  An error: an earlier statement failed, so COMMIT would roll back. The delivery fails."""
+
+_MSSQL_FIND = f"""\
+Read the marker before the claim, and after a rejected one.
+  A row: the message is a duplicate.
+  No row, before the claim: the claim follows.
+  No row, after it: {_NO_MARKER}"""
+_MSSQL_CLAIM = """\
+Claim a message: insert its marker, in the transaction that does the message's work.
+  An id: the message is new.
+  A unique violation (error 2601 or 2627), or no row: the claim is rejected, and the marker is read again."""
+_MSSQL_XACT_ABORT = """\
+After a unique violation, check whether the session has SET XACT_ABORT ON, which is the bit 16384 of @@OPTIONS.
+  0: it is off, so the transaction is still open.
+  16384: it is on, so the violation has ended the transaction. The connection is discarded, and the delivery fails."""
+_MSSQL_CONFIRM = """\
+Before COMMIT, check that the transaction still has its marker, and is not nested.
+  1: the transaction can commit.
+  No row: a rollback has removed the marker, so the delivery fails.
+  Another number: COMMIT would not commit the marker together with the work, so the delivery fails."""
+_MSSQL_DEPTH = """\
+The same check, for a transaction without a new marker.
+  1: the transaction can commit.
+  Another number: it has ended or is nested, so the delivery fails."""
+
+# The first group skips a quoted name.
+_BEFORE_MSSQL_CLAUSE = re.compile(r"(\[(?:[^\]]|\]\])*\])| (?=OUTPUT |VALUES )")
 
 
 def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
@@ -35,7 +92,8 @@ def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     matches = [column == parameter(column.name, required=True) for column in key]
     query: sa.Select[Any] = sa.select(table.c[names.id]).where(*matches)
     if dialect is Dialect.POSTGRESQL:
-        query = query.with_only_columns(sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER))).with_hint(table, "ONLY")
+        is_proven = sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER)).label("is_proven")
+        query = query.with_only_columns(is_proven).with_hint(table, "ONLY")
         query = sa.select(query.label("is_proven")).select_from(sa.text(VIEW_DEFAULTS))
     else:
         query = database.lookup(query, table)
@@ -44,18 +102,27 @@ def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     if dialect is Dialect.MSSQL:
         confirm = TRANCOUNT.where(*matches, table.c[names.id] == sa.bindparam(names.id))
         statements = {
-            "Read the marker before the claim, and after a rejected one.": find,
-            "Claim a message.": claim,
-            "After a unique violation: has XACT_ABORT ended the transaction?": XACT_ABORT,
-            "Before COMMIT. Must return 1.": readable_sql(confirm, dialect, fields | {names.id: "id"}),
+            _MSSQL_FIND: find,
+            _MSSQL_CLAIM: _BEFORE_MSSQL_CLAUSE.sub(lambda match: match[1] or "\n", claim),
+            _MSSQL_XACT_ABORT: XACT_ABORT,
+            _MSSQL_CONFIRM: readable_sql(confirm, dialect, fields | {names.id: "id"}),
         }
         if inbox.caller_transaction:
-            statements["The same, for a transaction without a new marker."] = "SELECT @@TRANCOUNT"
+            statements[_MSSQL_DEPTH] = "SELECT @@TRANCOUNT"
         return statements
-    statements = {"Claim a message.": claim, "Read the marker after a rejected claim.": find}
-    if dialect is Dialect.POSTGRESQL and names.extra:
-        statements[CHECK_ENCODINGS] = USES_UTF8
-    drivers = drivers_checked_by(TransactionCheck.SAVEPOINT, drivers_for(dialect, inbox.drivers))
-    if dialect is Dialect.POSTGRESQL and drivers:
-        statements[f"Detect an aborted transaction before COMMIT ({' and '.join(drivers)} only)."] = "SELECT 1"
+    rejection = "A duplicate-key error (1062)" if dialect in MYSQL_DIALECTS else "No row inserted"
+    statements = {_CLAIM.format(rejection=rejection): claim}
+    if dialect is not Dialect.POSTGRESQL:
+        return statements | {_FIND: find}
+    statements[_PROVE] = _indent_subquery(find)
+    if names.extra:
+        statements[_ENCODINGS] = USES_UTF8
+    if drivers := drivers_checked_by(TransactionCheck.SAVEPOINT, drivers_for(dialect, inbox.drivers)):
+        statements[_IS_ABORTED.format(drivers=" and ".join(drivers))] = "SELECT 1"
     return statements
+
+
+def _indent_subquery(sql: str) -> str:
+    """Format `SELECT (subquery) FROM ...`, so that each FROM is aligned with its own SELECT."""
+    first, *clauses, outer_from = sql.removeprefix("SELECT ").split("\n")
+    return "\n".join(("SELECT", INDENT + first, *(f"{INDENT} {clause}" for clause in clauses), outer_from))
