@@ -14,11 +14,11 @@ def overview(inbox: Inbox) -> str:
     """Describe the table, its unique key, the API and any retention in one line."""
     columns = [f"{column.column} {column.type}" for column in inbox.key]
     columns.append(f"{inbox.table.consumer} {inbox.consumer_type}")
-    uniqueness = "unique index" if inbox.uniqueness is Uniqueness.INDEX else "alternate key"
-    parts = [_describe_table(inbox.table), f"{uniqueness} on ({', '.join(columns)})", str(inbox.api)]
+    uniqueness = "a unique index" if inbox.uniqueness is Uniqueness.INDEX else "an alternate key"
+    text = f"{_describe_table(inbox.table)} has {uniqueness} on ({', '.join(columns)}). The API is {inbox.api}"
     if inbox.retention:
-        parts.append(f"retention {duration_in_words(inbox.retention.window)}")
-    return f"note: {printable(', '.join(parts))}\n"
+        text += f", and the retention is {duration_in_words(inbox.retention.window)}"
+    return f"note: {printable(text)}\n"
 
 
 def _describe_table(table: Table) -> str:

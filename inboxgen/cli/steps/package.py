@@ -24,7 +24,7 @@ def package_steps(inbox: Inbox, plan: Plan) -> list[str]:
     if previous.layout.has_test and inbox.layout.has_test and previous.test_variable != inbox.test_variable:
         steps.append(
             f"set {inbox.test_variable} instead of {previous.test_variable}, locally and in CI, "
-            "or the generated test is skipped"
+            "or the generated test does not use your database"
         )
     return steps
 
