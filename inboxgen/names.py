@@ -59,3 +59,9 @@ def unused_name(preferred: str, taken: Iterable[str]) -> str:
         number += 1
         name = shorten(f"{preferred}_{number}")
     return name
+
+
+def alternatives(names: Iterable[str]) -> str:
+    """List distinct names for a sentence, as in "a, b or c"."""
+    *others, last = dict.fromkeys(names)
+    return f"{', '.join(others)} or {last}" if others else last

@@ -13,7 +13,7 @@ from unittest.mock import patch
 from uuid import uuid4
 
 import pytest
-from sqlalchemy import NullPool, create_engine, delete, make_url
+from sqlalchemy import Engine, NullPool, create_engine, delete, make_url
 from sqlalchemy.exc import ArgumentError
 from sqlalchemy.orm import sessionmaker
 
@@ -22,9 +22,39 @@ from sqlalchemy.orm import sessionmaker
 if find_spec("unique_constraint_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
-from unique_constraint_inbox import Marker, MessageKey, consume_credit
+from unique_constraint_inbox import Marker, MessageKey, Outcome, consume_credit
 
-# A migrated test database.
+TABLE = Marker.metadata.tables["inbox"]
+
+
+def test_concurrent_deliveries(tmp_path: Path) -> None:
+    engine = connect(tmp_path)
+    sessions = sessionmaker(engine)
+    new_id = uuid4()
+    key = MessageKey(source=new_id.hex, event_id=new_id)
+
+    def slow_handler(*_: object) -> None:
+        time.sleep(0.2)  # The other delivery arrives before the commit.
+
+    def deliver(key: MessageKey) -> Outcome:
+        message: Any = {}  # Only slow_handler receives it.
+        handled = consume_credit(sessions, key, message)
+        return handled.outcome
+
+    try:
+        with (
+            patch("unique_constraint_inbox.handlers.credit.handle", slow_handler),
+            ThreadPoolExecutor() as pool,
+        ):
+            results = list(pool.map(deliver, [key, key]))
+        assert set(results) == {Outcome.PROCESSED, Outcome.DUPLICATE}
+    finally:
+        with engine.begin() as connection:
+            connection.execute(delete(TABLE).filter_by(**key.columns()))
+
+
+# The rest of this file connects to the database, and keeps its password out of errors.
+# URL names a migrated test database. SQLAlchemy would reject the short `postgres://`.
 URL = re.sub(
     r"^postgres\b", "postgresql", os.environ.get("UNIQUE_CONSTRAINT_INBOX_TEST_URL", "")
 )
@@ -34,46 +64,28 @@ WITHHELD = (
 )
 
 
-def test_concurrent_deliveries(tmp_path: Path) -> None:
-    default_url = f"sqlite:///{tmp_path / 'inbox.sqlite'}"
+def connect(tmp_path: Path) -> Engine:
+    """Return an engine for URL, or for a new SQLite database if it is not set."""
+    if not URL:
+        file_url = f"sqlite:///{tmp_path / 'inbox.sqlite'}"
+        engine = create_engine(file_url, poolclass=NullPool)
+        TABLE.create(engine)
+        return engine
     if has_stray_at(URL):
         pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
-    try:  # A traceback would show the password.
-        engine = create_engine(URL or default_url, poolclass=NullPool)
+    try:
+        engine = create_engine(URL, poolclass=NullPool)
         if engine.dialect.is_async and "async_fallback" not in URL:
             pytest.fail("Name a synchronous driver in the URL.", pytrace=False)
         with engine.connect(), engine.connect():  # The race needs two.
             pass
     except Exception as error:  # noqa: BLE001, RUF100
+        # Fail without a traceback, which would show the password.
         may_quote_url = type(error) in (ArgumentError, ValueError)
-        is_unsafe = may_quote_url or (URL and may_expose_password(URL))
+        is_unsafe = may_quote_url or may_expose_password(URL)
         reason = WITHHELD if is_unsafe else str(error)
         raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
-    sessions = sessionmaker(engine)
-    table = Marker.metadata.tables["inbox"]
-    if not URL:
-        table.create(engine)
-    message = uuid4()
-    key = MessageKey(source=message.hex, event_id=message)
-
-    def handle(*_: object) -> None:
-        time.sleep(0.2)  # The other delivery arrives before the commit.
-
-    def deliver(key: MessageKey) -> str:
-        content: Any = {}
-        handled = consume_credit(sessions, key, content)
-        return handled.outcome.name
-
-    try:
-        with (
-            patch("unique_constraint_inbox.handlers.credit.handle", handle),
-            ThreadPoolExecutor() as pool,
-        ):
-            results = list(pool.map(deliver, [key, key]))
-        assert set(results) == {"PROCESSED", "DUPLICATE"}
-    finally:
-        with engine.begin() as connection:
-            connection.execute(delete(table).filter_by(**key.columns()))
+    return engine
 
 
 def has_stray_at(text: str) -> bool:

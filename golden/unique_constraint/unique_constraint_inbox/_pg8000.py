@@ -24,7 +24,7 @@ def watch_pg8000() -> None:
 
 def _recover(context: Any) -> None:
     if context.sqlalchemy_exception or context.is_disconnect:
-        return
+        return  # pg8000 has read the server's reply, or the connection is gone.
     frames = walk_tb(context.original_exception.__traceback__)
     functions = {
         frame.f_code.co_name

@@ -14,7 +14,8 @@ class AtomicityError(Exception):
 class RefusedWithoutMarker(Exception):  # noqa: N818, RUF100
     """The database rejected the marker, although the message is not a duplicate."""
 
-    # An inbox with a runtime recognizes this package by the class's public name.
+    # Tracebacks then show the public import path. If the process has a second inbox
+    # with inboxgen's optional runtime, that one recognizes this package by it too.
     __module__ = __name__.rpartition(".")[0]
 
 
@@ -58,7 +59,9 @@ def _check_uuid(name: str, value: object) -> None:
 
 def _check_string(name: str, value: object, max_length: int) -> None:
     if type(value) is not str:
-        raise TypeError(f"{name} must be of type str, not {value!r}")
+        raise TypeError(
+            f"{name} must be of type str, not {value!r} ({type(value).__name__})"
+        )
     # SQL Server counts UTF-16 code units.
     if not 0 < len(value.encode("utf-16-le")) // 2 <= max_length:
         raise ValueError(f"{name} must have 1 to {max_length} characters")

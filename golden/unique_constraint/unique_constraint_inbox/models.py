@@ -73,6 +73,7 @@ class Marker(Base):
     event_id: Mapped[UUID] = mapped_column("event_id", EVENT_ID_TYPE, quote=True)
     consumer: Mapped[str] = mapped_column("consumer", CONSUMER_TYPE, quote=True)
     received_at: Mapped[datetime] = mapped_column("received_at", TIMESTAMP, quote=True)
+    # The claim sets both times. Only inboxgen's optional runtime needs the NULL.
     processed_at: Mapped[datetime | None] = mapped_column(
         "processed_at", TIMESTAMP, quote=True
     )

@@ -2,17 +2,30 @@
 -- Statements that the inbox unique_index executes on SQL Server
 
 -- Read the marker before the claim, and after a rejected one.
+--   A row: the message is a duplicate.
+--   No row, before the claim: the claim follows.
+--   No row, after it: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
 WHERE [inbox].[source] = CAST(:source AS VARCHAR(8000)) AND [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer;
 
--- Claim a message.
-INSERT INTO [inbox] ([source], [event_id], [consumer], [received_at], [processed_at]) OUTPUT inserted.[id] VALUES (:source, :event_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   An id: the message is new.
+--   A unique violation (error 2601 or 2627), or no row: the claim is rejected, and the marker is read again.
+INSERT INTO [inbox] ([source], [event_id], [consumer], [received_at], [processed_at])
+OUTPUT inserted.[id]
+VALUES (:source, :event_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 
--- After a unique violation: has XACT_ABORT ended the transaction?
+-- After a unique violation, check whether the session has SET XACT_ABORT ON, which is the bit 16384 of @@OPTIONS.
+--   0: it is off, so the transaction is still open.
+--   16384: it is on, so the violation has ended the transaction. The connection is discarded, and the delivery fails.
 SELECT @@OPTIONS & 16384;
 
--- Before COMMIT. Must return 1.
+-- Before COMMIT, check that the transaction still has its marker, and is not nested.
+--   1: the transaction can commit.
+--   No row: a rollback has removed the marker, so the delivery fails.
+--   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
 WHERE [inbox].[source] = CAST(:source AS VARCHAR(8000)) AND [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer AND [inbox].[id] = :id;

@@ -2,17 +2,17 @@
 """One delivery: claim the message, run its handler, and commit both together."""
 
 from collections.abc import Callable
+from contextlib import ExitStack
 
 import sqlalchemy as sa
 from sqlalchemy import exc
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, scoped_session
 
 from ._claim import BIND, insert_marker
-from ._guard import Guard, reject_autocommit, reject_scoped
+from ._drivers import check_connection
+from ._guard import Guard
 from ._types import AtomicityError, Handled, MessageKey, Outcome
 from .classifier import is_lock_timeout
-
-_IN_TRANSACTION = "the session is already in a transaction."
 
 
 def consume(
@@ -22,40 +22,40 @@ def consume(
     handle: Callable[[Session], object],
 ) -> Handled:
     """Call `handle` in the marker's transaction, unless the message is a duplicate."""
-    reject_scoped(sessions)
-    guard = None
-    try:
-        # If the handler ends the transaction, this block cannot begin another.
-        with _new_session(sessions) as session, session.begin():
-            connection = session.connection({**BIND})
-            reject_autocommit(connection)
-            try:
-                if not insert_marker(connection, consumer, key):
-                    return Handled(Outcome.DUPLICATE)
-            except exc.DBAPIError as error:
-                if not is_lock_timeout(error):
-                    raise
-                session.rollback()
-                return Handled(Outcome.IN_PROGRESS)
-            marker = {**key.columns(), "consumer": consumer}
-            guard = Guard(connection, session, marker)
-            if (result := handle(session)) is not None:
-                raise TypeError(f"the handler must return None, got {result!r}")
-            session.flush()
-            guard.check()
-            guard.may_commit = True
-        if guard.awaits_commit:
-            raise AtomicityError(
-                "the session skipped its COMMIT. Check for an event listener, such as "
-                "engine_connect, that runs SQL and does not call connection.commit()."
-            )
-    finally:
-        if guard is not None:
-            guard.close()
+    # Leaving this block commits, or rolls back after an exception. `cleanup` closes
+    # the guard only after that, so that the guard sees the COMMIT.
+    with ExitStack() as cleanup, _new_session(sessions) as session, session.begin():
+        connection = session.connection(bind_arguments=BIND.copy())
+        check_connection(connection)
+
+        # 1. Claim the message.
+        try:
+            is_new = insert_marker(connection, consumer, key)
+        except exc.DBAPIError as error:
+            if not is_lock_timeout(error):
+                raise
+            session.rollback()
+            return Handled(Outcome.IN_PROGRESS)
+        if not is_new:
+            return Handled(Outcome.DUPLICATE)
+
+        # 2. Run the handler, while the guard watches for its mistakes.
+        guard = Guard(connection, session, consumer, key)
+        cleanup.callback(guard.close)
+        if (result := handle(session)) is not None:
+            raise TypeError(f"the handler must return None, got {result!r}")
+        session.flush()
+
+        # 3. Commit, by leaving the block.
+        guard.allow_commit()
+
+    guard.confirm_commit()
     return Handled(Outcome.PROCESSED)
 
 
 def _new_session(sessions: object) -> Session:
+    """Call the factory, and raise unless the inbox can begin and commit by itself."""
+    reject_scoped(sessions)
     session = sessions() if callable(sessions) else None
     if not isinstance(session, Session):
         raise TypeError(
@@ -63,14 +63,27 @@ def _new_session(sessions: object) -> Session:
             "A function that returns a session works too."
         )
     if session.in_transaction():
-        raise AtomicityError(f"{_IN_TRANSACTION} Commit or roll back first.")
+        raise AtomicityError(
+            "the session is already in a transaction. Commit or roll back first."
+        )
     bind = session.get_bind(**BIND)
     if isinstance(bind, sa.Connection) and bind.in_transaction():
         raise AtomicityError(
-            f"{_IN_TRANSACTION} Commit or roll back its connection first. "
-            "Under a test's rollback fixture, use testing.simulate_commits, which "
-            "needs `extras: [simulate_commits]` in the spec."
+            "the session is already in a transaction. Commit or roll back its "
+            "connection first. Under a test's rollback fixture, use "
+            "testing.simulate_commits, which needs `extras: [simulate_commits]` in the "
+            "spec."
         )
     if session.twophase:
         raise AtomicityError("twophase=True is not supported")
     return session
+
+
+def reject_scoped(sessions: object) -> None:
+    """Raise for a scoped session, which concurrent deliveries could share."""
+    if isinstance(sessions, scoped_session):
+        raise TypeError(
+            "this inbox was generated without support for a scoped session. Write "
+            "`extras: [scoped_session]` in the spec, remove any `app.scoped_sessions`, "
+            "and regenerate."
+        )

@@ -27,6 +27,26 @@ _NOT_WRITABLE = (
 _TRANSACTION_LIMITS = (40549, 40551, 40552)
 # The codes of a duplicate. The generated classifier.py is rendered from these.
 UNIQUE_VIOLATIONS = {2601: "unique index", CONSTRAINT_VIOLATION: "unique constraint"}
+# The numbers of an outage, by its cause. A standalone classifier.py has these groups.
+OUTAGES = {
+    "Out of locks or memory": (701, 802, 1204, 8645, 8651),
+    "Out of disk space, log space or connections": (1101, 1105, 1132, 9002, 17809),
+    "Out of space for row versions or memory-optimized tables": (3966, 41823, 41840),
+    "A failover left the database read-only or a secondary": _NOT_WRITABLE,
+    "A replica cannot be reached or opened": (979, 981, 982, 4221),
+    "The database is recovering": (615, 921, 922, 926),
+    "The server is paused or restarting": (6005, 17142, 18401),
+    "A replica is changing state, lacks a quorum or lags": (952, 988, 3947, 3948),
+    "The login failed, or the database cannot be opened": (4060, 18456),
+    "The connection was refused or lost": (20, 53, 64, 121, 233, 596, 997),
+    "The socket was closed, refused or timed out": (10053, 10054, 10060, 10061),
+    "The server no longer knows a prepared statement": (8179,),
+    "Azure SQL is throttling": (10928, 10929, 10930, 10936, 40501, 40544, 41839),
+    "Azure SQL is moving the database": (40143, 40197, 40540, 40613),
+    "Azure SQL has paused the database, or is resuming it": (42108, 42109),
+    "Azure SQL ended a costly session": (*_TRANSACTION_LIMITS, 40550, 40553),
+    "Azure SQL is too busy": (49918, 49919, 49920, 49977, 49983),
+}
 FAULTS = {
     # Deadlock, a snapshot's conflict with an update or DDL, or an in-memory conflict.
     **dict.fromkeys((1205, 3960, 3961, 41301, 41302, 41305, 41325), Fault.RETRY),
@@ -35,30 +55,7 @@ FAULTS = {
     1222: Fault.LOCK_WAIT,
     # Missing column, table, schema or permission.
     **dict.fromkeys((207, 208, 229, 230, 2760), Fault.UNDEPLOYED),
-    # Out of locks, memory, disk space, log space or connections.
-    **dict.fromkeys((701, 802, 1101, 1105, 1204, 8645), Fault.UNAVAILABLE),
-    **dict.fromkeys((1132, 8651, 9002, 17809), Fault.UNAVAILABLE),
-    # Out of space for row versions or for memory-optimized tables.
-    **dict.fromkeys((3966, 41823, 41840), Fault.UNAVAILABLE),
-    # Failover: the database is read-only, recovering, restarting or a secondary.
-    **dict.fromkeys((615, 921, 922, 926, 976, 978, 979), Fault.UNAVAILABLE),
-    **dict.fromkeys((981, 982, 983), Fault.UNAVAILABLE),
-    **dict.fromkeys((3906, 3908, 4221, 6005, 17142, 18401), Fault.UNAVAILABLE),
-    # The database or a replica is changing state, lacks a quorum or lags behind.
-    **dict.fromkeys((952, 988, 3947, 3948), Fault.UNAVAILABLE),
-    # The login failed, or the database cannot be opened.
-    **dict.fromkeys((4060, 18456), Fault.UNAVAILABLE),
-    # The connection was refused or lost.
-    **dict.fromkeys((20, 53, 64, 121, 233, 596, 997), Fault.UNAVAILABLE),
-    **dict.fromkeys((10053, 10054, 10060, 10061), Fault.UNAVAILABLE),
-    # Unknown prepared statement.
-    8179: Fault.UNAVAILABLE,
-    # Azure SQL is throttling, moving or resuming the database.
-    **dict.fromkeys((10928, 10929, 10930, 10936), Fault.UNAVAILABLE),
-    **dict.fromkeys((41839, 42108, 42109), Fault.UNAVAILABLE),
-    **dict.fromkeys((40143, 40197, 40501, 40540, 40544, 40613), Fault.UNAVAILABLE),
-    **dict.fromkeys((40549, 40550, 40551, 40552, 40553), Fault.UNAVAILABLE),
-    **dict.fromkeys((49918, 49919, 49920, 49977, 49983), Fault.UNAVAILABLE),
+    **{number: Fault.UNAVAILABLE for group in OUTAGES.values() for number in group},
 }
 
 

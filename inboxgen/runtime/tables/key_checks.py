@@ -19,7 +19,8 @@ class KeyChecks:
         """Require the exact type. Drivers convert similar types inconsistently."""
         if type(value) is not expected:
             raise TypeError(
-                f"{name} must be of type {expected.__name__}, not {value!r}"
+                f"{name} must be of type {expected.__name__}, not {value!r} "
+                f"({type(value).__name__})"
             )
 
     def uuid(self, name: str, value: object) -> None:

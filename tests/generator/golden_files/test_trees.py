@@ -52,8 +52,8 @@ def test_statements(golden):
 
 def test_error_for_a_scoped_session_without_extras(golden):
     """No example has `app.scoped_sessions`, because `extras` is preferred."""
-    guard = package_sources(SYNC + "runtime: none\napp: {scoped_sessions: false}\n")["_guard.py"]
-    (function,) = (part for part in guard.split("\n\n\n") if part.startswith("def reject_scoped"))
+    delivery = package_sources(SYNC + "runtime: none\napp: {scoped_sessions: false}\n")["_delivery.py"]
+    (function,) = (part for part in delivery.rstrip().split("\n\n\n") if part.startswith("def reject_scoped"))
     golden.check_file("reject_scoped.txt", function + "\n")
 
 

@@ -13,7 +13,7 @@ from inboxgen.targets.package.standalone.dispatch import Dispatch
 TEMPLATES = Path(inboxgen.__file__).parents[1] / "templates"
 STANDALONE = TEMPLATES / "package/standalone"
 NAMES = sorted({database.fault_module for database in DATABASES.values()})
-REQUIRED_MACROS = {"insert", "try_insert", "is_lock_timeout", "define_classify"}
+REQUIRED_MACROS = {"insert", "define_insert", "key_names", "define_classify", "define_details"}
 
 
 def source(path):
@@ -39,6 +39,16 @@ def test_database_defines_exactly_the_macros_that_are_called(name):
     assert defined == called
 
 
+@pytest.mark.parametrize("name", NAMES)
+def test_no_function_is_split_between_templates(name):
+    macros = dict(
+        re.findall(r"(?s)\{% macro (\w+)\(.*?%\}\n(.*?)\{%-? endmacro", source(STANDALONE / f"databases/{name}.j2"))
+    )
+    del macros["insert"]  # An expression.
+    first_lines = [re.sub(r"(?m)^\{%.*\n", "", body).lstrip("\n").partition("\n")[0] for body in macros.values()]
+    assert [line for line in first_lines if line.startswith(" ")] == []
+
+
 def test_templates_ask_for_a_database_in_one_way():
     # A misspelled name, or "mariadb", would be false for every spec.
     assert matches(r'"(\w+)" (?:not )?in databases') == set(NAMES)
@@ -62,7 +72,6 @@ def body():
     [
         (("sqlite",), {}, "    return\n"),
         (("sqlite",), {"and_": "x"}, "    if x:\n        return\n"),
-        (("sqlite", "mssql"), {"ruled_out": ["mssql"]}, "    return\n"),
         (("sqlite", "mssql"), {"connection": "c"}, '    if c.dialect.name == "sqlite":\n        return\n'),
         (("sqlite", "mssql"), {"and_": "x"}, '    if connection.dialect.name == "sqlite" and x:\n        return\n'),
     ],

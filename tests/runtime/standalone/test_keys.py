@@ -78,3 +78,12 @@ def test_each_recognizes_the_markers_of_the_other(request, server):
 
     assert [claim(standalone, "a"), claim(full, "a")] == [True, False]
     assert [claim(full, "A"), claim(standalone, "A")] == [True, False]
+
+
+def test_the_error_for_a_subclass_names_its_type():
+    class EventId(str):
+        __slots__ = ()
+
+    for package in packages("{message_id: string(10)}", "dialects: [sqlite]"):
+        with pytest.raises(TypeError, match=r"must be of type str, not 'evt_1' \(EventId\)"):
+            package.MessageKey(message_id=EventId("evt_1"))

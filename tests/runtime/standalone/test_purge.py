@@ -157,5 +157,7 @@ def test_purge_names_the_supported_dialects():
     package = generated(SPEC + STANDALONE)
     engine = sa.create_engine("sqlite://")
     engine.dialect.name = "derived"
-    with pytest.raises(package.AtomicityError, match=r"for derived\. Use a URL for postgresql or "):
+    with pytest.raises(
+        package.AtomicityError, match=r"for derived\. Use a URL for postgresql, sqlite, mysql or mariadb\."
+    ):
         package.purge(sessionmaker(engine))

@@ -52,16 +52,6 @@ VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), NULL, 'in progress', :t
 SAVEPOINT inbox_marker;
 END;
 
--- Used by: standalone_managed
--- Claim a message.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
-VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
-
--- Used by: string_key
--- Claim a message.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
-VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
-
 -- Used by: alternate_key, async_api, batch, bytes_key, digest_key, drivers, external, ignore_older, mariadb_mysql,
 --   natural, outbox, result, seeded, sql_files_only, three_consumers
 -- Claim a message. A duplicate is detected by the row count or by the error.
@@ -213,6 +203,20 @@ INSERT INTO `messaging`.`inbox` (`message_id`, `consumer`, `received_at`, `proce
 VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 SAVEPOINT inbox_marker;
 END;
+
+-- Used by: standalone_managed
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected. The next statement checks whether the message is a duplicate.
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+
+-- Used by: string_key
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected. The next statement checks whether the message is a duplicate.
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
+VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: batch, outbox
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
@@ -408,12 +412,18 @@ WHERE `messaging`.`inbox`.`message_id` = :message_id AND `messaging`.`inbox`.`co
 
 -- Used by: standalone_managed
 -- Read the marker after a rejected claim.
+--   A row: the message is a duplicate.
+--   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 
 -- Used by: string_key
 -- Read the marker after a rejected claim.
+--   A row: the message is a duplicate.
+--   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
 WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;

@@ -7,17 +7,25 @@ INSERT INTO [<INBOX>_outbox] ([id], [aggregatetype], [aggregateid], [type], [pay
 VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, SYSUTCDATETIME());
 
 -- Used by: extra_columns, standalone_managed, string_key
--- After a unique violation: has XACT_ABORT ended the transaction?
+-- After a unique violation, check whether the session has SET XACT_ABORT ON, which is the bit 16384 of @@OPTIONS.
+--   0: it is off, so the transaction is still open.
+--   16384: it is on, so the violation has ended the transaction. The connection is discarded, and the delivery fails.
 SELECT @@OPTIONS & 16384;
 
 -- Used by: extra_columns
--- Before COMMIT. Must return 1.
+-- Before COMMIT, check that the transaction still has its marker, and is not nested.
+--   1: the transaction can commit.
+--   No row: a rollback has removed the marker, so the delivery fails.
+--   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
 WHERE [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer AND [inbox].[id] = :id;
 
 -- Used by: standalone_managed, string_key
--- Before COMMIT. Must return 1.
+-- Before COMMIT, check that the transaction still has its marker, and is not nested.
+--   1: the transaction can commit.
+--   No row: a rollback has removed the marker, so the delivery fails.
+--   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
 WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND [inbox].[id] = :id;
@@ -43,14 +51,6 @@ INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at], [s
 VALUES (:message_id, :consumer, SYSUTCDATETIME(), NULL, 'in progress', :token, DATEADD(second, CAST(:seconds AS int), SYSUTCDATETIME()), 1, :claim_idempotency_key);
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
-
--- Used by: extra_columns
--- Claim a message.
-INSERT INTO [inbox] ([event_id], [consumer], [received_at], [processed_at], [event_type]) OUTPUT inserted.[id] VALUES (:event_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME(), :event_type);
-
--- Used by: standalone_managed, string_key
--- Claim a message.
-INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at]) OUTPUT inserted.[id] VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 
 -- Used by: alternate_key, ascii_key, async_api, batch, bytes_key, caller, changes/ascii_to_string/2,
 --   changes/external_to_transaction/2, changes/external_to_transaction/settled, changes/remove_key_column/2,
@@ -208,6 +208,22 @@ INSERT INTO [inbox] ([epoch], [topic], [partition], [offset], [consumer], [recei
 VALUES (:epoch, :topic, :partition, :offset, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 SELECT SCOPE_IDENTITY()
 WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0);
+
+-- Used by: extra_columns
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   An id: the message is new.
+--   A unique violation (error 2601 or 2627), or no row: the claim is rejected, and the marker is read again.
+INSERT INTO [inbox] ([event_id], [consumer], [received_at], [processed_at], [event_type])
+OUTPUT inserted.[id]
+VALUES (:event_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME(), :event_type);
+
+-- Used by: standalone_managed, string_key
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   An id: the message is new.
+--   A unique violation (error 2601 or 2627), or no row: the claim is rejected, and the marker is read again.
+INSERT INTO [inbox] ([message_id], [consumer], [received_at], [processed_at])
+OUTPUT inserted.[id]
+VALUES (:message_id, :consumer, SYSUTCDATETIME(), SYSUTCDATETIME());
 
 -- Used by: batch, outbox
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
@@ -418,12 +434,20 @@ WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
 
 -- Used by: extra_columns
 -- Read the marker before the claim, and after a rejected one.
+--   A row: the message is a duplicate.
+--   No row, before the claim: the claim follows.
+--   No row, after it: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
 WHERE [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer;
 
 -- Used by: standalone_managed, string_key
 -- Read the marker before the claim, and after a rejected one.
+--   A row: the message is a duplicate.
+--   No row, before the claim: the claim follows.
+--   No row, after it: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
 WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
@@ -553,7 +577,9 @@ FROM [inbox]
 WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND @@ROWCOUNT = 1;
 
 -- Used by: extra_columns
--- The same, for a transaction without a new marker.
+-- The same check, for a transaction without a new marker.
+--   1: the transaction can commit.
+--   Another number: it has ended or is nested, so the delivery fails.
 SELECT @@TRANCOUNT;
 
 -- Used by: changes/add_options/2, dead_letters, outbox

@@ -6,6 +6,36 @@
 INSERT INTO "<INBOX>_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at")
 VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, statement_timestamp());
 
+-- Used by: extra_columns
+-- After a rejected claim, check that the marker exists, and that no trigger wrote it during the claim.
+--   true: the message is a duplicate. The marker is older than this transaction (age(xmin) > 0), or the table has
+--     no BEFORE INSERT row trigger. In tgtype, 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
+--   false: such a trigger may have written the marker, so the delivery fails.
+--   NULL: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+-- ONLY leaves out child tables, to which a trigger could have written. The last line matters only during a rename,
+-- when the table's name belongs to a view: it supplies the xmin and tableoid that a view lacks.
+SELECT
+    (SELECT age(xmin) > 0 OR tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7) AS is_proven
+     FROM ONLY "inbox"
+     WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer) AS is_proven
+FROM (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults;
+
+-- Used by: no_extras, standalone, standalone_managed, string_key
+-- After a rejected claim, check that the marker exists, and that no trigger wrote it during the claim.
+--   true: the message is a duplicate. The marker is older than this transaction (age(xmin) > 0), or the table has
+--     no BEFORE INSERT row trigger. In tgtype, 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
+--   false: such a trigger may have written the marker, so the delivery fails.
+--   NULL: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+-- ONLY leaves out child tables, to which a trigger could have written. The last line matters only during a rename,
+-- when the table's name belongs to a view: it supplies the xmin and tableoid that a view lacks.
+SELECT
+    (SELECT age(xmin) > 0 OR tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7) AS is_proven
+     FROM ONLY "inbox"
+     WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer) AS is_proven
+FROM (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults;
+
 -- Used by: dead_letters
 -- Claim a message for an external effect, with a lease given in seconds.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "fingerprint", "state", "token", "leased_until", "attempt", "claim_idempotency_key")
@@ -22,18 +52,6 @@ ON CONFLICT ("event_id", "consumer") DO NOTHING;
 -- Claim a message for an external effect, with a lease given in seconds.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "state", "token", "leased_until", "attempt", "claim_idempotency_key")
 VALUES (:message_id, :consumer, statement_timestamp(), NULL, 'in progress', :token, statement_timestamp() + :seconds * INTERVAL '1 second', 1, :claim_idempotency_key)
-ON CONFLICT ("message_id", "consumer") DO NOTHING;
-
--- Used by: extra_columns
--- Claim a message.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "event_type")
-VALUES (:event_id, :consumer, statement_timestamp(), statement_timestamp(), :event_type)
-ON CONFLICT ("event_id", "consumer") DO NOTHING;
-
--- Used by: no_extras, standalone, standalone_managed, string_key
--- Claim a message.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
-VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
 ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Used by: caller, caller_async, outbox_caller
@@ -194,6 +212,22 @@ INSERT INTO "inbox" ("<INBOX>_id", "consumer", "received_at", "processed_at")
 VALUES (:<INBOX>_id, :consumer, statement_timestamp(), statement_timestamp())
 ON CONFLICT ("<INBOX>_id", "consumer") DO NOTHING;
 
+-- Used by: extra_columns
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   No row inserted: the claim is rejected. The next statement checks whether the message is a duplicate.
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "event_type")
+VALUES (:event_id, :consumer, statement_timestamp(), statement_timestamp(), :event_type)
+ON CONFLICT ("event_id", "consumer") DO NOTHING;
+
+-- Used by: no_extras, standalone, standalone_managed, string_key
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   No row inserted: the claim is rejected. The next statement checks whether the message is a duplicate.
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
+
 -- Used by: app_sessions, batch, outbox
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") SELECT batch.inbox__value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp()
@@ -234,10 +268,14 @@ DELETE FROM "<INBOX>_dead_letters" WHERE "<INBOX>_dead_letters"."identity" = :id
 
 -- Used by: standalone_managed
 -- Detect an aborted transaction before COMMIT (asyncpg only).
+--   1: the transaction can commit.
+--   An error: an earlier statement failed, so COMMIT would roll back. The delivery fails.
 SELECT 1;
 
 -- Used by: extra_columns, no_extras, standalone, string_key
 -- Detect an aborted transaction before COMMIT (pg8000 only).
+--   1: the transaction can commit.
+--   An error: an earlier statement failed, so COMMIT would roll back. The delivery fails.
 SELECT 1;
 
 -- Used by: dead_letters, external
@@ -462,8 +500,14 @@ SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT 
 FROM ONLY "inbox"
 WHERE "inbox"."<INBOX>_id" = :<INBOX>_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
 
--- Used by: changes/replace_extra_column/2, extra_columns, extra_columns_worker
+-- Used by: changes/replace_extra_column/2, extra_columns_worker
 -- Only before an extra value that is not ASCII: can the database store every character?
+SELECT current_setting('server_encoding') = 'UTF8' AND current_setting('client_encoding') = 'UTF8';
+
+-- Used by: extra_columns
+-- Only before an extra value that is not ASCII: can the database store every character?
+--   true: the value keeps those characters.
+--   false: they are stored as backslash escapes.
 SELECT current_setting('server_encoding') = 'UTF8' AND current_setting('client_encoding') = 'UTF8';
 
 -- Used by: alternate_key, app_async, app_sessions, ascii_key, async_api, batch, bigint_key, bytes_key, caller,
@@ -637,20 +681,6 @@ WHERE "inbox"."object" = :object AND "inbox"."version" = :version AND "inbox"."c
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
 WHERE "inbox"."<INBOX>_id" = :<INBOX>_id AND "inbox"."consumer" = :consumer;
-
--- Used by: extra_columns
--- Read the marker after a rejected claim.
-SELECT (SELECT age(xmin) > 0 OR tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7) AS anon_1
-FROM ONLY "inbox"
-WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer) AS is_proven
-FROM (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults;
-
--- Used by: no_extras, standalone, standalone_managed, string_key
--- Read the marker after a rejected claim.
-SELECT (SELECT age(xmin) > 0 OR tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7) AS anon_1
-FROM ONLY "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer) AS is_proven
-FROM (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults;
 
 -- Used by: caller, caller_async, outbox_caller
 -- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.

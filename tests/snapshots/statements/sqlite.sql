@@ -18,12 +18,6 @@ INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "s
 VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), NULL, 'in progress', :token, strftime('%Y-%m-%d %H:%M:%f000', 'now', :seconds || ' seconds'), 1, :claim_idempotency_key)
 ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
--- Used by: standalone_managed, string_key
--- Claim a message.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
-VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
-ON CONFLICT ("message_id", "consumer") DO NOTHING;
-
 -- Used by: alternate_key, app_async, app_flask, app_sessions, ascii_key, async_api, batch, bytes_key, caller,
 --   caller_async, celery, changes/external_to_transaction/2, changes/external_to_transaction/settled,
 --   changes/remove_key_column/2, changes/remove_options/2, changes/transaction_to_external/2, digest_key, dramatiq,
@@ -130,6 +124,14 @@ ON CONFLICT ("epoch", "topic", "partition", "offset", "consumer") DO NOTHING;
 INSERT INTO "inbox" ("<INBOX>_id", "consumer", "received_at", "processed_at")
 VALUES (:<INBOX>_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
 ON CONFLICT ("<INBOX>_id", "consumer") DO NOTHING;
+
+-- Used by: standalone_managed, string_key
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   No row inserted: the claim is rejected. The next statement checks whether the message is a duplicate.
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
 -- Used by: app_flask, app_sessions, batch, outbox
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
@@ -351,6 +353,9 @@ WHERE "inbox"."<INBOX>_id" = :<INBOX>_id AND "inbox"."consumer" = :consumer;
 
 -- Used by: standalone_managed, string_key
 -- Read the marker after a rejected claim.
+--   A row: the message is a duplicate.
+--   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
 SELECT "inbox"."id"
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;

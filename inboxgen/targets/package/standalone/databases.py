@@ -15,12 +15,12 @@ from inboxgen.dialects.sqlite import standalone as sqlite
 from inboxgen.dialects.standalone import StandaloneRules
 from inboxgen.model import Inbox
 
-# In the order of their definitions in the generated code.
+# In the order of their definitions in the generated code. MySQL is last, and so needs no test of its two dialect names.
 RULES: Mapping[str, StandaloneRules] = {
     "postgresql": postgresql.RULES,
     "sqlite": sqlite.RULES,
-    "mysql": mysql.RULES,
     "mssql": mssql.RULES,
+    "mysql": mysql.RULES,
 }
 
 

@@ -2,7 +2,7 @@
 
 In a template, a call block takes the place of the `if` line:
 
-    {% call run_time.if_on("mssql", and_="_is_stored(connection, marker)") %}
+    {% call run_time.if_on("mssql", and_="is_stored(connection, consumer, key)") %}
         return False
     {% endcall %}
 
@@ -12,7 +12,7 @@ Jinja passes the block's body as `caller`.
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Callable, Collection
+from collections.abc import Callable
 from dataclasses import dataclass
 
 _INDENT = "    "
@@ -28,21 +28,9 @@ class Dispatch:
         """Return the bare test. It compares one dialect name, so "mysql" would miss a mariadb:// URL."""
         return f'{connection}.dialect.name == "{database}"'
 
-    def if_on(
-        self,
-        database: str,
-        *,
-        and_: str = "",
-        ruled_out: Collection[str] = (),
-        connection: str = "connection",
-        caller: Callable[[], str],
-    ) -> str:
-        """Return code that runs the body on `database`, provided that the condition `and_` is true.
-
-        `ruled_out` lists the databases that never reach this code.
-        """
-        others = set(self.databases) - {database, *ruled_out}
-        conditions = [self.is_on(database, connection)] if others else []
+    def if_on(self, database: str, *, and_: str = "", connection: str = "connection", caller: Callable[[], str]) -> str:
+        """Return code that runs the body on `database`, provided that the condition `and_` is true."""
+        conditions = [self.is_on(database, connection)] if len(self.databases) > 1 else []
         if and_:
             conditions.append(and_)
         return _if_statement(" and ".join(conditions), caller())

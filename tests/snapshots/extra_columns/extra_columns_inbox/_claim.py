@@ -14,77 +14,115 @@ from .classifier import Verdict, classify
 from .models import Marker
 
 TABLE = Marker.metadata.tables["inbox"]
-_KEY = [TABLE.c[name] for name in ("event_id", "consumer")]
-# This describes a write, so that a session that reads from replicas picks the primary.
+_UNIQUE_KEY = [TABLE.c[name] for name in ("event_id", "consumer")]
+
+_POSTGRESQL_NOW = sa.literal_column("statement_timestamp()", sa.DateTime)
+_POSTGRESQL_INSERT = (
+    postgresql.insert(TABLE)
+    .on_conflict_do_nothing(index_elements=_UNIQUE_KEY)
+    .values({"received_at": _POSTGRESQL_NOW, "processed_at": _POSTGRESQL_NOW})
+    .execution_options(is_inbox_claim=True)  # Tells the guards to expect an error.
+    .inline()  # Do not fetch the new row's id.
+)
+
+_MSSQL_NOW = sa.literal_column("SYSUTCDATETIME()", sa.DateTime)
+_MSSQL_INSERT = (
+    sa.insert(TABLE)
+    .returning(TABLE.c["id"])
+    .values({"received_at": _MSSQL_NOW, "processed_at": _MSSQL_NOW})
+    .execution_options(is_inbox_claim=True)  # Tells the guards to expect an error.
+    .inline()
+)
+
+# The arguments with which a session chooses the marker's connection. They describe a
+# write, so that a session that reads from replicas chooses the primary.
 BIND: dict[str, Any] = {"mapper": Marker.__mapper__, "clause": sa.update(TABLE)}
 
-_NOW = {
-    "postgresql": sa.literal_column("statement_timestamp()", sa.DateTime),
-    "mssql": sa.literal_column("SYSUTCDATETIME()", sa.DateTime),
-}
-_INSERTS: dict[str, sa.Insert] = {
-    "postgresql": postgresql.insert(TABLE).on_conflict_do_nothing(index_elements=_KEY),
-    "mssql": sa.insert(TABLE).returning(TABLE.c["id"]),
-}
-_CLAIMS = {
-    name: insert.values({"received_at": _NOW[name], "processed_at": _NOW[name]})
-    .inline()
-    .execution_options(is_inbox_claim=True)
-    for name, insert in _INSERTS.items()
-}
 
-_MATCHES = [column == sa.bindparam(column.name) for column in _KEY]
-_FIND = (
-    sa.select(TABLE.c["id"])
-    .where(*_MATCHES)
-    .with_hint(TABLE, "WITH (READCOMMITTEDLOCK)", "mssql")
-)
-# "No row inserted" does not prove a duplicate. A BEFORE INSERT trigger gives the same
-# result if it drops the row, or writes it itself. So the marker must exist, and either
-# be older than this transaction, or be in a table that has no such trigger.
-# In tgtype, 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
-_NO_TRIGGER = "tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7)"
-_IS_PROVEN = sa.or_(sa.text("age(xmin) > 0"), sa.text(_NO_TRIGGER))
-# ONLY leaves out child tables, to which a trigger could have written.
-_PROOF = sa.select(_IS_PROVEN).where(*_MATCHES).with_hint(TABLE, "ONLY")
-# During a rename, the table's name belongs to a view, which has no xmin or tableoid.
-# PostgreSQL then takes both from this outer query, instead of raising an error.
-_DEFAULTS = sa.text("(SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults")
-_PROVE = sa.select(_PROOF.label("is_proven")).select_from(_DEFAULTS)
-_USES_UTF8 = sa.text(
-    "SELECT current_setting('server_encoding') = 'UTF8' "
-    "AND current_setting('client_encoding') = 'UTF8'"
-)
-DEPTH: sa.Select[Any] = sa.select(sa.literal_column("@@TRANCOUNT"))
-CONFIRM = DEPTH.where(*_MATCHES, TABLE.c["id"] == sa.bindparam("id"))
-# For each transaction on SQL Server: its oldest marker, which a rollback would remove.
-markers_to_confirm: WeakKeyDictionary[Any, dict[str, object]] = WeakKeyDictionary()
-LOST_TRANSACTION = (
-    "the marker is gone, or @@TRANCOUNT is not 1. Look for a failed procedure, an "
-    "unmatched BEGIN or ROLLBACK, or SET IMPLICIT_TRANSACTIONS ON."
-)
-# For each transaction with a claim: whether its last statement did not finish.
-has_failed: WeakKeyDictionary[Any, bool] = WeakKeyDictionary()
+def insert_marker(connection: sa.Connection, consumer: str, key: MessageKey) -> bool:
+    """Insert the marker and return True, or return False for a duplicate.
 
-
-def insert_marker(connection: sa.Connection, consumer: str, key: object) -> bool:
-    """Return False for a duplicate. A concurrent delivery waits for the first one."""
-    if not isinstance(key, MessageKey):
-        raise TypeError(f"key must be of type MessageKey, got {key!r}")
-    marker = {**key.columns(), "consumer": consumer}
-    # With XACT_ABORT ON, a rejected INSERT would end the transaction.
-    if connection.dialect.name == "mssql" and is_stored(connection, marker):
+    If another copy is being processed, the INSERT waits until that transaction ends.
+    """
+    marker = _marker_values(consumer, key)
+    # Look first, because with XACT_ABORT ON, a rejected INSERT ends the transaction.
+    if connection.dialect.name == "mssql" and is_stored(connection, consumer, key):
         return False
     row = {
         **marker,
         "event_type": _storable(connection, key.event_type, 100),
     }
-    for _ in range(2):  # A purge can delete the other marker before it is read.
+    # The second attempt is for a purge that deletes the marker between the two calls.
+    for _attempt in range(2):
         if _try_insert(connection, row):
             return True
-        if is_stored(connection, marker):
+        if is_stored(connection, consumer, key):
             return False
     raise RefusedWithoutMarker(f"{marker}: check for a trigger or another unique key")
+
+
+def _marker_values(consumer: str, key: object) -> dict[str, object]:
+    """Return the value of each column of the unique key."""
+    if not isinstance(key, MessageKey):  # The application may have passed anything.
+        raise TypeError(f"key must be of type MessageKey, got {key!r}")
+    return {**key.columns(), "consumer": consumer}
+
+
+def _try_insert(connection: sa.Connection, marker: Mapping[str, object]) -> bool:
+    """Execute this database's INSERT, and return whether it added a row."""
+    if connection.dialect.name == "postgresql":
+        return _insert_on_postgresql(connection, marker)
+    return _insert_on_mssql(connection, marker)
+
+
+def _insert_on_postgresql(
+    connection: sa.Connection, marker: Mapping[str, object]
+) -> bool:
+    inserted = _count_inserted(connection, _POSTGRESQL_INSERT, marker)
+    if inserted is None:
+        _abort(connection, "a listener must not reuse the claim's cursor")
+    return inserted == 1
+
+
+def _insert_on_mssql(connection: sa.Connection, marker: Mapping[str, object]) -> bool:
+    try:
+        # The INSERT returns the id, because SET NOCOUNT hides the row count.
+        result = connection.execute(_MSSQL_INSERT, marker)
+        columns = getattr(result.cursor, "description", None)
+        ids: list[int] = list(result.scalars())
+    except Exception as error:  # A handle_error listener can replace the DBAPIError.
+        if _is_unique_violation(error):
+            _reject_xact_abort(connection)
+            return False
+        _note_failure(connection, error)
+        raise
+    if ids:
+        inserted = {**marker, "id": ids[0]}
+        markers_to_confirm.setdefault(connection.get_transaction(), inserted)
+        return True
+    if columns and columns[0][0] != "id":  # This is another statement's result.
+        _abort(connection, "a listener must not reuse the claim's cursor")
+    return False
+
+
+_SAME_KEY = [column == sa.bindparam(column.name) for column in _UNIQUE_KEY]
+_FIND = (
+    sa.select(TABLE.c["id"])
+    .where(*_SAME_KEY)
+    .with_hint(TABLE, "WITH (READCOMMITTEDLOCK)", "mssql")
+)
+
+
+def is_stored(connection: sa.Connection, consumer: str, key: MessageKey) -> bool:
+    """Return whether the message has a marker.
+
+    A rejected INSERT does not prove that, because a trigger or another unique key can
+    reject a new message too. Raise if a trigger leaves the answer in doubt.
+    """
+    marker = _marker_values(consumer, key)
+    if connection.dialect.name == "postgresql":
+        return _find_on_postgresql(connection, marker)
+    return connection.execute(_FIND, marker).first() is not None
 
 
 def _storable(connection: sa.Connection, value: object, max_length: int) -> str | None:
@@ -96,7 +134,11 @@ def _storable(connection: sa.Connection, value: object, max_length: int) -> str 
     except Exception:  # noqa: BLE001, RUF100
         return None
     may_be_rejected = connection.dialect.name == "postgresql" and not text.isascii()
-    if may_be_rejected and not connection.scalar(_USES_UTF8):
+    uses_utf8 = (
+        "SELECT current_setting('server_encoding') = 'UTF8' "
+        "AND current_setting('client_encoding') = 'UTF8'"
+    )
+    if may_be_rejected and not connection.scalar(sa.text(uses_utf8)):
         text = text.encode("ascii", "backslashreplace").decode()
     text = text.replace("\0", r"\x00").encode(errors="backslashreplace").decode()
     if connection.dialect.name == "mssql":
@@ -105,71 +147,113 @@ def _storable(connection: sa.Connection, value: object, max_length: int) -> str 
     return text[:max_length]
 
 
-def _try_insert(connection: sa.Connection, marker: Mapping[str, object]) -> bool:
-    if connection.dialect.name == "postgresql":
-        inserted = _count_inserted(connection, marker)
-        if inserted < 0:
-            _abort(connection, "a listener must not reuse the claim's cursor")
-        return inserted == 1
-    try:
-        # SQL Server returns the id, because SET NOCOUNT hides the row count.
-        result = connection.execute(_CLAIMS[connection.dialect.name], marker)
-        columns = getattr(result.cursor, "description", None)
-        ids: list[int] = list(result.scalars())
-        if not ids and columns and columns[0][0] != "id":
-            _abort(connection, "a listener must not reuse the claim's cursor")
-        return _note_id(connection, marker, ids)
-    except Exception as error:  # A handle_error listener can replace the DBAPIError.
-        if classify(error) not in (Verdict.DUPLICATE, Verdict.CONFLICT):
-            # Only a database error can have ended the transaction.
-            if isinstance(error.__cause__, connection.dialect.loaded_dbapi.Error):
-                has_failed[connection.get_transaction()] = True
-            raise
-        xact_abort = sa.text("SELECT @@OPTIONS & 16384")
-        if connection.dialect.name == "mssql" and connection.scalar(xact_abort):
-            connection.invalidate()  # Later statements could commit by themselves.
-            raise AtomicityError("XACT_ABORT ended the transaction. Retry.") from None
+def _is_unique_violation(error: Exception) -> bool:
+    """Accept any unique key's error, because `is_stored` then decides."""
+    return classify(error) in (Verdict.DUPLICATE, Verdict.CONFLICT)
+
+
+# For each transaction with a claim: whether its last statement is running or failed.
+# _guard.py keeps this, but leaves the INSERT to this module, since a duplicate fails.
+has_unfinished_statement: WeakKeyDictionary[Any, bool] = WeakKeyDictionary()
+
+
+def _note_failure(connection: sa.Connection, error: Exception) -> None:
+    """Prevent the commit after a database error, which can end the transaction."""
+    if isinstance(error.__cause__, connection.dialect.loaded_dbapi.Error):
+        has_unfinished_statement[connection.get_transaction()] = True
+
+
+# Rare case: a BEFORE INSERT trigger on PostgreSQL writes the row itself.
+# The INSERT then reports no row, and the new marker looks like a duplicate's. So it is
+# proof only if an earlier transaction wrote it, or if its table has no such trigger.
+_IS_OLDER = sa.text("age(xmin) > 0")
+_HAS_NO_TRIGGER = sa.text(  # 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
+    "tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7)"
+)
+_CHECK_MARKER = (
+    sa.select(sa.or_(_IS_OLDER, _HAS_NO_TRIGGER).label("is_proven"))
+    .where(*_SAME_KEY)
+    .with_hint(TABLE, "ONLY")  # Omit child tables, to which a trigger could write.
+)
+# If you later rename the table or a column, that migration leaves this code a view. A
+# view has no xmin or tableoid, so an outer query supplies them, to avoid an error.
+_DEFAULTS = sa.text("(SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults")
+_FIND_ON_POSTGRESQL = sa.select(_CHECK_MARKER.label("is_proven")).select_from(_DEFAULTS)
+
+
+def _find_on_postgresql(
+    connection: sa.Connection, marker: Mapping[str, object]
+) -> bool:
+    """Return whether the marker exists. Raise if a trigger may have just written it."""
+    is_proven: bool | None = connection.scalar(_FIND_ON_POSTGRESQL, marker)
+    if is_proven is None:  # The subquery found no marker.
         return False
+    if not is_proven:
+        raise RefusedWithoutMarker(f"{marker}: a trigger may have written the row")
+    return True
 
 
-def _count_inserted(connection: sa.Connection, marker: Mapping[str, object]) -> int:
-    """Execute the claim, and return its row count, or -1 if that is unknown."""
-    # This runs before the engine's listeners, which could reuse the cursor.
-    event.listen(connection, "after_cursor_execute", _read_count)
-    counts: list[int] = []
-    options: dict[str, Any] = {__name__: counts}
-    connection.execute(
-        _CLAIMS[connection.dialect.name], marker, execution_options=options
-    )
-    return counts[-1]
+# Rare case: SQL Server ends the transaction, and the driver silently begins another.
+# For each transaction: its oldest marker, which a rollback would remove.
+markers_to_confirm: WeakKeyDictionary[Any, dict[str, object]] = WeakKeyDictionary()
+_DEPTH: sa.Select[Any] = sa.select(sa.literal_column("@@TRANCOUNT"))
+_DEPTH_IF_STORED = _DEPTH.where(*_SAME_KEY, TABLE.c["id"] == sa.bindparam("id"))
+_HAS_XACT_ABORT = sa.text("SELECT @@OPTIONS & 16384")  # The bit for SET XACT_ABORT ON
 
 
-def _read_count(*arguments: Any) -> None:
-    _, cursor, _, _, context, _ = arguments
-    if context and __name__ in context.execution_options:
-        is_unknown = cursor.description and cursor.rowcount != 1  # A query's count.
-        counts = context.execution_options[__name__]
-        counts.append(-1 if is_unknown else cursor.rowcount)
+def has_lost_marker(connection: sa.Connection) -> bool:
+    """Return whether a COMMIT on SQL Server would succeed, but store no marker."""
+    if connection.dialect.name != "mssql":
+        return False
+    # Transactions nest, and only the outermost COMMIT stores anything.
+    marker = markers_to_confirm.get(connection.get_transaction())
+    return bool(connection.scalar(_DEPTH_IF_STORED if marker else _DEPTH, marker) != 1)
+
+
+def _reject_xact_abort(connection: sa.Connection) -> None:
+    """Raise if the rejected INSERT has ended the transaction."""
+    if connection.scalar(_HAS_XACT_ABORT):
+        connection.invalidate()  # Later statements could commit by themselves.
+        raise AtomicityError("XACT_ABORT ended the transaction. Retry.") from None
+
+
+# Rare case: the application's event listeners reuse the INSERT's cursor.
+# SQLAlchemy reads `result.rowcount` after those listeners, so it can be another
+# statement's count. A listener on the connection runs before the engine's listeners.
+_ROW_COUNTS = f"{__name__}.row_counts"  # An execution option that marks our INSERT.
+
+
+def _count_inserted(
+    connection: sa.Connection, insert: sa.Insert, marker: Mapping[str, object]
+) -> int | None:
+    """Execute `insert`, and return its row count, or None if that is unknown."""
+    # The listener can stay: it ignores other statements, and is added only once.
+    event.listen(connection, "after_cursor_execute", _record_row_count)
+    row_counts: list[int | None] = []  # The listener appends to this.
+    options: dict[str, Any] = {_ROW_COUNTS: row_counts}
+    connection.execute(insert, marker, execution_options=options)
+    return row_counts[-1]
+
+
+def _record_row_count(
+    _connection: object,
+    cursor: Any,
+    _sql: str,
+    _values: object,
+    context: Any,
+    *_: object,
+) -> None:
+    if context is None or _ROW_COUNTS not in context.execution_options:
+        return
+    row_count: int | None = cursor.rowcount
+    # Result columns mean that an even earlier listener has run a query on the cursor.
+    # That is detected unless the query's count is the usual 1.
+    if cursor.rowcount < 0 or (cursor.description and cursor.rowcount != 1):
+        row_count = None
+    context.execution_options[_ROW_COUNTS].append(row_count)
 
 
 def _abort(connection: sa.Connection, reason: str) -> NoReturn:
-    connection.invalidate()  # Nothing may commit a marker without its effect.
+    """Discard the connection, because it may have a marker that must not commit."""
+    connection.invalidate()
     raise AtomicityError(reason)
-
-
-def _note_id(connection: sa.Connection, marker: Mapping[str, object], ids: Any) -> bool:
-    """Return whether a row was inserted, and keep its id for the check at commit."""
-    if ids:
-        inserted = {**marker, "id": ids[0]}
-        markers_to_confirm.setdefault(connection.get_transaction(), inserted)
-    return bool(ids)
-
-
-def is_stored(connection: sa.Connection, marker: Mapping[str, object]) -> bool:
-    """Look for the marker, since a trigger or another key can reject a new one too."""
-    if connection.dialect.name == "postgresql":
-        is_proven = connection.scalar(_PROVE, marker)
-        if is_proven is False:
-            raise RefusedWithoutMarker(f"{marker}: a trigger may have written the row")
-        return is_proven is not None
-    return connection.execute(_FIND, marker).first() is not None

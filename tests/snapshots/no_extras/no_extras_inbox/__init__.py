@@ -4,17 +4,20 @@
 A marker row records each message, in the same transaction as the message's writes.
 Write your code in handlers/, and pass each delivery to a `consume_*` function.
 
-Code that commits or rolls back by itself needs `service_session`. To get it, write
-`extras: [service_session]` in the spec, and regenerate.
-A scoped session needs `extras: [scoped_session]`.
-A rollback fixture needs `extras: [simulate_commits]`.
-
 To review the package, read its private modules in this order:
 
 - _delivery.py claims a message, runs its handler and commits.
 - _claim.py has the INSERT.
 - _guard.py catches a handler's mistakes.
+- _drivers.py asks each driver about its connection.
+- _pg8000.py prevents a fault of that driver, with a listener that the import adds.
 - _types.py has the message's key and the errors.
+
+To get an optional part, write its line in the spec, and regenerate:
+
+- Code that commits by itself needs `extras: [service_session]`.
+- A scoped session needs `extras: [scoped_session]`.
+- A rollback fixture needs `extras: [simulate_commits]`.
 """
 
 from collections.abc import Callable, Mapping

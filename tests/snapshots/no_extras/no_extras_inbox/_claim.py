@@ -12,79 +12,132 @@ from ._types import AtomicityError, MessageKey, RefusedWithoutMarker
 from .models import Marker
 
 TABLE = Marker.metadata.tables["inbox"]
-_KEY = [TABLE.c[name] for name in ("message_id", "consumer")]
-# This describes a write, so that a session that reads from replicas picks the primary.
-BIND: dict[str, Any] = {"mapper": Marker.__mapper__, "clause": sa.update(TABLE)}
+_UNIQUE_KEY = [TABLE.c[name] for name in ("message_id", "consumer")]
 
-_NOW = sa.literal_column("statement_timestamp()", sa.DateTime)
-_CLAIM = (
+_POSTGRESQL_NOW = sa.literal_column("statement_timestamp()", sa.DateTime)
+_POSTGRESQL_INSERT = (
     postgresql.insert(TABLE)
-    .on_conflict_do_nothing(index_elements=_KEY)
-    .values({"received_at": _NOW, "processed_at": _NOW})
-    .inline()
+    .on_conflict_do_nothing(index_elements=_UNIQUE_KEY)
+    .values({"received_at": _POSTGRESQL_NOW, "processed_at": _POSTGRESQL_NOW})
+    .inline()  # Do not fetch the new row's id.
 )
 
-_MATCHES = [column == sa.bindparam(column.name) for column in _KEY]
-# "No row inserted" does not prove a duplicate. A BEFORE INSERT trigger gives the same
-# result if it drops the row, or writes it itself. So the marker must exist, and either
-# be older than this transaction, or be in a table that has no such trigger.
-# In tgtype, 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
-_NO_TRIGGER = "tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7)"
-_IS_PROVEN = sa.or_(sa.text("age(xmin) > 0"), sa.text(_NO_TRIGGER))
-# ONLY leaves out child tables, to which a trigger could have written.
-_PROOF = sa.select(_IS_PROVEN).where(*_MATCHES).with_hint(TABLE, "ONLY")
-# During a rename, the table's name belongs to a view, which has no xmin or tableoid.
-# PostgreSQL then takes both from this outer query, instead of raising an error.
-_DEFAULTS = sa.text("(SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults")
-_PROVE = sa.select(_PROOF.label("is_proven")).select_from(_DEFAULTS)
+# The arguments with which a session chooses the marker's connection. They describe a
+# write, so that a session that reads from replicas chooses the primary.
+BIND: dict[str, Any] = {"mapper": Marker.__mapper__, "clause": sa.update(TABLE)}
 
 
-def insert_marker(connection: sa.Connection, consumer: str, key: object) -> bool:
-    """Return False for a duplicate. A concurrent delivery waits for the first one."""
-    if not isinstance(key, MessageKey):
-        raise TypeError(f"key must be of type MessageKey, got {key!r}")
-    marker = {**key.columns(), "consumer": consumer}
-    for _ in range(2):  # A purge can delete the other marker before it is read.
-        if _try_insert(connection, marker):
+def insert_marker(connection: sa.Connection, consumer: str, key: MessageKey) -> bool:
+    """Insert the marker and return True, or return False for a duplicate.
+
+    If another copy is being processed, the INSERT waits until that transaction ends.
+    """
+    marker = _marker_values(consumer, key)
+    # The second attempt is for a purge that deletes the marker between the two calls.
+    for _attempt in range(2):
+        if _insert_on_postgresql(connection, marker):
             return True
-        if is_stored(connection, marker):
+        if is_stored(connection, consumer, key):
             return False
     raise RefusedWithoutMarker(f"{marker}: check for a trigger or another unique key")
 
 
-def _try_insert(connection: sa.Connection, marker: Mapping[str, object]) -> bool:
-    inserted = _count_inserted(connection, marker)
-    if inserted < 0:
+def _marker_values(consumer: str, key: object) -> dict[str, object]:
+    """Return the value of each column of the unique key."""
+    if not isinstance(key, MessageKey):  # The application may have passed anything.
+        raise TypeError(f"key must be of type MessageKey, got {key!r}")
+    return {**key.columns(), "consumer": consumer}
+
+
+def _insert_on_postgresql(
+    connection: sa.Connection, marker: Mapping[str, object]
+) -> bool:
+    inserted = _count_inserted(connection, _POSTGRESQL_INSERT, marker)
+    if inserted is None:
         _abort(connection, "a listener must not reuse the claim's cursor")
     return inserted == 1
 
 
-def _count_inserted(connection: sa.Connection, marker: Mapping[str, object]) -> int:
-    """Execute the claim, and return its row count, or -1 if that is unknown."""
-    # This runs before the engine's listeners, which could reuse the cursor.
-    event.listen(connection, "after_cursor_execute", _read_count)
-    counts: list[int] = []
-    options: dict[str, Any] = {__name__: counts}
-    connection.execute(_CLAIM, marker, execution_options=options)
-    return counts[-1]
+_SAME_KEY = [column == sa.bindparam(column.name) for column in _UNIQUE_KEY]
 
 
-def _read_count(*arguments: Any) -> None:
-    _, cursor, _, _, context, _ = arguments
-    if context and __name__ in context.execution_options:
-        is_unknown = cursor.description and cursor.rowcount != 1  # A query's count.
-        counts = context.execution_options[__name__]
-        counts.append(-1 if is_unknown else cursor.rowcount)
+def is_stored(connection: sa.Connection, consumer: str, key: MessageKey) -> bool:
+    """Return whether the message has a marker.
+
+    A rejected INSERT does not prove that, because a trigger or another unique key can
+    reject a new message too. Raise if a trigger leaves the answer in doubt.
+    """
+    marker = _marker_values(consumer, key)
+    return _find_on_postgresql(connection, marker)
+
+
+# Rare case: a BEFORE INSERT trigger on PostgreSQL writes the row itself.
+# The INSERT then reports no row, and the new marker looks like a duplicate's. So it is
+# proof only if an earlier transaction wrote it, or if its table has no such trigger.
+_IS_OLDER = sa.text("age(xmin) > 0")
+_HAS_NO_TRIGGER = sa.text(  # 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
+    "tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7)"
+)
+_CHECK_MARKER = (
+    sa.select(sa.or_(_IS_OLDER, _HAS_NO_TRIGGER).label("is_proven"))
+    .where(*_SAME_KEY)
+    .with_hint(TABLE, "ONLY")  # Omit child tables, to which a trigger could write.
+)
+# If you later rename the table or a column, that migration leaves this code a view. A
+# view has no xmin or tableoid, so an outer query supplies them, to avoid an error.
+_DEFAULTS = sa.text("(SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults")
+_FIND_ON_POSTGRESQL = sa.select(_CHECK_MARKER.label("is_proven")).select_from(_DEFAULTS)
+
+
+def _find_on_postgresql(
+    connection: sa.Connection, marker: Mapping[str, object]
+) -> bool:
+    """Return whether the marker exists. Raise if a trigger may have just written it."""
+    is_proven: bool | None = connection.scalar(_FIND_ON_POSTGRESQL, marker)
+    if is_proven is None:  # The subquery found no marker.
+        return False
+    if not is_proven:
+        raise RefusedWithoutMarker(f"{marker}: a trigger may have written the row")
+    return True
+
+
+# Rare case: the application's event listeners reuse the INSERT's cursor.
+# SQLAlchemy reads `result.rowcount` after those listeners, so it can be another
+# statement's count. A listener on the connection runs before the engine's listeners.
+_ROW_COUNTS = f"{__name__}.row_counts"  # An execution option that marks our INSERT.
+
+
+def _count_inserted(
+    connection: sa.Connection, insert: sa.Insert, marker: Mapping[str, object]
+) -> int | None:
+    """Execute `insert`, and return its row count, or None if that is unknown."""
+    # The listener can stay: it ignores other statements, and is added only once.
+    event.listen(connection, "after_cursor_execute", _record_row_count)
+    row_counts: list[int | None] = []  # The listener appends to this.
+    options: dict[str, Any] = {_ROW_COUNTS: row_counts}
+    connection.execute(insert, marker, execution_options=options)
+    return row_counts[-1]
+
+
+def _record_row_count(
+    _connection: object,
+    cursor: Any,
+    _sql: str,
+    _values: object,
+    context: Any,
+    *_: object,
+) -> None:
+    if context is None or _ROW_COUNTS not in context.execution_options:
+        return
+    row_count: int | None = cursor.rowcount
+    # Result columns mean that an even earlier listener has run a query on the cursor.
+    # That is detected unless the query's count is the usual 1.
+    if cursor.rowcount < 0 or (cursor.description and cursor.rowcount != 1):
+        row_count = None
+    context.execution_options[_ROW_COUNTS].append(row_count)
 
 
 def _abort(connection: sa.Connection, reason: str) -> NoReturn:
-    connection.invalidate()  # Nothing may commit a marker without its effect.
+    """Discard the connection, because it may have a marker that must not commit."""
+    connection.invalidate()
     raise AtomicityError(reason)
-
-
-def is_stored(connection: sa.Connection, marker: Mapping[str, object]) -> bool:
-    """Look for the marker, since a trigger or another key can reject a new one too."""
-    is_proven = connection.scalar(_PROVE, marker)
-    if is_proven is False:
-        raise RefusedWithoutMarker(f"{marker}: a trigger may have written the row")
-    return is_proven is not None

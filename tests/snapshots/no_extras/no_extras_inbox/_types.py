@@ -14,7 +14,8 @@ class AtomicityError(Exception):
 class RefusedWithoutMarker(Exception):  # noqa: N818, RUF100
     """The database rejected the marker, although the message is not a duplicate."""
 
-    # An inbox with a runtime recognizes this package by the class's public name.
+    # Tracebacks then show the public import path. If the process has a second inbox
+    # with inboxgen's optional runtime, that one recognizes this package by it too.
     __module__ = __name__.rpartition(".")[0]
 
 

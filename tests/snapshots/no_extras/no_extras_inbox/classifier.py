@@ -4,30 +4,45 @@
 from collections.abc import Iterator
 from enum import Enum
 from traceback import walk_tb
-from typing import Any
 
 from sqlalchemy import exc
 
 __all__ = ["Verdict", "classify"]
 
+# The inbox's unique key in PostgreSQL's errors, with its table.
+_POSTGRESQL_KEYS = [("inbox", "ix_inbox_message_id_consumer")]
+
 
 class Verdict(Enum):
-    """The category of an error. None of them is a reason to acknowledge a message."""
+    """The category of an error. Roll back, and then act as each comment says."""
 
-    DUPLICATE = "duplicate"  # The inbox's key rejected a row.
-    CONFLICT = "conflict"  # Another unique key rejected a row.
-    TRANSIENT = "transient"  # Roll back, and retry the whole transaction.
-    OTHER = "other"
+    # The inbox's key rejected a row that you inserted yourself. Acknowledge the message
+    # only if you then find its marker, because this verdict does not prove that.
+    DUPLICATE = "duplicate"
+    CONFLICT = "conflict"  # Another unique key rejected a row. Treat it as your error.
+    TRANSIENT = "transient"  # Retry the whole transaction.
+    OTHER = "other"  # Let it propagate.
 
 
 def classify(error: BaseException) -> Verdict:
     """Classify an error by the driver's code and the name of the violated key."""
     for package, cause in _causes(error):
-        is_pool_timeout = isinstance(cause, exc.TimeoutError)
-        if is_pool_timeout or _is_disconnect(cause):
+        if _has_no_connection(cause):
             return Verdict.TRANSIENT
         if package in ("psycopg", "psycopg2", "pg8000"):
             return _classify_postgresql(cause)
+    return Verdict.OTHER
+
+
+def _classify_postgresql(error: BaseException) -> Verdict:
+    code = _postgresql_field(error, "sqlstate")
+    if code == "23505":  # unique_violation
+        table = _postgresql_field(error, "table_name")
+        key = _postgresql_field(error, "constraint_name")
+        is_ours = (table, key) in _POSTGRESQL_KEYS
+        return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
+    if code.startswith(_POSTGRESQL_TRANSIENT) or _is_transient_for_driver(error):
+        return Verdict.TRANSIENT
     return Verdict.OTHER
 
 
@@ -35,26 +50,8 @@ def is_lock_timeout(error: BaseException) -> bool:
     """Return whether a statement timed out while it waited for a lock."""
     for package, cause in _causes(error):
         if package in ("psycopg", "psycopg2", "pg8000"):
-            return _postgresql_field(cause, "sqlstate") == "55P03"
+            return _postgresql_field(cause, "sqlstate") == "55P03"  # lock_not_available
     return False
-
-
-def _is_disconnect(error: BaseException) -> bool:
-    if isinstance(error, exc.PendingRollbackError):
-        # After a caught disconnect, SQLAlchemy refuses to reconnect in this function.
-        functions = [frame.f_code.co_name for frame, _ in walk_tb(error.__traceback__)]
-        return "_revalidate_connection" in functions
-    is_invalidated = getattr(error, "connection_invalidated", False)
-    return is_invalidated or isinstance(error, exc.DisconnectionError)
-
-
-def _causes(error: Any) -> Iterator[tuple[str, Any]]:
-    """Yield an error and its causes, each with the package that defines it."""
-    seen: set[int] = set()
-    while isinstance(error, BaseException) and id(error) not in seen:
-        seen.add(id(error))
-        yield type(error).__module__.partition(".")[0], error
-        error = getattr(error, "orig", None) or error.__cause__
 
 
 # Two characters stand for a whole class of codes.
@@ -76,29 +73,49 @@ _POSTGRESQL_TRANSIENT = (
 )
 
 
-def _classify_postgresql(error: BaseException) -> Verdict:
-    code = _postgresql_field(error, "sqlstate")
-    if code == "23505":  # unique_violation
-        table = _postgresql_field(error, "table_name")
-        key = _postgresql_field(error, "constraint_name")
-        ours = [("inbox", "ix_inbox_message_id_consumer")]
-        is_ours = (table, key) in ours
-        return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
-    if not code and str(error).endswith("parameters must be between 0 and 65535"):
-        return Verdict.OTHER  # psycopg raises OperationalError, as for an outage.
-    if not code and "OperationalError" in [cls.__name__ for cls in type(error).mro()]:
-        return Verdict.TRANSIENT  # No server answered.
+def _is_transient_for_driver(error: BaseException) -> bool:
+    """Recognize the transient errors that PostgreSQL's code alone does not show."""
+    # psycopg or psycopg2 got no answer from a server.
+    class_names = [cls.__name__ for cls in type(error).mro()]
+    if "OperationalError" in class_names and not _postgresql_field(error, "sqlstate"):
+        # psycopg raises the same class for too many parameters, which no retry fixes.
+        return not str(error).endswith("parameters must be between 0 and 65535")
+    # pg8000 has no connection.
     if isinstance(error.__cause__, OSError) or str(error) == "network error":
-        return Verdict.TRANSIENT  # pg8000 has no connection.
+        return True
+    # A migration made a prepared statement stale.
     routine = getattr(getattr(error, "diag", None), "source_function", None)
-    if code == "0A000" and routine == "RevalidateCachedQuery":
-        return Verdict.TRANSIENT  # A migration made a prepared statement stale.
-    is_transient = code.startswith(_POSTGRESQL_TRANSIENT)
-    return Verdict.TRANSIENT if is_transient else Verdict.OTHER
+    is_unsupported = _postgresql_field(error, "sqlstate") == "0A000"
+    return is_unsupported and routine == "RevalidateCachedQuery"
 
 
 def _postgresql_field(error: BaseException, name: str) -> str:
-    if error.args and hasattr(error.args[0], "get"):  # pg8000
+    """Return a field of the server's error report, or "" if there is none."""
+    if error.args and hasattr(error.args[0], "get"):  # pg8000 has a dict, by letter.
         letters = {"sqlstate": "C", "table_name": "t", "constraint_name": "n"}
         return str(error.args[0].get(letters[name], ""))
     return getattr(getattr(error, "diag", error), name, None) or ""
+
+
+def _causes(error: object) -> Iterator[tuple[str, BaseException]]:
+    """Yield an error and its causes, each with the package that defines it.
+
+    SQLAlchemy keeps the driver's error in `orig`.
+    """
+    seen: set[int] = set()
+    while isinstance(error, BaseException) and id(error) not in seen:
+        seen.add(id(error))
+        yield type(error).__module__.partition(".")[0], error
+        error = getattr(error, "orig", None) or error.__cause__
+
+
+def _has_no_connection(error: BaseException) -> bool:
+    """Return whether the pool has no free connection, or the connection was lost."""
+    if isinstance(error, exc.TimeoutError | exc.DisconnectionError):
+        return True
+    if isinstance(error, exc.PendingRollbackError):
+        # This follows a caught error. Only the function that raised it shows whether
+        # that was a disconnect. If SQLAlchemy renames it, the verdict is OTHER.
+        functions = [frame.f_code.co_name for frame, _ in walk_tb(error.__traceback__)]
+        return "_revalidate_connection" in functions
+    return bool(getattr(error, "connection_invalidated", False))

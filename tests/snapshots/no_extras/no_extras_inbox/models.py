@@ -35,6 +35,7 @@ class Marker(Base):
         "consumer", sa.String(200, collation="C"), quote=True
     )
     received_at: Mapped[datetime] = mapped_column("received_at", TIMESTAMP, quote=True)
+    # The claim sets both times. Only inboxgen's optional runtime needs the NULL.
     processed_at: Mapped[datetime | None] = mapped_column(
         "processed_at", TIMESTAMP, quote=True
     )

@@ -13,7 +13,7 @@ from unittest.mock import patch
 from uuid import uuid4
 
 import pytest
-from sqlalchemy import NullPool, create_engine, delete, make_url
+from sqlalchemy import Engine, NullPool, create_engine, delete, make_url
 from sqlalchemy.exc import ArgumentError
 from sqlalchemy.orm import sessionmaker
 
@@ -22,9 +22,39 @@ from sqlalchemy.orm import sessionmaker
 if find_spec("no_extras_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
-from no_extras_inbox import Marker, MessageKey, consume_credit
+from no_extras_inbox import Marker, MessageKey, Outcome, consume_credit
 
-# A migrated test database.
+TABLE = Marker.metadata.tables["inbox"]
+
+
+def test_concurrent_deliveries() -> None:
+    engine = connect()
+    sessions = sessionmaker(engine)
+    new_id = uuid4()
+    key = MessageKey(message_id=new_id)
+
+    def slow_handler(*_: object) -> None:
+        time.sleep(0.2)  # The other delivery arrives before the commit.
+
+    def deliver(key: MessageKey) -> Outcome:
+        message: Any = {}  # Only slow_handler receives it.
+        handled = consume_credit(sessions, key, message)
+        return handled.outcome
+
+    try:
+        with (
+            patch("no_extras_inbox.handlers.credit.handle", slow_handler),
+            ThreadPoolExecutor() as pool,
+        ):
+            results = list(pool.map(deliver, [key, key]))
+        assert set(results) == {Outcome.PROCESSED, Outcome.DUPLICATE}
+    finally:
+        with engine.begin() as connection:
+            connection.execute(delete(TABLE).filter_by(**key.columns()))
+
+
+# The rest of this file connects to the database, and keeps its password out of errors.
+# URL names a migrated test database. SQLAlchemy would reject the short `postgres://`.
 URL = re.sub(
     r"^postgres\b", "postgresql", os.environ.get("NO_EXTRAS_INBOX_TEST_URL", "")
 )
@@ -34,44 +64,25 @@ WITHHELD = (
 )
 
 
-@pytest.mark.skipif(not URL, reason="NO_EXTRAS_INBOX_TEST_URL is not set")
-def test_concurrent_deliveries() -> None:
+def connect() -> Engine:
+    """Return an engine for URL, or skip the test if it is not set."""
+    if not URL:
+        pytest.skip("NO_EXTRAS_INBOX_TEST_URL is not set")
     if has_stray_at(URL):
         pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
-    try:  # A traceback would show the password.
+    try:
         engine = create_engine(URL, poolclass=NullPool)
         if engine.dialect.is_async and "async_fallback" not in URL:
             pytest.fail("Name a synchronous driver in the URL.", pytrace=False)
         with engine.connect(), engine.connect():  # The race needs two.
             pass
     except Exception as error:  # noqa: BLE001, RUF100
+        # Fail without a traceback, which would show the password.
         may_quote_url = type(error) in (ArgumentError, ValueError)
         is_unsafe = may_quote_url or may_expose_password(URL)
         reason = WITHHELD if is_unsafe else str(error)
         raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
-    sessions = sessionmaker(engine)
-    table = Marker.metadata.tables["inbox"]
-    message = uuid4()
-    key = MessageKey(message_id=message)
-
-    def handle(*_: object) -> None:
-        time.sleep(0.2)  # The other delivery arrives before the commit.
-
-    def deliver(key: MessageKey) -> str:
-        content: Any = {}
-        handled = consume_credit(sessions, key, content)
-        return handled.outcome.name
-
-    try:
-        with (
-            patch("no_extras_inbox.handlers.credit.handle", handle),
-            ThreadPoolExecutor() as pool,
-        ):
-            results = list(pool.map(deliver, [key, key]))
-        assert set(results) == {"PROCESSED", "DUPLICATE"}
-    finally:
-        with engine.begin() as connection:
-            connection.execute(delete(table).filter_by(**key.columns()))
+    return engine
 
 
 def has_stray_at(text: str) -> bool:

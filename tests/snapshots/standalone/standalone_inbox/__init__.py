@@ -8,16 +8,19 @@ A marker row records each message, in the same transaction as the message's writ
     session.commit()
 
 Acknowledge the message only after the commit, even if it is a duplicate.
-Give code that commits or rolls back by itself a `service_session`.
 
 To review the package, read its private modules in this order:
 
 - _claim.py has the INSERT.
 - _guard.py calls it, and catches mistakes.
+- _drivers.py asks each driver about its connection.
+- _pg8000.py prevents a fault of that driver, with a listener that the import adds.
 - _types.py has the message's key and the errors.
 - _purge.py deletes expired markers.
 - _services.py has `service_session`.
 - _savepoints.py detects that one service has undone another's write.
+
+Give code that commits or rolls back by itself a `service_session`.
 """
 
 from typing import Any

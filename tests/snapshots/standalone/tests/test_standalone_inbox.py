@@ -11,7 +11,7 @@ from pathlib import Path
 from uuid import uuid4
 
 import pytest
-from sqlalchemy import NullPool, create_engine, delete, make_url
+from sqlalchemy import Engine, NullPool, create_engine, delete, make_url
 from sqlalchemy.exc import ArgumentError
 from sqlalchemy.orm import sessionmaker
 
@@ -22,35 +22,14 @@ if find_spec("standalone_inbox") is None:
 
 from standalone_inbox import Marker, MessageKey, claim_credit
 
-# A migrated test database.
-URL = re.sub(
-    r"^postgres\b", "postgresql", os.environ.get("STANDALONE_INBOX_TEST_URL", "")
-)
-WITHHELD = (
-    "Cannot connect. The URL looks malformed, so the error could show its password. "
-    "Check its ? and &. In a password, name or value, write @ as %40 and = as %3D."
-)
+TABLE = Marker.metadata.tables["inbox"]
 
 
-@pytest.mark.skipif(not URL, reason="STANDALONE_INBOX_TEST_URL is not set")
 def test_concurrent_deliveries() -> None:
-    if has_stray_at(URL):
-        pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
-    try:  # A traceback would show the password.
-        engine = create_engine(URL, poolclass=NullPool)
-        if engine.dialect.is_async and "async_fallback" not in URL:
-            pytest.fail("Name a synchronous driver in the URL.", pytrace=False)
-        with engine.connect(), engine.connect():  # The race needs two.
-            pass
-    except Exception as error:  # noqa: BLE001, RUF100
-        may_quote_url = type(error) in (ArgumentError, ValueError)
-        is_unsafe = may_quote_url or may_expose_password(URL)
-        reason = WITHHELD if is_unsafe else str(error)
-        raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
+    engine = connect()
     sessions = sessionmaker(engine)
-    table = Marker.metadata.tables["inbox"]
-    message = uuid4()
-    key = MessageKey(message_id=message)
+    new_id = uuid4()
+    key = MessageKey(message_id=new_id)
 
     def deliver(key: MessageKey) -> bool:
         with sessions.begin() as session:
@@ -64,7 +43,39 @@ def test_concurrent_deliveries() -> None:
         assert set(results) == {True, False}
     finally:
         with engine.begin() as connection:
-            connection.execute(delete(table).filter_by(**key.columns()))
+            connection.execute(delete(TABLE).filter_by(**key.columns()))
+
+
+# The rest of this file connects to the database, and keeps its password out of errors.
+# URL names a migrated test database. SQLAlchemy would reject the short `postgres://`.
+URL = re.sub(
+    r"^postgres\b", "postgresql", os.environ.get("STANDALONE_INBOX_TEST_URL", "")
+)
+WITHHELD = (
+    "Cannot connect. The URL looks malformed, so the error could show its password. "
+    "Check its ? and &. In a password, name or value, write @ as %40 and = as %3D."
+)
+
+
+def connect() -> Engine:
+    """Return an engine for URL, or skip the test if it is not set."""
+    if not URL:
+        pytest.skip("STANDALONE_INBOX_TEST_URL is not set")
+    if has_stray_at(URL):
+        pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
+    try:
+        engine = create_engine(URL, poolclass=NullPool)
+        if engine.dialect.is_async and "async_fallback" not in URL:
+            pytest.fail("Name a synchronous driver in the URL.", pytrace=False)
+        with engine.connect(), engine.connect():  # The race needs two.
+            pass
+    except Exception as error:  # noqa: BLE001, RUF100
+        # Fail without a traceback, which would show the password.
+        may_quote_url = type(error) in (ArgumentError, ValueError)
+        is_unsafe = may_quote_url or may_expose_password(URL)
+        reason = WITHHELD if is_unsafe else str(error)
+        raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
+    return engine
 
 
 def has_stray_at(text: str) -> bool:

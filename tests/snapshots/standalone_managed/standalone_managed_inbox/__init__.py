@@ -9,6 +9,7 @@ To review the package, read its private modules in this order:
 - _delivery.py claims a message, runs its handler and commits.
 - _claim.py has the INSERT.
 - _guard.py catches a handler's mistakes.
+- _drivers.py asks each driver about its connection.
 - _types.py has the message's key and the errors.
 - _purge.py deletes expired markers.
 - _services.py has `service_session`.

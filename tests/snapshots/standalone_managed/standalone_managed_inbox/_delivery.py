@@ -2,18 +2,18 @@
 """One delivery: claim the message, run its handler, and commit both together."""
 
 from collections.abc import Awaitable, Callable
+from contextlib import AsyncExitStack
 
 import sqlalchemy as sa
 from sqlalchemy import exc
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ._claim import BIND, insert_marker
-from ._guard import Guard, reject_autocommit
+from ._drivers import check_connection
+from ._guard import Guard
 from ._scopes import delivery_scope
 from ._types import AtomicityError, Handled, MessageKey, Outcome
 from .classifier import is_lock_timeout
-
-_IN_TRANSACTION = "the session is already in a transaction."
 
 
 async def consume(
@@ -23,43 +23,44 @@ async def consume(
     handle: Callable[[AsyncSession], Awaitable[object]],
 ) -> Handled:
     """Call `handle` in the marker's transaction, unless the message is a duplicate."""
-    guard = None
-    try:
-        # If the handler ends the transaction, this block cannot begin another.
-        async with (
-            delivery_scope(sessions),
-            _new_session(sessions) as session,
-            session.begin(),
-        ):
-            connection = await session.connection({**BIND})
-            await connection.run_sync(reject_autocommit)
-            try:
-                if not await connection.run_sync(insert_marker, consumer, key):
-                    return Handled(Outcome.DUPLICATE)
-            except exc.DBAPIError as error:
-                if not is_lock_timeout(error):
-                    raise
-                await session.rollback()
-                return Handled(Outcome.IN_PROGRESS)
-            marker = {**key.columns(), "consumer": consumer}
-            guard = await connection.run_sync(Guard, session, marker)
-            if (result := await handle(session)) is not None:
-                raise TypeError(f"the handler must return None, got {result!r}")
-            await session.flush()
-            guard.check()
-            guard.may_commit = True
-        if guard.awaits_commit:
-            raise AtomicityError(
-                "the session skipped its COMMIT. Check for an event listener, such as "
-                "engine_connect, that runs SQL and does not call connection.commit()."
-            )
-    finally:
-        if guard is not None:
-            guard.close()
+    # Leaving this block commits, or rolls back after an exception. `cleanup` closes
+    # the guard only after that, so that the guard sees the COMMIT.
+    async with (
+        AsyncExitStack() as cleanup,
+        delivery_scope(sessions),
+        _new_session(sessions) as session,
+        session.begin(),
+    ):
+        connection = await session.connection(bind_arguments=BIND.copy())
+        await connection.run_sync(check_connection)
+
+        # 1. Claim the message.
+        try:
+            is_new = await connection.run_sync(insert_marker, consumer, key)
+        except exc.DBAPIError as error:
+            if not is_lock_timeout(error):
+                raise
+            await session.rollback()
+            return Handled(Outcome.IN_PROGRESS)
+        if not is_new:
+            return Handled(Outcome.DUPLICATE)
+
+        # 2. Run the handler, while the guard watches for its mistakes.
+        guard = await connection.run_sync(Guard, session, consumer, key)
+        cleanup.callback(guard.close)
+        if (result := await handle(session)) is not None:
+            raise TypeError(f"the handler must return None, got {result!r}")
+        await session.flush()
+
+        # 3. Commit, by leaving the block.
+        guard.allow_commit()
+
+    guard.confirm_commit()
     return Handled(Outcome.PROCESSED)
 
 
 def _new_session(sessions: object) -> AsyncSession:
+    """Call the factory, and raise unless the inbox can begin and commit by itself."""
     session = sessions() if callable(sessions) else None
     if not isinstance(session, AsyncSession):
         raise TypeError(
@@ -67,14 +68,17 @@ def _new_session(sessions: object) -> AsyncSession:
             "A scoped session, or a function that returns a session, works too."
         )
     if session.in_transaction():
-        raise AtomicityError(f"{_IN_TRANSACTION} Commit or roll back first.")
+        raise AtomicityError(
+            "the session is already in a transaction. Commit or roll back first."
+        )
     bind = session.get_bind(**BIND)
     if bind.get_execution_options().get("inbox_simulates_commits"):
         session.sync_session.join_transaction_mode = "create_savepoint"
     elif isinstance(bind, sa.Connection) and bind.in_transaction():
         raise AtomicityError(
-            f"{_IN_TRANSACTION} Commit or roll back its connection first. "
-            "Under a test's rollback fixture, use testing.simulate_commits."
+            "the session is already in a transaction. Commit or roll back its "
+            "connection first. Under a test's rollback fixture, use "
+            "testing.simulate_commits."
         )
     if session.sync_session.twophase:
         raise AtomicityError("twophase=True is not supported")

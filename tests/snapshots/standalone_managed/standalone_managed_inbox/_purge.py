@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ._claim import BIND, TABLE
-from ._guard import reject_other_dialect
+from ._drivers import reject_other_dialect
 from ._types import AtomicityError
 
 

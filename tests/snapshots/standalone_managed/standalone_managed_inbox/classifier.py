@@ -4,6 +4,7 @@
 import re
 from collections.abc import Iterator
 from enum import Enum
+from itertools import permutations
 from traceback import walk_tb
 from typing import Any
 
@@ -11,74 +12,99 @@ from sqlalchemy import exc
 
 __all__ = ["Verdict", "classify"]
 
+# The inbox's unique key in PostgreSQL's errors, with its table.
+_POSTGRESQL_KEYS = [("inbox", "ix_inbox_message_id_consumer")]
+# SQLite's error for the inbox's unique key, which it names by its columns.
+_SQLITE_KEY_ERRORS = ["UNIQUE constraint failed: inbox.message_id, inbox.consumer"]
+# Patterns for the inbox's table and unique key in SQL Server's errors.
+_MSSQL_TABLE = "(?:[^.']+\\.)?inbox"
+_MSSQL_KEY = "ix_inbox_message_id_consumer"
+# The inbox's unique key in the errors of MySQL and MariaDB, with its opening quote.
+_MYSQL_KEYS = ("'ix_inbox_message_id_consumer", "'inbox.ix_inbox_message_id_consumer")
+
 
 class Verdict(Enum):
-    """The category of an error. None of them is a reason to acknowledge a message."""
+    """The category of an error. Roll back, and then act as each comment says."""
 
-    DUPLICATE = "duplicate"  # The inbox's key rejected a row.
-    CONFLICT = "conflict"  # Another unique key rejected a row.
-    TRANSIENT = "transient"  # Roll back, and retry the whole transaction.
-    OTHER = "other"
+    # The inbox's key rejected a row that you inserted yourself. Acknowledge the message
+    # only if you then find its marker, because this verdict does not prove that.
+    DUPLICATE = "duplicate"
+    CONFLICT = "conflict"  # Another unique key rejected a row. Treat it as your error.
+    TRANSIENT = "transient"  # Retry the whole transaction.
+    OTHER = "other"  # Let it propagate.
 
 
 def classify(error: BaseException) -> Verdict:
     """Classify an error by the driver's code and the name of the violated key."""
     for package, cause in _causes(error):
-        is_pool_timeout = isinstance(cause, exc.TimeoutError)
-        if is_pool_timeout or _is_disconnect(cause):
+        if _has_no_connection(cause):
             return Verdict.TRANSIENT
-        if isinstance(cause, OSError):  # asyncpg does not wrap its network errors.
-            frames = [frame for frame, _ in walk_tb(cause.__traceback__)]
-            if any(frame.f_globals.get("__package__") == "asyncpg" for frame in frames):
-                return Verdict.TRANSIENT
-        if package == "pyodbc":
-            return _classify_mssql(cause)
-        if package in ("pymysql", "asyncmy"):
-            return _classify_mysql(cause)
         if package in ("psycopg", "asyncpg"):
             return _classify_postgresql(cause)
         if package == "sqlite3":
             return _classify_sqlite(cause)
+        if package == "pyodbc":
+            return _classify_mssql(cause)
+        if package in ("pymysql", "asyncmy"):
+            return _classify_mysql(cause)
     return Verdict.OTHER
+
+
+def _classify_postgresql(error: BaseException) -> Verdict:
+    code = _postgresql_field(error, "sqlstate")
+    if code == "23505":  # unique_violation
+        table = _postgresql_field(error, "table_name")
+        key = _postgresql_field(error, "constraint_name")
+        is_ours = (table, key) in _POSTGRESQL_KEYS
+        return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
+    if code.startswith(_POSTGRESQL_TRANSIENT) or _is_transient_for_driver(error):
+        return Verdict.TRANSIENT
+    return Verdict.OTHER
+
+
+def _classify_sqlite(error: BaseException) -> Verdict:
+    code = getattr(error, "sqlite_errorcode", 0)
+    # Compare extended codes. A unique key's 2067 extends 19 (SQLITE_CONSTRAINT), but
+    # 19 alone also covers NOT NULL and every other constraint.
+    if code in (1555, 2067, 2579):  # SQLITE_CONSTRAINT_PRIMARYKEY, _UNIQUE, _ROWID
+        is_ours = str(error) in _SQLITE_KEY_ERRORS
+        return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
+    primary_code = code & 0xFF  # The low byte of an extended code.
+    return Verdict.TRANSIENT if primary_code in _SQLITE_TRANSIENT else Verdict.OTHER
+
+
+def _classify_mssql(error: BaseException) -> Verdict:
+    number, text = _parse_mssql(error)
+    if number in (2601, 2627):  # Unique index, unique constraint.
+        return Verdict.DUPLICATE if _names_our_mssql_key(text) else Verdict.CONFLICT
+    return Verdict.TRANSIENT if number in _MSSQL_TRANSIENT else Verdict.OTHER
+
+
+def _classify_mysql(error: BaseException) -> Verdict:
+    number, text = _parse_mysql(error)
+    if number in (1062, 1586):  # ER_DUP_ENTRY, ER_DUP_ENTRY_WITH_KEY_NAME
+        # Read the last quoted name. The sender controls the value that precedes it.
+        is_ours = text.rpartition("'")[0].endswith(_MYSQL_KEYS)
+        return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
+    return Verdict.TRANSIENT if _is_transient_on_mysql(number, text) else Verdict.OTHER
 
 
 def is_lock_timeout(error: BaseException) -> bool:
     """Return whether a statement timed out while it waited for a lock."""
     for package, cause in _causes(error):
+        if package in ("psycopg", "asyncpg"):
+            return _postgresql_field(cause, "sqlstate") == "55P03"  # lock_not_available
+        if package == "sqlite3":
+            code = getattr(cause, "sqlite_errorcode", 0)
+            # SQLITE_BUSY or SQLITE_LOCKED, but not SQLITE_BUSY_SNAPSHOT
+            return code & 0xFF in (5, 6) and code != 517
         if package == "pyodbc":
             number, _ = _parse_mssql(cause)
             return number == 1222
         if package in ("pymysql", "asyncmy"):
             number, _ = _parse_mysql(cause)
             return number in (1205, 3572)
-        if package in ("psycopg", "asyncpg"):
-            return _postgresql_field(cause, "sqlstate") == "55P03"
-        if package == "sqlite3":
-            code = getattr(cause, "sqlite_errorcode", 0)
-            return code & 0xFF in (5, 6) and code != 517  # SQLITE_BUSY_SNAPSHOT
     return False
-
-
-def _is_disconnect(error: BaseException) -> bool:
-    if isinstance(error, exc.PendingRollbackError):
-        # After a caught disconnect, SQLAlchemy refuses to reconnect in this function.
-        functions = [frame.f_code.co_name for frame, _ in walk_tb(error.__traceback__)]
-        return "_revalidate_connection" in functions
-    is_invalidated = getattr(error, "connection_invalidated", False)
-    return is_invalidated or isinstance(error, exc.DisconnectionError)
-
-
-def _causes(error: Any) -> Iterator[tuple[str, Any]]:
-    """Yield an error and its causes, each with the package that defines it."""
-    seen: set[int] = set()
-    while isinstance(error, BaseException) and id(error) not in seen:
-        seen.add(id(error))
-        yield type(error).__module__.partition(".")[0], error
-        cause = getattr(error, "orig", None) or error.__cause__
-        if cause and "ROLLBACK T" in str(getattr(error, "statement", "")):
-            # The savepoint is gone because an earlier error ended the transaction.
-            cause = cause.__context__ or cause
-        error = cause
 
 
 # Two characters stand for a whole class of codes.
@@ -100,34 +126,29 @@ _POSTGRESQL_TRANSIENT = (
 )
 
 
-def _classify_postgresql(error: BaseException) -> Verdict:
-    code = _postgresql_field(error, "sqlstate")
-    if code == "23505":  # unique_violation
-        table = _postgresql_field(error, "table_name")
-        key = _postgresql_field(error, "constraint_name")
-        ours = [("inbox", "ix_inbox_message_id_consumer")]
-        is_ours = (table, key) in ours
-        return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
-    if not code and str(error).endswith("parameters must be between 0 and 65535"):
-        return Verdict.OTHER  # psycopg raises OperationalError, as for an outage.
-    if not code and "OperationalError" in [cls.__name__ for cls in type(error).mro()]:
-        return Verdict.TRANSIENT  # No server answered.
+def _is_transient_for_driver(error: BaseException) -> bool:
+    """Recognize the transient errors that PostgreSQL's code alone does not show."""
+    # psycopg or psycopg2 got no answer from a server.
+    class_names = [cls.__name__ for cls in type(error).mro()]
+    if "OperationalError" in class_names and not _postgresql_field(error, "sqlstate"):
+        # psycopg raises the same class for too many parameters, which no retry fixes.
+        return not str(error).endswith("parameters must be between 0 and 65535")
+    # asyncpg found no primary, or lost its connection.
     name = type(error).__name__
     if name in ("TargetServerAttributeNotMatched", "InternalClientError"):
-        return Verdict.TRANSIENT  # asyncpg found no primary, or lost its connection.
+        return True
+    # A migration made a prepared statement stale.
     routine = getattr(getattr(error, "diag", None), "source_function", None)
     routine = getattr(error, "server_source_function", routine)  # asyncpg
-    if code == "0A000" and routine == "RevalidateCachedQuery":
-        return Verdict.TRANSIENT  # A migration made a prepared statement stale.
-    is_transient = code.startswith(_POSTGRESQL_TRANSIENT)
-    return Verdict.TRANSIENT if is_transient else Verdict.OTHER
+    is_unsupported = _postgresql_field(error, "sqlstate") == "0A000"
+    return is_unsupported and routine == "RevalidateCachedQuery"
 
 
 def _postgresql_field(error: BaseException, name: str) -> str:
+    """Return a field of the server's error report, or "" if there is none."""
     return getattr(getattr(error, "diag", error), name, None) or ""
 
 
-# Primary result codes, which are the low byte of an extended one.
 _SQLITE_TRANSIENT = (
     5,  # SQLITE_BUSY
     6,  # SQLITE_LOCKED
@@ -138,64 +159,43 @@ _SQLITE_TRANSIENT = (
 )
 
 
-def _classify_sqlite(error: BaseException) -> Verdict:
-    code = getattr(error, "sqlite_errorcode", 0)
-    if code in (1555, 2067, 2579):  # SQLITE_CONSTRAINT_PRIMARYKEY, _UNIQUE, _ROWID
-        ours = ["UNIQUE constraint failed: inbox.message_id, inbox.consumer"]
-        return Verdict.DUPLICATE if str(error) in ours else Verdict.CONFLICT
-    return Verdict.TRANSIENT if code & 0xFF in _SQLITE_TRANSIENT else Verdict.OTHER
-
-
-_MYSQL_TRANSIENT = (
-    # A deadlock, a stale snapshot or a lock timeout.
-    *(1020, 1213, 1412, 3058, 1205, 3572),
-    # An outage or a lack of resources.
-    *(1021, 1037, 1038, 1040, 1041, 1045, 1047, 1053, 1114, 1129, 1135, 1158, 1159),
-    *(1160, 1161, 1180, 1203, 1226, 1243, 1290, 1317, 1461, 1615, 1637, 1792, 1836),
-    *(1927, 1969, 2002, 2003, 2005, 2006, 2012, 2013, 2026, 2055, 2061, 3024, 3032),
-    *(3101, 4031, 9001, 9002, 9004, 9501),
-)
-# These numbers are an outage only if the text starts like this.
-_MYSQL_OUTAGE_TEXTS = {
-    1015: "Can't lock file (errno: 165 ",
-    1105: "The last transaction was aborted due to ",
-}
-
-
-def _classify_mysql(error: BaseException) -> Verdict:
-    number, text = _parse_mysql(error)
-    if number in (1062, 1586):  # ER_DUP_ENTRY, ER_DUP_ENTRY_WITH_KEY_NAME
-        # Read the last quoted name. The sender controls the value that precedes it.
-        key_names = (
-            "'ix_inbox_message_id_consumer",
-            "'inbox.ix_inbox_message_id_consumer",
-        )
-        is_ours = text.rpartition("'")[0].endswith(key_names)
-        return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
-    if number == 1036:  # A read-only table. MariaDB reports innodb_read_only with it.
-        table = text.partition("'")[2].rpartition("'")[0]
-        return Verdict.TRANSIENT if table == "inbox" else Verdict.OTHER
-    if number in _MYSQL_OUTAGE_TEXTS and text.startswith(_MYSQL_OUTAGE_TEXTS[number]):
-        return Verdict.TRANSIENT
-    return Verdict.TRANSIENT if number in _MYSQL_TRANSIENT else Verdict.OTHER
-
-
-def _parse_mysql(error: BaseException) -> tuple[int, str]:
-    number = next((part for part in error.args if isinstance(part, int)), 0)
-    text = next((part for part in error.args if isinstance(part, str)), "")
-    return number, text
-
-
 _MSSQL_TRANSIENT = (
     # A deadlock, a stale snapshot or a lock timeout.
     *(601, 1205, 3960, 3961, 41301, 41302, 41305, 41325, 1222),
-    # An outage or a lack of resources.
-    *(20, 53, 64, 121, 233, 596, 615, 701, 802, 921, 922, 926, 952, 976, 978, 979),
-    *(981, 982, 983, 988, 997, 1101, 1105, 1132, 1204, 3906, 3908, 3947, 3948, 3966),
-    *(4060, 4221, 6005, 8179, 8645, 8651, 9002, 10053, 10054, 10060, 10061, 10928),
-    *(10929, 10930, 10936, 17142, 17809, 18401, 18456, 40143, 40197, 40501, 40540),
-    *(40544, 40549, 40550, 40551, 40552, 40553, 40613, 41823, 41839, 41840, 42108),
-    *(42109, 49918, 49919, 49920, 49977, 49983),
+    # Out of locks or memory.
+    *(701, 802, 1204, 8645, 8651),
+    # Out of disk space, log space or connections.
+    *(1101, 1105, 1132, 9002, 17809),
+    # Out of space for row versions or memory-optimized tables.
+    *(3966, 41823, 41840),
+    # A failover left the database read-only or a secondary.
+    *(976, 978, 983, 3906, 3908),
+    # A replica cannot be reached or opened.
+    *(979, 981, 982, 4221),
+    # The database is recovering.
+    *(615, 921, 922, 926),
+    # The server is paused or restarting.
+    *(6005, 17142, 18401),
+    # A replica is changing state, lacks a quorum or lags.
+    *(952, 988, 3947, 3948),
+    # The login failed, or the database cannot be opened.
+    *(4060, 18456),
+    # The connection was refused or lost.
+    *(20, 53, 64, 121, 233, 596, 997),
+    # The socket was closed, refused or timed out.
+    *(10053, 10054, 10060, 10061),
+    # The server no longer knows a prepared statement.
+    8179,
+    # Azure SQL is throttling.
+    *(10928, 10929, 10930, 10936, 40501, 40544, 41839),
+    # Azure SQL is moving the database.
+    *(40143, 40197, 40540, 40613),
+    # Azure SQL has paused the database, or is resuming it.
+    *(42108, 42109),
+    # Azure SQL ended a costly session.
+    *(40549, 40550, 40551, 40552, 40553),
+    # Azure SQL is too busy.
+    *(49918, 49919, 49920, 49977, 49983),
 )
 # A table or key in an English, German, Spanish, French or Japanese error.
 _MSSQL_NAME = re.compile(
@@ -207,19 +207,18 @@ _MSSQL_NAME = re.compile(
 )
 
 
-def _classify_mssql(error: BaseException) -> Verdict:
-    number, text = _parse_mssql(error)
-    if number in (2601, 2627):  # Unique index, unique constraint.
-        table = "(?:[^.']+\\.)?inbox"
-        key = "ix_inbox_message_id_consumer"
-        names = [quoted or bare for quoted, bare in _MSSQL_NAME.findall(text)]
-        either_order = f"{table}'({key})|({key})'{table}"
-        is_ours = re.fullmatch(either_order, "'".join(names[:2]))
-        return Verdict.DUPLICATE if is_ours else Verdict.CONFLICT
-    return Verdict.TRANSIENT if number in _MSSQL_TRANSIENT else Verdict.OTHER
+def _names_our_mssql_key(text: str) -> bool:
+    """Return whether the first two names in an error are the inbox's table and key."""
+    names = [quoted or bare for quoted, bare in _MSSQL_NAME.findall(text)]
+    # Their order depends on the error's number and language.
+    return any(
+        re.fullmatch(_MSSQL_TABLE, table) and re.fullmatch(_MSSQL_KEY, key)
+        for table, key in permutations(names[:2], 2)
+    )
 
 
 def _parse_mssql(error: Any) -> tuple[int, str]:
+    """Return the number and the text of a driver's error. 0 is an unknown number."""
     match error.args:
         case [str(sqlstate), str(text)]:  # pyodbc
             if sqlstate.startswith(("08", "HYT")):
@@ -229,3 +228,88 @@ def _parse_mssql(error: Any) -> tuple[int, str]:
             return int(numbers[-1]) if numbers else 0, text
         case _:
             return 0, ""
+
+
+_MYSQL_TRANSIENT = (
+    # A deadlock, a stale snapshot or a lock timeout.
+    *(1020, 1213, 1412, 3058, 1205, 3572),
+    # Out of disk space or memory.
+    *(1021, 1037, 1038, 1041, 1114),
+    # Out of connections, threads or undo slots.
+    *(1040, 1135, 1203, 1226, 1637),
+    # The server is shutting down, or in offline mode.
+    *(1053, 3032),
+    # The login failed, or the host is blocked after too many errors.
+    *(1045, 1129),
+    # The server is read-only, such as the old primary after a failover.
+    *(1290, 1792, 1836),
+    # A cluster node is not ready, or its cluster rejected a commit.
+    *(1047, 1180, 3101),
+    # A statement or connection was killed or timed out.
+    *(1317, 1927, 1969, 3024, 4031),
+    # A prepared statement is unknown, stale or one too many.
+    *(1243, 1461, 1615),
+    # The server reports a network error.
+    *(1158, 1159, 1160, 1161),
+    # The client cannot connect, or needs TLS to log in.
+    *(2002, 2003, 2005, 2012, 2061),
+    # The client lost its connection, with or without TLS.
+    *(2006, 2013, 2026, 2055),
+    # ProxySQL or RDS Proxy has no connection to the database.
+    *(9001, 9002, 9004, 9501),
+)
+# These numbers are an outage only if the text starts like this.
+_MYSQL_OUTAGE_TEXTS = {
+    1015: "Can't lock file (errno: 165 ",
+    1105: "The last transaction was aborted due to ",
+}
+
+
+def _is_transient_on_mysql(number: int, text: str) -> bool:
+    if number in _MYSQL_TRANSIENT:
+        return True
+    if number == 1036:  # A read-only table. MariaDB reports innodb_read_only with it.
+        table = text.partition("'")[2].rpartition("'")[0]
+        return table == "inbox"
+    start = _MYSQL_OUTAGE_TEXTS.get(number)
+    return start is not None and text.startswith(start)
+
+
+def _parse_mysql(error: BaseException) -> tuple[int, str]:
+    """Return the number and the text of a driver's error. 0 is an unknown number."""
+    number = next((part for part in error.args if isinstance(part, int)), 0)
+    text = next((part for part in error.args if isinstance(part, str)), "")
+    return number, text
+
+
+def _causes(error: object) -> Iterator[tuple[str, BaseException]]:
+    """Yield an error and its causes, each with the package that defines it.
+
+    SQLAlchemy keeps the driver's error in `orig`.
+    """
+    seen: set[int] = set()
+    while isinstance(error, BaseException) and id(error) not in seen:
+        seen.add(id(error))
+        yield type(error).__module__.partition(".")[0], error
+        cause = getattr(error, "orig", None) or error.__cause__
+        statement = str(getattr(error, "statement", ""))
+        if cause and re.search("ROLLBACK (TO|TRANSACTION)", statement):
+            # The savepoint is gone, because an earlier error ended the transaction.
+            # That earlier error is the one to classify.
+            cause = cause.__context__ or cause
+        error = cause
+
+
+def _has_no_connection(error: BaseException) -> bool:
+    """Return whether the pool has no free connection, or the connection was lost."""
+    if isinstance(error, exc.TimeoutError | exc.DisconnectionError):
+        return True
+    if isinstance(error, exc.PendingRollbackError):
+        # This follows a caught error. Only the function that raised it shows whether
+        # that was a disconnect. If SQLAlchemy renames it, the verdict is OTHER.
+        functions = [frame.f_code.co_name for frame, _ in walk_tb(error.__traceback__)]
+        return "_revalidate_connection" in functions
+    if isinstance(error, OSError):  # asyncpg does not wrap its network errors.
+        frames = [frame for frame, _ in walk_tb(error.__traceback__)]
+        return any(frame.f_globals.get("__package__") == "asyncpg" for frame in frames)
+    return bool(getattr(error, "connection_invalidated", False))

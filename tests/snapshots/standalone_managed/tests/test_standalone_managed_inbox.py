@@ -14,16 +14,51 @@ from uuid import uuid4
 import pytest
 from sqlalchemy import NullPool, delete, make_url
 from sqlalchemy.exc import ArgumentError
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+from sqlalchemy.ext.asyncio import AsyncEngine, async_sessionmaker, create_async_engine
 
 # pytest adds only this file's folder to sys.path. Add the package's parent folder too,
 # unless the package is installed or on pytest's `pythonpath`.
 if find_spec("standalone_managed_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
-from standalone_managed_inbox import Marker, MessageKey, consume_credit
+from standalone_managed_inbox import Marker, MessageKey, Outcome, consume_credit
 
-# A migrated test database.
+TABLE = Marker.metadata.tables["inbox"]
+
+
+def test_concurrent_deliveries(tmp_path: Path) -> None:
+    # Unlike asyncio.run(), this keeps the event loop of the other tests.
+    with asyncio.Runner(loop_factory=new_event_loop) as runner:
+        runner.run(race(tmp_path))
+
+
+async def race(tmp_path: Path) -> None:
+    engine = await connect(tmp_path)
+    sessions = async_sessionmaker(engine)
+    new_id = uuid4()
+    key = MessageKey(message_id=new_id)
+
+    async def slow_handler(*_: object) -> None:
+        await asyncio.sleep(0.2)  # The other delivery arrives before the commit.
+
+    async def deliver(key: MessageKey) -> Outcome:
+        message: Any = {}  # Only slow_handler receives it.
+        handled = await consume_credit(sessions, key, message)
+        return handled.outcome
+
+    try:
+        with patch("standalone_managed_inbox.handlers.credit.handle", slow_handler):
+            results = await asyncio.gather(
+                deliver(key), deliver(key), return_exceptions=True
+            )
+        assert set(results) == {Outcome.PROCESSED, Outcome.DUPLICATE}
+    finally:
+        async with engine.begin() as connection:
+            await connection.execute(delete(TABLE).filter_by(**key.columns()))
+
+
+# The rest of this file connects to the database, and keeps its password out of errors.
+# URL names a migrated test database. SQLAlchemy would reject the short `postgres://`.
 URL = re.sub(
     r"^postgres\b",
     "postgresql",
@@ -35,55 +70,35 @@ WITHHELD = (
 )
 
 
-def test_concurrent_deliveries(tmp_path: Path) -> None:
+async def connect(tmp_path: Path) -> AsyncEngine:
+    """Return an engine for URL, or for a new SQLite database if it is not set."""
     if not URL:
         pytest.importorskip("aiosqlite")
-    default_url = f"sqlite+aiosqlite:///{tmp_path / 'inbox.sqlite'}"
-    # psycopg cannot use the default event loop of Windows.
-    is_psycopg = "+psycopg" in URL
-    new_loop: Any = asyncio.SelectorEventLoop if is_psycopg else asyncio.new_event_loop
-    # Unlike asyncio.run(), this keeps the event loop of the other tests.
-    with asyncio.Runner(loop_factory=new_loop) as runner:
-        runner.run(race(default_url))
-
-
-async def race(default_url: str) -> None:
+        file_url = f"sqlite+aiosqlite:///{tmp_path / 'inbox.sqlite'}"
+        engine = create_async_engine(file_url, poolclass=NullPool)
+        async with engine.begin() as connection:
+            await connection.run_sync(TABLE.create)
+        return engine
     if has_stray_at(URL):
         pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
-    try:  # A traceback would show the password.
-        engine = create_async_engine(URL or default_url, poolclass=NullPool)
+    try:
+        engine = create_async_engine(URL, poolclass=NullPool)
         async with engine.connect(), engine.connect():  # The race needs two.
             pass
     except Exception as error:  # noqa: BLE001, RUF100
+        # Fail without a traceback, which would show the password.
         may_quote_url = type(error) in (ArgumentError, ValueError)
-        is_unsafe = may_quote_url or (URL and may_expose_password(URL))
+        is_unsafe = may_quote_url or may_expose_password(URL)
         reason = WITHHELD if is_unsafe else str(error)
         raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
-    sessions = async_sessionmaker(engine)
-    table = Marker.metadata.tables["inbox"]
-    if not URL:
-        async with engine.begin() as connection:
-            await connection.run_sync(table.create)
-    message = uuid4()
-    key = MessageKey(message_id=message)
+    return engine
 
-    async def handle(*_: object) -> None:
-        await asyncio.sleep(0.2)  # The other delivery arrives before the commit.
 
-    async def deliver(key: MessageKey) -> str:
-        content: Any = {}
-        handled = await consume_credit(sessions, key, content)
-        return handled.outcome.name
-
-    try:
-        with patch("standalone_managed_inbox.handlers.credit.handle", handle):
-            results = await asyncio.gather(
-                deliver(key), deliver(key), return_exceptions=True
-            )
-        assert set(results) == {"PROCESSED", "DUPLICATE"}
-    finally:
-        async with engine.begin() as connection:
-            await connection.execute(delete(table).filter_by(**key.columns()))
+def new_event_loop() -> asyncio.AbstractEventLoop:
+    """Avoid the default event loop for psycopg, which cannot use it on Windows."""
+    if "+psycopg" in URL:
+        return asyncio.SelectorEventLoop()
+    return asyncio.new_event_loop()
 
 
 def has_stray_at(text: str) -> bool:
