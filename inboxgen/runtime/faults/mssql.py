@@ -40,7 +40,7 @@ OUTAGES = {
     "The login failed, or the database cannot be opened": (4060, 18456),
     "The connection was refused or lost": (20, 53, 64, 121, 233, 596, 997),
     "The socket was closed, refused or timed out": (10053, 10054, 10060, 10061),
-    "The server no longer knows a prepared statement": (8179,),
+    "The server no longer knows a transaction or prepared statement": (3971, 8179),
     "Azure SQL is throttling": (10928, 10929, 10930, 10936, 40501, 40544, 41839),
     "Azure SQL is moving the database": (40143, 40197, 40540, 40613),
     "Azure SQL has paused the database, or is resuming it": (42108, 42109),

@@ -58,8 +58,8 @@ _SERVER_ERRORS = {
 }
 _STEP_PREFIX = re.compile(r"^[A-Za-z ]+: (?=\[)")  # "Executing parameters: ", from 1.19
 _VENDOR_PREFIX = re.compile(r"^(?:\[[^\]]*\])*")  # [Microsoft][SQL Server]
-# pymssql's commit() reports the number only inside its text.
-_FAILED_COMMIT = re.compile(r"Cannot commit transaction: \((\d+),")
+# For a failed BEGIN or COMMIT, pymssql has the number only inside its text.
+_FAILED_BEGIN_OR_COMMIT = re.compile(r"Cannot \w+ transaction: \((\d+),")
 # These keywords identify other integrity errors, and are never translated.
 _NOT_UNIQUE = re.compile(
     r"\b(?:NULL|FOREIGN KEY|CHECK|REFERENCE|CREATE UNIQUE INDEX)\b"
@@ -94,7 +94,8 @@ def _parse_pyodbc(error: BaseException) -> tuple[int, str]:
     arguments = (*error.args, "", "")  # Some exceptions have fewer than two arguments.
     sqlstate = str(arguments[0])
     text = str(arguments[1])
-    if sqlstate.startswith(("08", "HYT")):  # A connection error or a timeout.
+    # A connection error, a timeout, or a failure to reconnect.
+    if sqlstate.startswith(("08", "HYT", "IMC")):
         return _CONNECTION_LOST, text
     numbers: list[str] = re.findall(r"\((-?\d+)\) \(SQL\w+\)", text)
     # Use the last match: the duplicate value comes earlier, and could imitate a number.
@@ -111,15 +112,18 @@ def _parse_pymssql(error: BaseException) -> tuple[int, str]:
     text = next((part for part in parts if isinstance(part, str | bytes)), "")
     if isinstance(text, bytes):
         text = text.decode(errors="replace")
-    elif failed_commit := _FAILED_COMMIT.match(text):
-        number = int(failed_commit[1])
+    elif failure := _FAILED_BEGIN_OR_COMMIT.match(text):
+        number = int(failure[1])
     return number, text
 
 
 def _parse_mssql_python(error: BaseException) -> tuple[int, str]:
     """Return the error's number, or 0 if it is unknown, and its text."""
     text = _STEP_PREFIX.sub("", getattr(error, "ddbc_error", ""))
-    inferred = DRIVER_ERRORS.get(getattr(error, "driver_error", ""), 0)
+    category = getattr(error, "driver_error", "")
+    if "SQLSTATE code: IMC" in category:  # The driver could not reconnect.
+        return _CONNECTION_LOST, text
+    inferred = DRIVER_ERRORS.get(category, 0)
     reported: int | None = getattr(error, "native_error", None)
     if inferred == CONSTRAINT_VIOLATION:
         before_value = text.partition("(")[0]

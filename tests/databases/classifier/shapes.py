@@ -101,6 +101,12 @@ def pymssql_commit(number: int, text: str = "", *, as_bytes: bool = False) -> Ex
     )
 
 
+def pymssql_begin(number: int, text: str = "") -> Exception:
+    return _class("pymssql.exceptions", "OperationalError")(
+        f"Cannot begin transaction: {(number, _dblib(text, False))}"
+    )
+
+
 def pymssql_batch(number: int, text: str = "", *, as_bytes: bool = False) -> Exception:
     return _bare("pymssql._mssql", "MSSQLDatabaseException", (number, _dblib(text, as_bytes)), number=number)
 

@@ -69,7 +69,7 @@ def test_each_listed_difference_exists():
     [
         (postgresql.FAULTS, [shapes.psycopg, shapes.asyncpg, shapes.pg8000]),
         (mysql.FAULTS, [shapes.pymysql, shapes.mysql_connector, shapes.mariadb]),
-        (mssql.FAULTS, [*shapes.NUMBERED.values(), shapes.pymssql_commit]),
+        (mssql.FAULTS, [*shapes.NUMBERED.values(), shapes.pymssql_begin, shapes.pymssql_commit]),
         (sqlite.FAULTS, [shapes.sqlite3]),
     ],
     ids=["postgresql", "mysql", "mssql", "sqlite"],

@@ -1,17 +1,22 @@
 """Further cases for the classifier of `runtime: none`. The `build` fixture runs it in the other modules too."""
 
 import asyncio
+import struct
 from dataclasses import replace
+from socketserver import BaseRequestHandler, TCPServer
+from threading import Thread
 
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import sessionmaker
 
 from inboxgen.model import Leftover
 from tests.databases.classifier import shapes
 from tests.databases.classifier.connections import connect
 from tests.databases.classifier.rendered import make_inbox
 from tests.databases.classifier.standalone import compared_classifier
+from tests.support.generated import SYNC, generated
 
 
 def test_both_names_count_during_a_key_change():
@@ -58,3 +63,54 @@ def test_a_stale_prepared_statement_is_transient(postgresql, driver):
         unsupported = connection.fails("SELECT count(*) FROM note FOR UPDATE")  # It has the same SQLSTATE.
     classifier = compared_classifier(make_inbox(["postgresql"], [driver]))
     assert [classifier.classify(error).name for error in (stale, unsupported)] == ["TRANSIENT", "OTHER"]
+
+
+class RefusingProxy(BaseRequestHandler):
+    """Answers a login as the proxies of Supabase and Neon do, according to their source."""
+
+    def handle(self):
+        while len(self.request.recv(4096)) == 8:  # A request for encryption.
+            self.request.sendall(b"N")
+        fields = b"SFATAL\0CXX000\0Mmax clients reached\0\0"
+        self.request.sendall(b"E" + struct.pack("!i", len(fields) + 4) + fields)
+
+
+def error_of(url, statement):
+    """Return what SQLAlchemy raises for connecting and executing the statement."""
+
+    async def execute():
+        async with create_async_engine(url, poolclass=sa.NullPool).connect() as connection:
+            await connection.exec_driver_sql(statement)
+
+    with pytest.raises(Exception, match="max clients reached") as raised:
+        if url.get_dialect().is_async:
+            asyncio.run(execute())
+        else:
+            with sa.create_engine(url, poolclass=sa.NullPool).connect() as connection:
+                connection.exec_driver_sql(statement)
+    return raised.value
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "pg8000", "asyncpg"])
+def test_an_internal_error_is_transient_only_while_connecting(postgresql, driver):
+    pytest.importorskip(driver)
+    url = postgresql.set(drivername=f"postgresql+{driver}")
+    with TCPServer(("127.0.0.1", 0), RefusingProxy) as proxy:
+        Thread(target=proxy.serve_forever, args=(0.01,)).start()
+        try:
+            refusal = error_of(url.set(host="127.0.0.1", port=proxy.server_address[1]), "SELECT 1")
+        finally:
+            proxy.shutdown()
+    failure = error_of(url, "DO $$ BEGIN RAISE 'max clients reached' USING ERRCODE = 'XX000'; END $$")
+    classifier = compared_classifier(make_inbox(["postgresql"], [driver]))
+    assert [classifier.classify(error).name for error in (refusal, failure)] == ["TRANSIENT", "OTHER"]
+
+
+def test_an_unknown_tenant_does_not_block_a_loop_that_retries_transient_errors(sqlite_url):
+    package = generated(SYNC + "runtime: none\n")
+    engine = sa.create_engine(sqlite_url)
+    tenants = {}
+    sa.event.listen(engine, "checkout", lambda *_: tenants["deleted"])
+    with pytest.raises(KeyError) as raised:
+        package.consume_credit(sessionmaker(engine), package.MessageKey(message_id="1"), {})
+    assert package.classify(raised.value) is package.Verdict.OTHER
