@@ -26,6 +26,9 @@ PROCEDURES = {
     " BEGIN CATCH PRINT 'x' END CATCH",
     # With ODBC, the error waits behind the row count of the first INSERT.
     "aborts": "SET XACT_ABORT ON; INSERT INTO orders (number) VALUES ('y'); INSERT INTO orders (number) VALUES ('y')",
+    # The message ends a reply early, so the error may wait behind it although there is no row count.
+    "reports_then_fails": "SET NOCOUNT ON; RAISERROR ('working', 0, 1) WITH NOWAIT;"
+    " INSERT INTO orders (number) VALUES ('z'), ('z')",
 }
 REFUSED = (0, 0)
 NOCOUNT_SETTINGS = ["", "SET NOCOUNT ON"]

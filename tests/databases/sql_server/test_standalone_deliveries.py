@@ -70,6 +70,13 @@ def test_an_error_that_keeps_the_transaction_is_seen_with_pymssql_or_nocount(ben
     assert result == (DeliveryResult("IntegrityError", REFUSED) if is_pymssql else NEW)
 
 
+@pytest.mark.parametrize("bench", ["server"], indirect=True)
+def test_an_error_after_a_message_with_nowait_is_seen(bench):
+    """Only a real server shows how it splits this reply."""
+    result = bench.deliver(bench.sessions(), bench.message(), sent("EXEC reports_then_fails"))
+    assert result == DeliveryResult("IntegrityError", REFUSED)
+
+
 @pytest.mark.reduced_matrix
 def test_a_commit_a_rollback_and_a_caught_error_are_rejected(bench):
     sessions, message = bench.sessions(), bench.message()
