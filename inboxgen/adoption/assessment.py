@@ -50,7 +50,10 @@ def find_hazards(table: Table, roles: Roles, rows: RowStatistics) -> Iterator[st
     if roles.consumer and len(rows.consumers) != 1 and any(roles.consumer.name not in key.columns for key in keys):
         yield "No consumer in the key: a second consumer would skip the messages that the first has processed."
     if rows.duplicated_keys:
-        yield f"Duplicate rows for {rows.duplicated_keys:,} of the keys: those messages may have been processed twice."
+        yield (
+            f"Duplicate rows for {rows.duplicated_keys:,} of the keys: those messages may have been processed twice. "
+            "If they are different messages, the key lacks a column."
+        )
 
 
 def find_obstacles(table: Table, roles: Roles, rows: RowStatistics) -> Iterator[str]:

@@ -54,7 +54,20 @@ def guess_key(table: Table, consumer: Column | None) -> KeyGuess:
     return KeyGuess(
         key,
         f"The key is ({', '.join(_names(key))}), only because {evidence}. "
-        "If the producer does not send this value, pass --key.",
+        "If the producer does not send this value, pass --key." + ("" if unique else _scope_doubt(table, columns, key)),
+    )
+
+
+def _scope_doubt(table: Table, columns: list[Column], key: Key) -> str:
+    """Name the columns within which the id may be unique, which only a unique key would have shown."""
+    ignored = [*key, *matching(columns, STATUS)]
+    others = [column for column in columns if column not in ignored and not _is_row_id(table, column)]
+    names = [column.name for column in others if not column.is_time and not holds_document(column)]
+    if not names:
+        return ""
+    return (
+        f" If your old check also compares another column ({', '.join(names)}), repeat --key for each, "
+        "or messages that differ only there would be skipped."
     )
 
 

@@ -1,6 +1,7 @@
 """`adopt` reads the columns of a unique key as the database does, and reports them in full."""
 
 import pytest
+import yaml
 from sqlalchemy import NullPool, create_engine
 
 from inboxgen.adoption.ddl import read_table
@@ -74,6 +75,22 @@ def test_error_names_every_column_of_each_index(request, adopt, adopt_live):
 def test_assumption_names_every_column_of_the_index(adopt):
     result = adopt("CREATE TABLE t (ref text, handler text, PRIMARY KEY (ref, handler))", "postgresql")
     assert "The key is (ref), only because (ref, handler) is unique." in result.err
+
+
+SEEN = "CREATE TABLE seen (id integer PRIMARY KEY, chat_id bigint, message_id bigint, created_at timestamp{})"
+
+
+@pytest.mark.parametrize("options", [(), ("--standalone",)])
+def test_a_guessed_key_names_the_columns_that_may_scope_the_id(adopt, options):
+    guessed = adopt(SEEN.format(""), "postgresql", *options).err
+    assert "also compares another column (chat_id), repeat --key for each, or messages that differ" in guessed
+    followed = adopt(SEEN.format(""), "postgresql", *options, "--key", "chat_id", "--key", "message_id")
+    assert list(yaml.safe_load(followed.out)["key"]) == ["chat_id", "message_id"]
+    assert "another column" not in followed.err
+
+
+def test_a_unique_key_leaves_no_doubt_about_the_scope(adopt):
+    assert "another column" not in adopt(SEEN.format(", UNIQUE (message_id)"), "postgresql").err
 
 
 @pytest.mark.parametrize("options", [(), ("--standalone",)])
