@@ -1,5 +1,7 @@
 """`new` adds its revision to the application's history, however Alembic is configured."""
 
+import re
+
 import pytest
 from alembic.script import ScriptDirectory
 
@@ -7,6 +9,8 @@ from inboxgen.model import Migrations
 from inboxgen.repository.revisions.environment import find_environment
 from tests.generator.layouts.applications import ENV, LAYOUTS, REVISION, SECTIONS, SPEC, repository
 from tests.support.alembic_projects import write
+from tests.support.printed import run_command, run_printed
+from tests.support.repositories import Repository, count
 
 
 def assert_attached(root, layout):
@@ -32,6 +36,21 @@ def test_spec_can_name_an_ini_without_a_usable_default_section(tmp_path, name):
     layout.create(tmp_path)
     (ini,) = (path for path in layout.files if path.endswith(".ini"))
     assert find_environment(tmp_path, Migrations(ini=ini)).script_folder == layout.folder
+
+
+def test_the_printed_command_names_both_configuration_files(tmp_path, sqlite_url):
+    """Alembic would look for the other file in its working directory."""
+    backend = tmp_path / "backend"
+    write(backend, {"pyproject.toml": '[project]\nname = "shop"\nversion = "1"\n'})
+    run_command("alembic init -t pyproject migrations", cwd=backend)
+    settings = '[tool.alembic]\nscript_location = "%(here)s/migrations"\nprepend_sys_path = ["%(here)s"]\n'
+    ini = re.sub(
+        r"(?m)^sqlalchemy.url.*", lambda _: f"sqlalchemy.url = {sqlite_url}", (backend / "alembic.ini").read_text()
+    )
+    write(backend, {"pyproject.toml": settings, "alembic.ini": ini})
+    answer = Repository(tmp_path).new("dialects: [sqlite]\nconsumers: [credit]\n")
+    run_printed(answer.output, "alembic", "upgrade head", cwd=tmp_path)
+    assert count(sqlite_url, "inbox") == 0
 
 
 def test_init_alembic_uses_an_existing_environment(tmp_path):
