@@ -34,6 +34,10 @@ target_metadata = sa.MetaData()
 # The shell commands that cause each diagnostic in a newly generated tree.
 CAUSES = {
     "R401": "echo nonsense >> orders.lock",
+    "R402": (
+        "git -c user.name=test -c user.email=test@example.com commit -m test; git branch DEPLOYED; "
+        "echo 'spec telemetry=true' >> orders.lock"
+    ),
     "R406": "echo 'EDITED = True' >> orders_inbox/models.py",
     "R408": "echo '-- edited' >> golden/orders/sqlite/schema.sql; sed -i.bak s/sqlite/postgresql/ orders.yaml",
     "R412": f"{REMOVE_INBOX}; touch pyproject.toml; mkdir ../db; mv alembic.ini migrations ../db",

@@ -10,6 +10,7 @@ from inboxgen.repository.lock.file import Lock
 from tests.support.alembic_projects import write
 from tests.support.printed import run_printed
 from tests.support.releases import Tree
+from tests.support.repositories import drop_checksum
 
 SPEC = "inbox: {0}\ntable: {0}\nruntime: none\nextras: []\ndialects: [sqlite]\nconsumers: [credit]\nmigrations: none\n"
 NEWER = "99.0.0"
@@ -42,7 +43,7 @@ def tree(same_files):
 
 
 def edit_lock(tree, pattern, replacement):
-    lock = tree.root / "orders.lock"
+    lock = drop_checksum(tree.root / "orders.lock")
     lock.write_text(re.sub(pattern, replacement, lock.read_text(), flags=re.MULTILINE))
 
 

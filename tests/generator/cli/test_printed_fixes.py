@@ -66,7 +66,7 @@ def assert_up_to_date():
         ("S303", f"rm {MODELS}"),
         ("S304", "echo 'columns: id extra' >> 'my orders.yml'"),
         ("S305", MOVE_PACKAGE),
-        ("S306", f"echo 'spec obsolete=1' >> {LOCK}; echo >> 'my orders.yml'"),
+        ("S306", f"echo 'accepted obsolete' >> {LOCK}; echo >> 'my orders.yml'"),
     ],
     ids=lambda value: value[:4].strip(),
 )
