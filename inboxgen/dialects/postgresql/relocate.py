@@ -38,7 +38,7 @@ class Relocate(Alter):
     def keep_old_name(self, old: Inbox, new: Inbox, columns: Names) -> list[str]:
         view = self.table_name(old)
         create = f"CREATE VIEW {view} AS\n{self.compatibility_view_query(new, columns)}"
-        return self._unless_one_table(old, new, create, self._copy_grants(view, self.table_name(new)))
+        return self._unless_one_table(old, new, create, self._copy_access(view, self.table_name(new)))
 
     def drop_old_name(self, old: Inbox, new: Inbox, renamed: Names) -> list[str]:
         return self._unless_one_table(old, new, f"DROP VIEW IF EXISTS {self.table_name(old)}")
@@ -75,9 +75,18 @@ class Relocate(Alter):
             when(f"primary_key <> {text(name)}", rename), variables=[f"primary_key text := (\n{indented(find)}\n);"]
         )
 
-    def _copy_grants(self, view: str, table: str) -> str:
+    def _copy_access(self, view: str, table: str) -> str:
+        """Give each role the same access through the view as to the table.
+
+        The SQL tests the version, because a script is written without a connection.
+        """
         privileges = ", ".join(text(privilege) for privilege in TABLE_PRIVILEGES)
         return block(
+            "-- By default, a view bypasses the table's row-level security.",
+            when(
+                "current_setting('server_version_num')::int >= 150000",
+                f"ALTER VIEW {view} SET (security_invoker = true);",
+            ),
             "-- The view gets the privileges of the table.",
             "FOR item IN",
             "    SELECT acl.* FROM pg_class, aclexplode(relacl) AS acl",

@@ -49,6 +49,10 @@ def downgrade() -> None:
                         DECLARE
                             item record;
                         BEGIN
+                            -- By default, a view bypasses the table's row-level security.
+                            IF current_setting('server_version_num')::int >= 150000 THEN
+                                ALTER VIEW "inbox" SET (security_invoker = true);
+                            END IF;
                             -- The view gets the privileges of the table.
                             FOR item IN
                                 SELECT acl.* FROM pg_class, aclexplode(relacl) AS acl
