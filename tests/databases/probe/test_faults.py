@@ -95,7 +95,6 @@ DAMAGES = (
     Damage("engine", ("ALTER TABLE inbox ADD SYSTEM VERSIONING",), "SYSTEM VERSIONED", engines=("mariadb",)),
     Damage("other-key", ('ALTER TABLE inbox ADD CONSTRAINT "Old key" UNIQUE (message_id)',), "Old key"),
     Damage("other-key", ("ALTER TABLE inbox ADD EXCLUDE (message_id WITH =)",)),
-    Damage("row-security", ("ALTER TABLE inbox ENABLE ROW LEVEL SECURITY",)),
     Damage("old-markers", (insert("", OLD),), "2020-01-01", engines=EVERY),
     Damage(
         "unfinished",

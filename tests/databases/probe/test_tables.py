@@ -309,8 +309,14 @@ def test_row_level_security_on_the_dead_letters(inbox_on, on):
     inbox = inbox_on(on)
     inbox.run(f"ALTER TABLE {LETTERS} ENABLE ROW LEVEL SECURITY")
     fixes = fixes_by_line(inbox, inbox.account)
-    inbox.run(*fixes.values())
-    assert list(fixes) == [f"row-security: table {LETTERS} has row-level security that applies to this user"]
+    inbox.apply(*fixes.values())
+    remaining = fixes_by_line(inbox, inbox.account)
+    inbox.run(f"ALTER TABLE {LETTERS} DISABLE ROW LEVEL SECURITY")
+    assert list(fixes) == [
+        f"row-security: table {LETTERS} has row-level security, "
+        "but no policy that gives this user every row in all commands"
+    ]
+    assert remaining == {}
 
 
 @pytest.mark.parametrize("on", POSTGRESQL)

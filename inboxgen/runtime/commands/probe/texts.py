@@ -20,7 +20,7 @@ DESCRIPTIONS = {
     "unlogged": "table {0} is not durable",
     "engine": "table {0} uses {1} instead of plain InnoDB",
     "sequence": "the id sequence of table {0} {1}, {2}",
-    "row-security": "table {0} has row-level security that applies to this user",
+    "row-security": "table {0} has {1}",
     "sql-mode": "sql_mode is '{0}', which is not strict",
     "durability": "{0} is {1}",
     "waiting": "{0} is {1}",

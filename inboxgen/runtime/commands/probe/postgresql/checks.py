@@ -110,6 +110,27 @@ SELECT {table}, {name}, {value} FROM pg_attribute
 LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 WHERE attrelid = to_regclass({path}) AND attname = {name}
     AND COALESCE(strpos(pg_get_expr(adbin, adrelid), quote_literal({value})), 0) = 0"""
+_SECURED_TABLES = f"unnest({OWN_TABLES}) AS name WHERE row_security_active(name::oid)"
+# Role 0 is PUBLIC. A policy also applies to whoever inherits its role's privileges.
+_APPLIES_TO_USER = """EXISTS (SELECT FROM unnest(polroles) AS role
+        WHERE role = 0 OR pg_has_role(role, 'USAGE'))"""
+# Without WITH CHECK, USING also applies to new rows. The policy is named after the
+# user, because each one needs a policy on the same table.
+_MISSING_POLICIES = f"""\
+SELECT name::text,
+    'row-level security, but no policy that gives this user every row in all commands',
+    quote_ident(current_user || '_all_rows'), quote_ident(current_user)
+FROM {_SECURED_TABLES} AND NOT EXISTS (
+    SELECT FROM pg_policy WHERE polrelid = name AND polpermissive AND polcmd = '*'
+    AND pg_get_expr(polqual, polrelid) = 'true'
+    AND COALESCE(pg_get_expr(polwithcheck, polrelid), 'true') = 'true'
+    AND {_APPLIES_TO_USER})"""
+_RESTRICTIVE_POLICIES = f"""\
+SELECT polrelid::regclass::text,
+    'the restrictive policy ' || polname || ', which applies to this user',
+    quote_ident(polname)
+FROM pg_policy WHERE polrelid IN (SELECT name FROM {_SECURED_TABLES})
+    AND NOT polpermissive AND {_APPLIES_TO_USER}"""
 
 _CATALOG = Catalog(
     unique_keys="""\
@@ -170,13 +191,21 @@ _TEMPLATES = (
     ),
     Template(
         "row-security",
-        f"SELECT name::text FROM unnest({OWN_TABLES}) AS name\n"
-        "WHERE row_security_active(name::oid)",
-        "ALTER TABLE {{0}} DISABLE ROW LEVEL SECURITY",
+        _MISSING_POLICIES,
+        "Each database user of the inbox needs a policy. As the table's owner, run "
+        "CREATE POLICY {{2}} ON {{0}} TO {{3}} USING (true)",
+    ),
+    Template(
+        "row-security",
+        _RESTRICTIVE_POLICIES,
+        "Limit it to roles that do not use the inbox. As the table's owner, run "
+        "ALTER POLICY {{2}} ON {{0}} TO <roles>",
     ),
     Template(
         "durability",
-        "SELECT 'fsync', 'off' WHERE current_setting('fsync') = 'off'",
+        # Neon always turns fsync off, because its storage makes commits durable.
+        "SELECT 'fsync', 'off' WHERE current_setting('fsync') = 'off'\n"
+        "AND COALESCE(current_setting('neon.timeline_id', true), '') = ''",
         "Run `ALTER SYSTEM SET fsync = on`, then `SELECT pg_reload_conf()`",
     ),
     Template(
