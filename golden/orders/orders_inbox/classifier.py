@@ -87,6 +87,10 @@ def _is_transient_for_driver(error: BaseException) -> bool:
     if "OperationalError" in class_names and not _postgresql_field(error, "sqlstate"):
         # psycopg raises the same class for too many parameters, which no retry fixes.
         return not str(error).endswith("parameters must be between 0 and 65535")
+    # A proxy refuses a connection with internal_error, as on Supabase and Neon.
+    if _postgresql_field(error, "sqlstate") == "XX000":
+        functions = [frame.f_code.co_name for frame, _ in walk_tb(error.__traceback__)]
+        return "connect" in functions
     # pg8000 has no connection.
     if isinstance(error.__cause__, OSError) or str(error) == "network error":
         return True

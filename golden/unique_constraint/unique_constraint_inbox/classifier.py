@@ -138,6 +138,10 @@ def _is_transient_for_driver(error: BaseException) -> bool:
     if "OperationalError" in class_names and not _postgresql_field(error, "sqlstate"):
         # psycopg raises the same class for too many parameters, which no retry fixes.
         return not str(error).endswith("parameters must be between 0 and 65535")
+    # A proxy refuses a connection with internal_error, as on Supabase and Neon.
+    if _postgresql_field(error, "sqlstate") == "XX000":
+        functions = [frame.f_code.co_name for frame, _ in walk_tb(error.__traceback__)]
+        return "connect" in functions
     # pg8000 has no connection.
     if isinstance(error.__cause__, OSError) or str(error) == "network error":
         return True
@@ -190,8 +194,8 @@ _MSSQL_TRANSIENT = (
     *(20, 53, 64, 121, 233, 596, 997),
     # The socket was closed, refused or timed out.
     *(10053, 10054, 10060, 10061),
-    # The server no longer knows a prepared statement.
-    8179,
+    # The server no longer knows a transaction or prepared statement.
+    *(3971, 8179),
     # Azure SQL is throttling.
     *(10928, 10929, 10930, 10936, 40501, 40544, 41839),
     # Azure SQL is moving the database.
@@ -240,6 +244,8 @@ def _names_our_mssql_key(text: str) -> bool:
 def _parse_mssql(error: Any) -> tuple[int, str]:
     """Return the number and the text of a driver's error. 0 is an unknown number."""
     if hasattr(error, "ddbc_error"):  # mssql-python, which has numbers since 1.19
+        if "SQLSTATE code: IMC" in error.driver_error:
+            return 10054, error.ddbc_error  # The driver could not reconnect.
         reported = getattr(error, "native_error", 0)
         return _MSSQL_PYTHON_NUMBERS.get(error.driver_error, reported), error.ddbc_error
     match error.args:
@@ -247,11 +253,11 @@ def _parse_mssql(error: Any) -> tuple[int, str]:
             return number, data.decode(errors="replace")
         case [int(number), str(text)] | [[int(number), str(text)]]:  # pymssql 2.6
             return number, text
-        case [str(text)] if found := re.match(r"Cannot commit \w+: \((\d+),", text):
-            return int(found[1]), text  # pymssql's commit()
+        case [str(text)] if found := re.match(r"Cannot \w+ \w+: \((\d+),", text):
+            return int(found[1]), text  # pymssql's BEGIN or COMMIT
         case [str(sqlstate), str(text)]:  # pyodbc
-            if sqlstate.startswith(("08", "HYT")):
-                return 10054, text  # The connection failed or timed out.
+            if sqlstate.startswith(("08", "HYT", "IMC")):
+                return 10054, text  # The connection failed, timed out or is broken.
             # Use the last match, because the duplicate value could imitate a number.
             numbers = re.findall(r"\((-?\d+)\) \(SQL\w+\)", text)
             return int(numbers[-1]) if numbers else 0, text

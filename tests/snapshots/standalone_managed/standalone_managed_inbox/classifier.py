@@ -133,6 +133,10 @@ def _is_transient_for_driver(error: BaseException) -> bool:
     if "OperationalError" in class_names and not _postgresql_field(error, "sqlstate"):
         # psycopg raises the same class for too many parameters, which no retry fixes.
         return not str(error).endswith("parameters must be between 0 and 65535")
+    # A proxy refuses a connection with internal_error, as on Supabase and Neon.
+    if _postgresql_field(error, "sqlstate") == "XX000":
+        functions = [frame.f_code.co_name for frame, _ in walk_tb(error.__traceback__)]
+        return "connect" in functions
     # asyncpg found no primary, or lost its connection.
     name = type(error).__name__
     if name in ("TargetServerAttributeNotMatched", "InternalClientError"):
@@ -184,8 +188,8 @@ _MSSQL_TRANSIENT = (
     *(20, 53, 64, 121, 233, 596, 997),
     # The socket was closed, refused or timed out.
     *(10053, 10054, 10060, 10061),
-    # The server no longer knows a prepared statement.
-    8179,
+    # The server no longer knows a transaction or prepared statement.
+    *(3971, 8179),
     # Azure SQL is throttling.
     *(10928, 10929, 10930, 10936, 40501, 40544, 41839),
     # Azure SQL is moving the database.
@@ -221,8 +225,8 @@ def _parse_mssql(error: Any) -> tuple[int, str]:
     """Return the number and the text of a driver's error. 0 is an unknown number."""
     match error.args:
         case [str(sqlstate), str(text)]:  # pyodbc
-            if sqlstate.startswith(("08", "HYT")):
-                return 10054, text  # The connection failed or timed out.
+            if sqlstate.startswith(("08", "HYT", "IMC")):
+                return 10054, text  # The connection failed, timed out or is broken.
             # Use the last match, because the duplicate value could imitate a number.
             numbers = re.findall(r"\((-?\d+)\) \(SQL\w+\)", text)
             return int(numbers[-1]) if numbers else 0, text
