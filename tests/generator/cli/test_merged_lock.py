@@ -239,7 +239,7 @@ def test_a_deployed_merge_keeps_the_revision_of_the_merged_branch(team, sqlite_u
     team.run(f"{GIT} merge -X ours feature")
     team.migrate(sqlite_url, "upgrade head")
 
-    assert "only the merged branch added, use that branch's last commit" in " ".join(team.manual().split())
+    assert "If one branch has them all, use its last commit before the merge" in " ".join(team.manual().split())
     team.follow_commands(team.manual(), "feature")
 
     assert team.lock.head == deployed
