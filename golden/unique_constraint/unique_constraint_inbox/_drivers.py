@@ -15,8 +15,7 @@ watch_pg8000()  # It affects no other driver.
 def check_connection(connection: sa.Connection) -> None:
     """Raise for a database or driver that the spec lacks, and for AUTOCOMMIT."""
     reject_other_dialect(connection.dialect.name)
-    name = connection.dialect.driver
-    if name not in (
+    if connection.dialect.driver not in (
         "psycopg",
         "psycopg2",
         "pg8000",
@@ -30,11 +29,10 @@ def check_connection(connection: sa.Connection) -> None:
         "pymssql",
     ):
         raise AtomicityError(
-            f"the inbox was not generated for this driver, {name}. "
-            "Use a URL for psycopg, psycopg2, pg8000, mysqlconnector, "
-            "mariadbconnector, pyodbc, mssqlpython, pysqlite, pymysql, mysqldb or "
-            "pymssql. If inboxgen supports the driver, you can instead add it to "
-            "`drivers` and regenerate."
+            "the inbox was not generated for this driver. Use a URL for psycopg, "
+            "psycopg2, pg8000, mysqlconnector, mariadbconnector, pyodbc, mssqlpython, "
+            "pysqlite, pymysql, mysqldb or pymssql. If inboxgen supports the driver, "
+            "you can instead add it to `drivers` and regenerate."
         )
     if _is_autocommit(connection):  # The marker would commit before the writes.
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")

@@ -12,8 +12,7 @@ from ._types import AtomicityError
 def check_connection(connection: sa.Connection) -> None:
     """Raise for a database or driver that the spec lacks, and for AUTOCOMMIT."""
     reject_other_dialect(connection.dialect.name)
-    name = connection.dialect.driver
-    if name not in (
+    if connection.dialect.driver not in (
         "psycopg",
         "asyncpg",
         "aioodbc",
@@ -22,10 +21,9 @@ def check_connection(connection: sa.Connection) -> None:
         "asyncmy",
     ):
         raise AtomicityError(
-            f"the inbox was not generated for this driver, {name}. "
-            "Use a URL for psycopg, asyncpg, aioodbc, aiosqlite, aiomysql or asyncmy. "
-            "If inboxgen supports the driver, you can instead add it to `drivers` and "
-            "regenerate."
+            "the inbox was not generated for this driver. Use a URL for psycopg, "
+            "asyncpg, aioodbc, aiosqlite, aiomysql or asyncmy. If inboxgen supports "
+            "the driver, you can instead add it to `drivers` and regenerate."
         )
     if _is_autocommit(connection):  # The marker would commit before the writes.
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")
