@@ -59,9 +59,11 @@ class Faults:
             if b"inboxgen failures=" in data:
                 self._commits_pass.wait()
             return self._rewrite(data, to_client)
-        # One read can hold several responses. Only that to OffsetFetch names the group, after 14 bytes.
-        if self.offset_errors and self._group in data:
-            start = data.index(self._group) - 14
+        # One read can hold several responses, such as a late one and its retry's. Only those to OffsetFetch name the
+        # group, after 14 bytes.
+        end = 0
+        while self.offset_errors and self._group in data[end:]:
+            start = data.index(self._group, end) - 14
             end = start + 4 + int.from_bytes(data[start : start + 4])
             # The group's error code precedes two empty lists of tagged fields.
             data = data[: end - 4] + self.offset_errors.pop().to_bytes(2) + data[end - 2 :]
