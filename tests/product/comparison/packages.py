@@ -29,6 +29,7 @@ RELEASES = {
     "0.14": "cf14812eb",
     "0.15": "097c010ac",
     "0.16": "cc3c4054c",
+    "0.17": "2c3baa075",
 }
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"
