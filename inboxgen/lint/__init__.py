@@ -2,8 +2,8 @@
 
 `targets` finds the handlers, `tracer` lists the calls that each one can make, and `rules` checks those calls.
 A `claim_*` call has no block, so `flow` orders the calls, `paths` follows them to the commit, and `claims` checks them.
-`connection_options`, `early_ends`, `keys`, `late_use`, `responses`, `scope_changes` and `updates` find likely mistakes,
-which are warnings.
+`awaits`, `connection_options`, `early_ends`, `keys`, `late_use`, `responses`, `scope_changes` and `updates` find likely
+mistakes, which are warnings.
 `late_use` traces the functions that `service_files` finds, and follows their variables with `bindings`.
 `unresolved` lists the calls that the tracer could not follow, and `limit` stops a check that takes too long.
 """

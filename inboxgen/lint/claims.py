@@ -21,8 +21,11 @@ def check_until_commit(claim: Claim, tables: Collection[str]) -> Iterator[Violat
     yield from (found for found in rules.check_transactional(inside, claim.transaction) if found.code != "L104")
     yield from rules.check_marker_writes(inside, claim.transaction, tables)
     for call in (claim.call, *calls):
-        for catcher in claim.if_new.committing_catchers(call):
-            yield Violation("L112", "a caught error reaches the commit without a rollback", catcher, call.context)
+        for catcher, is_certain in claim.if_new.committing_catchers(call):
+            if is_certain:
+                yield Violation("L112", "a caught error reaches the commit without a rollback", catcher, call.context)
+            else:  # A flag may end the loop, or an unknown call may replace the session.
+                yield Violation("W124", "a caught error can reach the next message's commit", catcher, call.context)
     if claim.if_duplicate.commits_untested_write():
         untested = at_call("L109", claim.call, "is followed by a write before its result is tested")
         yield replace(untested, fix=TEST_RESULT)

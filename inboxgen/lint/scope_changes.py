@@ -29,7 +29,7 @@ def check_after_claim(claim: Claim) -> Iterator[Violation]:
     transaction = claim.transaction
     suspects = [call for call in claim.tracer.calls if _opens_context(call) or _removes_session(call, transaction)]
     if suspects:
-        span = _OpenTransaction(claim)
+        span = OpenTransaction(claim)
         yield from check_calls(filter(span.contains, suspects), transaction)
 
 
@@ -46,7 +46,7 @@ def _removes_session(call: Call, transaction: Transaction) -> bool:
     return is_of_service or transaction.operation(call.target) == "remove"
 
 
-class _OpenTransaction:
+class OpenTransaction:
     """The code that runs while a claim's marker is uncommitted."""
 
     def __init__(self, claim: Claim) -> None:

@@ -101,7 +101,8 @@ def _may_be_application_code(
     if not (is_method and target.inputs):
         return True
     owner = target.inputs[0]
-    if owner in library_objects or (transaction.other_session(target) and call.method in _SESSION_METHODS):
+    is_on_session = transaction.other_session(target) or database.uses_supplied_session(call)
+    if owner in library_objects or (is_on_session and call.method in _SESSION_METHODS):
         return False
     # A member that one of the application's classes lacks is inherited from a library.
     return receives_session or not (isinstance(owner, Class | Instance) or call.method in _LIBRARY_METHODS)
