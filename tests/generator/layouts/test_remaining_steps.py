@@ -112,18 +112,33 @@ INCLUDE = "from orders_inbox.models import include_in_create_all\ninclude_in_cre
         ({"tests/conftest.py": CREATE_ALL}, ["tests/conftest.py:1"]),
         ({"shop/tests/conftest.py": CREATE_ALL}, ["shop/tests/conftest.py:1"]),
         ({"src/shop/billing/test/unit/base.py": CREATE_ALL}, ["src/shop/billing/test/unit/base.py:1"]),
-        ({"shop/tests/conftest.py": INCLUDE, "shop/tests/test_db.py": CREATE_ALL}, []),
+        ({"shop/tests/conftest.py": INCLUDE, "shop/tests/test_db.py": CREATE_ALL}, ["shop/tests/test_db.py:1"]),
         ({"db.py": CREATE_ALL, "shop/tests/conftest.py": INCLUDE}, ["db.py:1"]),
         ({"examples/tests/conftest.py": CREATE_ALL, "env/pyvenv.cfg": "", "env/tests/base.py": CREATE_ALL}, []),
         ({"db.py": CREATE_ALL, "tests/conftest.py": INCLUDE}, ["db.py:1"]),
         ({"db.py": INCLUDE.replace("orders", "billing") + CREATE_ALL}, ["db.py:3"]),
-        ({"db.py": INCLUDE, "tests/conftest.py": CREATE_ALL}, []),
+        ({"db.py": INCLUDE, "tests/conftest.py": CREATE_ALL}, ["tests/conftest.py:1"]),
+        ({"db.py": INCLUDE + CREATE_ALL}, []),
         ({"db.py": f"# {CREATE_ALL}letter.stamp()"}, []),
     ],
 )
 def test_create_all_without_the_inbox_gets_a_step(tmp_path, files, expected):
     output = repository(tmp_path, files).generate(spec=f"{SPEC}migrations: none\ntransaction: caller\n")
     assert re.findall(r"(\S+) builds a database .* include_in_create_all.*orders_inbox.models", output) == expected
+
+
+@pytest.mark.parametrize("routes", ["", "from orders_inbox import claim_credit\n"], ids=["unused", "imported"])
+def test_every_create_all_is_named_unless_its_file_imports_the_package(tmp_path, routes):
+    files = {
+        "db.py": CREATE_ALL * 2,
+        "main.py": f"import orders_inbox.models\n{CREATE_ALL}" if routes else "",
+        "routes.py": routes,
+        "tests/conftest.py": CREATE_ALL,
+    }
+    spec = f'{SPEC}migrations: none\ntransaction: caller\napp: {{metadata: "db:Base.metadata"}}\n'
+    output = repository(tmp_path, files).generate(spec=spec)
+    assert ". db.py:1, db.py:2, tests/conftest.py:1 each build a database without the migrations: import" in output
+    assert ("Skip this where one of your other modules already does it first" in output) is bool(routes)
 
 
 def test_functions_of_the_revision_template_can_be_copied_and_accepted(tmp_path):
