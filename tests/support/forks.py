@@ -139,7 +139,9 @@ def command_lines(folder: str, environment: Mapping[str, str], commands: Sequenc
     """
     command_line = alembic_command_line()  # before the project's own alembic/ can shadow the library
     os.chdir(folder)
-    sys.path[:0] = [folder, str(Path(folder, "src"))]
+    # An earlier test may have imported the example's package, which would hide a namespace package of that name.
+    inherited = [path for path in sys.path if not Path(path, "orders_inbox").is_dir()]
+    sys.path[:] = [folder, str(Path(folder, "src")), *inherited]
     os.environ.pop("DATABASE_URL", None)
     os.environ.update(environment)
     # Alembic keeps the stdout that was current when it was imported.
