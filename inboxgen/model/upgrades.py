@@ -110,6 +110,8 @@ BEHAVIOR_CHANGES: dict[str, KeepLegacy] = {
     "downgrade_folder": KeepLegacy.FOREVER,
     # Existing programs may import the submodules of `errors`, and `CommandError` or `Refusal` from `operations`.
     "undocumented_aliases": KeepLegacy.FOREVER,
+    # After `begin()`, existing programs may make their only commit inside a `service_session` block.
+    "outer_commit": KeepLegacy.FOREVER,
 }
 """Templates choose between the two behaviors with `inbox.keeps_legacy(name)`."""
 

@@ -48,3 +48,31 @@ async def enclosing_service_commits_inside_a_nested_one(app, session):
         app.add(a, "a")
         app.add(b, "b")
         await a.commit()
+
+
+async def with_recipe(app, work):
+    """Deliver the run's message as the manual's recipe does. `work` gets the outer session and the inner one."""
+    async with app.factory() as session, session.begin():
+        if await app.inbox.claim_credit(session, app.inbox.MessageKey(event_id=app.run)):
+            async with app.service(session, app.factory) as inner:
+                await work(session, inner)
+
+
+@expect("a", "b", variants="claim", is_route=True)
+async def recipe_commits_the_outer_session(app):
+    async def work(session, _inner):
+        for name in "ab":
+            app.add(session, name)
+            await session.commit()
+
+    await with_recipe(app, work)
+
+
+@expect("a", "b", variants="claim", is_route=True)
+async def recipe_commits_the_inner_session(app):
+    async def work(_session, inner):
+        for name in "ab":
+            app.add(inner, name)
+            await inner.commit()
+
+    await with_recipe(app, work)

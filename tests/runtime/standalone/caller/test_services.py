@@ -1,6 +1,6 @@
 """`service_session` with and without the runtime, in both transaction modes."""
 
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from copy import copy
 
 import pytest
@@ -181,3 +181,80 @@ def test_only_the_runtime_holds_back_a_nested_flask_context(app, mode, runtime):
     with web.app_context(), pytest.raises(Rejected):
         mode.deliver(handle)
     assert app.committed() == ({"nested"} if runtime == "none" else set())
+
+
+@on("sqlite", "postgresql", "mysql")
+@pytest.mark.parametrize("uses_inner", [False, True])
+def test_after_begin_the_outer_session_cannot_commit_in_the_block(app, uses_inner):
+    def deliver(session, commits_outer):
+        with session.begin():
+            assert app.claim(session)
+            with Claiming(app).service_session(session) as inner:
+                if uses_inner:
+                    app.add(inner, "first")
+                    inner.commit()
+                injected = session if commits_outer else inner
+                app.add(injected, "effect")
+                injected.commit()
+
+    with app.session() as session:
+        with pytest.raises(app.package.AtomicityError, match="Give the work `inner`"):
+            deliver(session, commits_outer=True)
+        assert app.committed() == set()
+        deliver(session, commits_outer=False)
+    assert app.committed() == {"credit", "effect"} | ({"first"} if uses_inner else set())
+
+
+@on("sqlite", "postgresql")
+@pytest.mark.parametrize("uses_with", [False, True])
+def test_a_caught_refusal_stores_nothing_and_fails_the_block(app, uses_with):
+    def deliver(session):
+        transaction = session.begin()
+        with transaction if uses_with else nullcontext():
+            assert app.claim(session)
+            with Claiming(app).service_session(session):
+                for name in ("first", "second"):
+                    try:
+                        app.add(session, name)
+                        session.commit()
+                    except (app.package.AtomicityError, exc.InvalidRequestError):
+                        session.rollback()
+
+    with app.session() as session:
+        with pytest.raises(app.package.AtomicityError, match="Give the work `inner`"):
+            deliver(session)
+        session.rollback()
+        app.add(session, "failure")
+        session.commit()
+    assert app.committed() == {"failure"}
+
+
+@on("sqlite", "postgresql")
+def test_without_begin_the_outer_commit_can_end_the_block(app):
+    with app.session() as session:
+        assert app.claim(session)
+        with Claiming(app).service_session(session):
+            app.add(session, "effect")
+            session.commit()
+    assert app.committed() == {"credit", "effect"}
+
+
+@on("sqlite", "postgresql")
+def test_the_requests_session_can_be_the_services(app):
+    def deliver(session, fails):
+        db = scoped_like(app, session).session_factory()
+        with session.begin():
+            assert app.claim(session)
+            with Claiming(app).service_session(session, lambda: db) as inner:
+                assert inner is getattr(db, "sync_session", db)
+                app.add(inner, "effect")
+                inner.commit()
+                if fails:
+                    raise Rejected
+
+    with app.session() as session:
+        with pytest.raises(Rejected):
+            deliver(session, fails=True)
+        assert app.committed() == set()
+        deliver(session, fails=False)
+    assert app.committed() == {"credit", "effect"}

@@ -9,7 +9,13 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from ._guard import reject_scoped
-from ._savepoints import LOST_WRITE, WriteLog, watch_commit, watch_service
+from ._savepoints import (
+    LOST_WRITE,
+    WriteLog,
+    refuse_outer_commit,
+    watch_commit,
+    watch_service,
+)
 from ._types import AtomicityError
 from .models import Marker
 
@@ -32,9 +38,11 @@ def service_session(
         factory = Session
     outer, inner = session, factory()
     log = _join(outer, inner)
+    refuse_outer_commit(inner, outer)
     try:
         with inner:
             yield inner
+            log.check_commit()  # The service may have caught a refusal.
             if log.has_lost_write:
                 raise AtomicityError(LOST_WRITE)
             inner.expire_on_commit = False  # Keep its objects readable.

@@ -16,6 +16,7 @@ from ._savepoints import (
     LOST_WRITE,
     WriteLog,
     check_close,
+    refuse_outer_commit,
     watch_close,
     watch_commit,
     watch_service,
@@ -48,6 +49,7 @@ async def service_session(
     scoped: Any = factory if _is_scoped(factory) else None
     inner: AsyncSession = scoped.session_factory() if scoped else factory()
     log = await _join(outer, inner)
+    refuse_outer_commit(inner.sync_session, outer.sync_session)
     try:
         async with (
             service_scope(scoped, outer, inner) if scoped else nullcontext(),
@@ -55,6 +57,7 @@ async def service_session(
         ):
             yield inner
             check_close(inner.sync_session, log)
+            log.check_commit()  # The service may have caught a refusal.
             if log.has_lost_write:
                 raise AtomicityError(LOST_WRITE)
             inner.sync_session.expire_on_commit = False  # Keep its objects readable.
