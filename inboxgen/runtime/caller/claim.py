@@ -15,6 +15,7 @@ from sqlalchemy.orm import Session, SessionTransaction
 from ..definition import InboxDefinition, Key
 from ..errors import NO_MARKER, AtomicityError, RefusedWithoutMarker
 from ..faults import Fault
+from .event_loop import claim_without_freezing
 from .guard import Guard
 from .nesting import innermost_block
 from .watch import watch_transaction
@@ -92,6 +93,14 @@ class Claim:
 
     def execute(self, session: Session) -> bool:
         """Return whether the message is new."""
+        return claim_without_freezing(
+            self._connection,
+            self._inbox.table,
+            self._marker,
+            lambda: self._claim(session),
+        )
+
+    def _claim(self, session: Session) -> bool:
         is_known = self._guard.reads_first and self._has_marker()
         # This sends the session's pending SAVEPOINT, if it has one.
         session.connection(bind_arguments=dict(self._inbox.bind))

@@ -4,16 +4,19 @@
 The guard catches code that:
 
 - claims one message twice in a transaction;
+- would freeze its event loop by waiting for another copy of the message;
 - catches a database error, and commits without rolling back to a savepoint;
 - catches a failed flush inside `with session.begin()`, which then skips its commit.
 """
 
+import asyncio
 import sys
 from dataclasses import dataclass
 from typing import Any
+from weakref import WeakKeyDictionary, WeakValueDictionary, ref
 
 import sqlalchemy as sa
-from sqlalchemy import event
+from sqlalchemy import event, exc
 from sqlalchemy.orm import (
     Session,
     SessionTransaction,
@@ -21,7 +24,7 @@ from sqlalchemy.orm import (
     scoped_session,
 )
 
-from ._claim import BIND, insert_marker
+from ._claim import BIND, TABLE, insert_marker
 from ._drivers import check_connection, is_aborted
 from ._types import AtomicityError, MessageKey
 
@@ -40,7 +43,7 @@ def _claim(session: Session, consumer: str, key: MessageKey) -> bool:
     check_connection(connection)
     _watch(session, connection)
     claims = session.info.setdefault(_Claims, _Claims(set(), sys.exc_info()[1]))
-    is_new = insert_marker(connection, consumer, key)
+    is_new = _insert_without_freezing(connection, consumer, key)
     if is_new:
         claims.uncommitted.add((consumer, key))
     elif (consumer, key) in claims.uncommitted:  # Its writes may be incomplete.
@@ -99,6 +102,43 @@ def _current(session: Session | scoped_session[Any]) -> Session:
     if not isinstance(current, Session):
         raise TypeError(f"session must be of type Session, got {current!r}")
     return current
+
+
+# Rare case: two tasks of one event loop claim the same message with sync sessions.
+# The second one's wait would block the loop, so the first could never commit.
+_COPY_ON_LOOP = (
+    "another copy of this message is in progress on this event loop, and waiting for "
+    "it would freeze the loop. Roll back, and have this copy delivered again."
+)
+# The transaction that holds each marker, and that transaction's task and connection.
+_holders = WeakValueDictionary[object, sa.RootTransaction]()
+_owners = WeakKeyDictionary[sa.RootTransaction, tuple[ref[object], object]]()
+
+
+def _insert_without_freezing(
+    connection: sa.Connection, consumer: str, key: MessageKey
+) -> bool:
+    """Insert the marker, unless that would wait for another task of this event loop."""
+    try:
+        task = asyncio.current_task()
+    except RuntimeError:  # This thread has no event loop.
+        task = None
+    if task is None or connection.dialect.is_async:
+        return insert_marker(connection, consumer, key)
+    place = (connection.engine.url, connection.schema_for_object(TABLE))
+    message = (task.get_loop(), place, consumer, key)
+    driver = connection.connection.dbapi_connection
+    if (holder := _holders.get(message)) and holder.is_active:
+        other_task, other_driver = _owners[holder]
+        # One task can claim for several tenants, and tests can share one connection.
+        if other_task() is not task and other_driver is not driver:
+            connection.invalidate()  # This prevents a commit, and frees the pool.
+            raise exc.TimeoutError(_COPY_ON_LOOP)  # `classify` calls this TRANSIENT.
+    is_new = insert_marker(connection, consumer, key)
+    if is_new and (transaction := connection.get_transaction()):
+        _holders[message] = transaction
+        _owners[transaction] = (ref(task), driver)
+    return is_new
 
 
 def reject_scoped(sessions: object) -> None:

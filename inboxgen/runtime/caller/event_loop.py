@@ -1,0 +1,48 @@
+"""Keeps a sync claim from waiting for another task of its own event loop.
+
+The wait would block the loop, so that task could never commit or roll back.
+"""
+
+import asyncio
+from collections.abc import Callable, Mapping
+from weakref import WeakKeyDictionary, WeakValueDictionary, ref
+
+from sqlalchemy import Connection, RootTransaction, Table, exc
+
+_COPY_ON_LOOP = (
+    "another copy of this message is in progress on this event loop, and waiting for "
+    "it would freeze the loop. Roll back, and have this copy delivered again."
+)
+
+# The transaction that holds each marker, and that transaction's task and connection.
+_holders = WeakValueDictionary[object, RootTransaction]()
+_owners = WeakKeyDictionary[RootTransaction, tuple[ref[object], object]]()
+
+
+def claim_without_freezing(
+    connection: Connection,
+    table: Table,
+    marker: Mapping[str, object],
+    claim: Callable[[], bool],
+) -> bool:
+    """Call `claim`, unless it would wait for another task of this event loop."""
+    try:
+        task = asyncio.current_task()
+    except RuntimeError:  # This thread has no event loop.
+        task = None
+    if task is None or connection.dialect.is_async:
+        return claim()
+    place = (connection.engine.url, connection.schema_for_object(table), table)
+    message = (task.get_loop(), place, *marker.items())
+    driver = connection.connection.dbapi_connection
+    if (holder := _holders.get(message)) and holder.is_active:
+        other_task, other_driver = _owners[holder]
+        # One task can claim for several tenants, and tests can share one connection.
+        if other_task() is not task and other_driver is not driver:
+            connection.invalidate()  # This prevents a commit, and frees the pool.
+            raise exc.TimeoutError(_COPY_ON_LOOP)  # `classify` calls this TRANSIENT.
+    is_new = claim()
+    if is_new and (transaction := connection.get_transaction()):
+        _holders[message] = transaction
+        _owners[transaction] = (ref(task), driver)
+    return is_new
