@@ -50,9 +50,9 @@ class Terminal:
             file.write(text)
 
     def add_extras(self, entries):
-        """Put the entries in the spec's empty `extras`, and regenerate."""
+        """Replace the entries of the spec's `extras`, and regenerate."""
         spec = self.directory / "orders.yaml"
-        before, after = spec.read_text(encoding="utf-8").split("\nextras: []")
+        before, after = re.split(r"\nextras: \[.*?\]", spec.read_text(encoding="utf-8"))
         spec.write_text(f"{before}\nextras: [{', '.join(entries)}]{after}", encoding="utf-8")
         self.run("inboxgen new orders.yaml")
 

@@ -3,11 +3,12 @@
 
 A marker row records each message, in the same transaction as the message's writes.
 
-    if claim_credit(session, key):
-        ...  # write through `session`
-    session.commit()
+    with session.begin():
+        if claim_credit(session, key):
+            with service_session(session) as inner:
+                work(inner)
 
-Acknowledge the message only after the commit, even if it is a duplicate.
+Omit `service_session` unless the work commits or rolls back by itself.
 
 To review the package, read its private modules in this order:
 
@@ -45,8 +46,7 @@ __all__ = [
 def claim_credit(session: Session | scoped_session[Any], key: MessageKey) -> bool:
     """Insert the message's marker, or return False if the message is a duplicate.
 
-    Your next commit stores the marker, so it must include all of the message's writes.
-    If you give up, roll back, even if you only return an error response. Otherwise the
-    retry counts as a duplicate. A rollback also undoes the claim, so stop after one.
+    Call this in `with session.begin():`, and acknowledge only after that block.
+    To fail, raise and respond with an error, because a `return` commits the marker.
     """
     return _guarded_claim(session, "credit", key)
