@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 
 import pytest
@@ -9,8 +10,9 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from tests.conftest import missing
-from tests.databases.sql_server.async_deliveries import Handler, begin_unseen, deliveries, handler
+from tests.databases.sql_server.async_deliveries import ASYNC_SPEC, Handler, begin_unseen, deliveries, handler
 from tests.databases.sql_server.deliveries import DUPLICATE, NEW, REFUSED, Bench
+from tests.runtime.standalone.gathered import KINDS, deliver_after_refusals
 from tests.support.servers import NoServer
 
 
@@ -62,3 +64,9 @@ def test_rows_after_a_row_count_are_returned(bench: Bench) -> None:
         assert found.scalars().all() == ["c"]
 
     assert deliveries(bench, handle, handle) == [NEW, DUPLICATE]
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_deliveries_succeed_after_a_gathered_statement(bench: Bench, kind: str) -> None:
+    url = bench.connect().url.set(drivername="mssql+aioodbc")
+    asyncio.run(deliver_after_refusals(ASYNC_SPEC, kind, url, "SELECT 1"))

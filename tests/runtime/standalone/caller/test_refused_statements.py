@@ -252,6 +252,25 @@ def test_overlapping_writes_commit_where_no_guard_refuses_them(app):
     assert app.committed() == {"credit", "a", "b", "c"}
 
 
+@cases(["sqlite3"])
+@pytest.mark.parametrize("hook", ["before_cursor_execute", "after_cursor_execute"])
+def test_a_listener_can_run_sql_only_after_a_statement(app, hook):
+    def log_plan(connection, _cursor, statement, *_):
+        if statement == "SELECT 1":
+            with suppress(Exception):
+                connection.exec_driver_sql(f"EXPLAIN {statement}").all()
+
+    def handle(session):
+        event.listen(session.bind, hook, log_plan)
+        session.execute(text("SELECT 1"))
+
+    if hook == "before_cursor_execute":
+        app.assert_rejects(handle)
+    else:
+        app.handle_with(handle)
+        assert app.committed() == {"credit"}
+
+
 @cases(ANY_DRIVER, ["runtime-caller"])
 @pytest.mark.parametrize(("hook", "kept"), [("before_flush", {"earlier"}), ("before_commit", set())])
 def test_a_block_keeps_a_refusal_that_a_listener_caught_at_its_end(app, hook, kept):

@@ -4,7 +4,7 @@
 from typing import Any
 
 import sqlalchemy as sa
-from sqlalchemy import exc
+from sqlalchemy import event, exc
 
 from ._types import AtomicityError
 
@@ -70,6 +70,13 @@ def is_idle(connection: sa.Connection) -> bool:
     if connection.dialect.driver in ("aiomysql", "asyncmy"):
         return not driver.server_status & 1  # SERVER_STATUS_IN_TRANS
     return False  # Any other driver does not report it.
+
+
+def discard_at_rollback(connection: sa.Connection) -> None:
+    """Close the connection instead. A ROLLBACK during a statement would break it."""
+    if connection.dialect.name == "sqlite":
+        return  # Its driver waits, and an in-memory database would be lost.
+    event.listen(connection, "rollback", sa.Connection.invalidate, once=True)
 
 
 def is_aborted(connection: sa.Connection) -> bool:
