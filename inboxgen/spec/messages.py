@@ -9,6 +9,7 @@ from dataclasses import replace
 from inboxgen.model import Message, MessageField
 from inboxgen.spec import shape
 from inboxgen.spec.formats import FIELD_TYPE
+from inboxgen.spec.hints.field_names import for_field_name
 from inboxgen.spec.hints.typos import closest
 from inboxgen.spec.options import required_columns
 from inboxgen.spec.producer import check_path
@@ -167,19 +168,19 @@ def _check_message_names(spec: shape.Spec, report: Report) -> None:
 
 
 def _check_field_names(report: Report, loc: Loc, fields: dict[str, MessageField]) -> None:
-    reserved = TYPES | {field.element.message.name for field in fields.values() if field.element.message}
+    classes = {field.element.message.name for field in fields.values() if field.element.message}
     seen: dict[str, str] = {}
     for name, field in fields.items():
-        if field.name in reserved:
-            keep_json_name = f", and set `from: {name}`"
-            if will_be_standalone(report):
-                keep_json_name = f"; if the JSON has `{name}`, use your own Pydantic model instead"
+        if field.name in TYPES | classes:
+            # The JSON has no class names, so renaming the class loses no value.
+            rename_class = f"keep the field, and rename the message `{name}` everywhere, for example to `{name}Message`"
+            rename_field = for_field_name(name, f"rename it, for example to `{name.lower()}_value`", report)
             report.key(
                 (*loc, name),
                 "E302",
                 f"field name `{name}` is reserved",
                 "it would shadow the type of the same name in the annotations of later fields",
-                f"rename it, for example to `{name.lower()}_value`{keep_json_name}",
+                rename_field if field.name in TYPES else rename_class,
             )
         other = seen.setdefault(field.name, name)
         if other != name:
@@ -188,7 +189,7 @@ def _check_field_names(report: Report, loc: Loc, fields: dict[str, MessageField]
                 "E301",
                 f"fields `{name}` and `{other}` both become `{field.name}` in Python",
                 "an underscore is appended to Python keywords",
-                "rename one of them",
+                for_field_name(name, "rename this one", report),
             )
 
 

@@ -73,6 +73,49 @@ def test_the_printed_name_gets_the_value(repository):
     assert parsed(repository, name, body) == "sent"
 
 
+def fix_for(repository, spec, fields):
+    (fix,) = re.findall("^  fix: (.*)", repository.new(with_fields(spec, fields)).output, re.MULTILINE)
+    return fix
+
+
+@pytest.mark.parametrize("spec", [FIRST, STANDALONE], ids=["first", "standalone"])
+@pytest.mark.parametrize(
+    ("fields", "name"),
+    [
+        ("{user-variables: string?}", "user-variables"),
+        ("{_links: string?}", "_links"),
+        ("{bytes: string?}", "bytes"),
+        ("{class_: string?, class: string?}", "class"),
+    ],
+)
+def test_a_field_that_cannot_have_its_json_name_gets_its_value_from_a_model(repository, spec, fields, name):
+    assert fix_for(repository, spec, fields).startswith("if the JSON has this name, use your own Pydantic model")
+    (repository.root / "events.py").write_text(
+        "from pydantic import BaseModel, Field\n\n"
+        f"class Paid(BaseModel):\n    value: str | None = Field(default=None, alias={name!r})\n"
+    )
+    assert repository.new(with_fields(spec, "events:Paid")).code == 0
+    assert parsed(repository, "value", {name: "sent"}) == "sent"
+
+
+@pytest.mark.parametrize("spec", [STANDALONE, LIBRARY], ids=["standalone", "library"])
+def test_a_field_with_the_name_of_its_class_keeps_its_name(repository, spec):
+    fields = "{{Customer: {0}?}}\n  {0}: {{name: string}}"
+    fix = fix_for(repository, spec, fields.format("Customer"))
+    renamed = re.fullmatch(r"keep the field, and rename the message `Customer` .* to `(\w+)`", fix)[1]
+    assert repository.new(with_fields(STANDALONE, fields.format(renamed))).code == 0
+    assert parsed(repository, "Customer.name", {"Customer": {"name": "sent"}}) == "sent"
+
+
+@pytest.mark.parametrize("name", ["user-variables", "@type"])
+def test_a_workers_renamed_field_keeps_its_json_name(repository, name):
+    spec = f"{LIBRARY}broker: {{kind: rabbitmq, client: pika}}\n"
+    source = re.search(r", and set `(from: .*)`$", fix_for(repository, spec, f'{{"{name}": string?}}'))[1]
+    assert repository.new(with_fields(spec, f"{{value: {{type: string?, {source}}}}}")).code == 0
+    assert f'"{name}"' in (repository.root / "orders_inbox/decoding.py").read_text()
+    assert "from" not in fix_for(repository, spec, "{user.name: string?}")
+
+
 @pytest.mark.parametrize(
     ("spec", "reads_from"),
     [
@@ -95,7 +138,7 @@ def test_the_printed_name_gets_the_value(repository):
     ],
 )
 def test_from_is_advised_only_with_the_runtime(repository, spec, reads_from, fields, advice):
-    (fix,) = re.findall("^  fix: (.*)", repository.new(with_fields(spec, fields)).output, re.MULTILINE)
+    fix = fix_for(repository, spec, fields)
     assert (advice in fix) == reads_from
     assert reads_from or "from" not in fix.removeprefix("remove `from`")
 
