@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from inboxgen.changes.adoption import was_adopted
-from inboxgen.changes.rejections import AMEND_FIRST_REVISION, AMENDABLE_CODES, RERUN
+from inboxgen.changes.rejections import AMEND_FIRST_REVISION, AMEND_OWN_TABLE, AMENDABLE_CODES, RERUN
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.diagnostics.fixes import format_fix
 from inboxgen.pipeline.history import History, before_last_revision
@@ -22,10 +22,11 @@ def with_amend_offer(error: RepositoryError, loaded: LoadedSpec, history: Histor
     if lock.protected:  # The offer's condition also covers what `--replace` confirms.
         amend = amend.adding("--replace", lock.head)
     table = lock.inbox.table.name
+    offers = dict.fromkeys(AMENDABLE_CODES, AMEND_FIRST_REVISION) | {"R605": AMEND_FIRST_REVISION + AMEND_OWN_TABLE}
     return RepositoryError(
         (
-            replace(found, fix=format_fix(AMEND_FIRST_REVISION, fix=found.fix, table=table, amend=amend))
-            if found.code in AMENDABLE_CODES
+            replace(found, fix=format_fix(offers[found.code], fix=found.fix, table=table, amend=amend))
+            if found.code in offers
             else found
         )
         for found in error.diagnostics

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from sqlalchemy import NullPool, create_engine, inspect
 
-from tests.support.repositories import Repository, execute
+from tests.support.repositories import Repository, count, execute
 from tests.support.servers import POSTGRESQL_DRIVER
 
 SPEC = "inbox: orders\nruntime: none\ndialects: [postgresql]\nconsumers: [credit]\n"
@@ -58,6 +58,20 @@ def test_printed_command_creates_every_table_in_the_new_schema(repository, postg
     repository.alembic(url, "upgrade head")
     tables = inspect(create_engine(url, poolclass=NullPool)).get_table_names
     assert (sorted(tables("messaging")), tables()) == (["inbox", "orders_dead_letters"], ["alembic_version"])
+
+
+def test_a_table_of_the_projects_own_does_not_count(repository, sqlite_url):
+    spec = SPEC.replace("postgresql", "sqlite")
+    execute(sqlite_url, "CREATE TABLE inbox AS SELECT 'hello' AS subject")
+    assert repository.new(spec, "--init-alembic").code == 0
+    assert repository.alembic(sqlite_url, "upgrade head").status != 0
+
+    spec += "table: orders_inbox\n"
+    assert "A table of your own that is named inbox does not count" in " ".join(repository.new(spec).output.split())
+    follow_offer(repository, spec, "R605")
+
+    assert repository.alembic(sqlite_url, "upgrade head").status == 0
+    assert (count(sqlite_url, "inbox", "subject = 'hello'"), count(sqlite_url, "orders_inbox")) == (1, 0)
 
 
 def test_offer_for_sql_files_after_a_change_without_a_revision(repository):
