@@ -106,6 +106,19 @@ def test_the_printed_policies_open_the_tables_to_this_user_only(
         assert count(inbox.account.url, "inbox") == 1
 
 
+@pytest.mark.parametrize("kind", ["PERMISSIVE", "RESTRICTIVE"])
+def test_the_fix_says_that_it_ends_a_tenants_isolation(table: Secured, kind: str) -> None:
+    table.inbox.run(
+        "INSERT INTO inbox (message_id, consumer, received_at) VALUES ('other tenant', 'credit', now())",
+        f"CREATE POLICY tenant ON inbox AS {kind} USING (message_id = 'm1')",
+    )
+    assert count(table.engine.url, "inbox") == 0
+    fixes = table.fixes().values()
+    assert all("ends that isolation" in fix for fix in fixes)
+    table.inbox.apply(*(fix.replace("<roles>", table.other) for fix in fixes))
+    assert (table.fixes(), count(table.engine.url, "inbox")) == ({}, 1)
+
+
 def test_an_owner_needs_a_policy_only_if_security_is_forced(table: Secured) -> None:
     table.inbox.run(f"ALTER TABLE inbox OWNER TO {table.user}")
     table.inbox.run("CREATE POLICY nothing ON inbox AS RESTRICTIVE USING (false)")

@@ -192,13 +192,16 @@ _TEMPLATES = (
     Template(
         "row-security",
         _MISSING_POLICIES,
-        "Each database user of the inbox needs a policy. As the table's owner, run "
+        "Each database user of the inbox needs a policy for all rows. If a policy now "
+        "isolates tenants, this ends that isolation for this user and table. As the "
+        "table's owner, run "
         "CREATE POLICY {{2}} ON {{0}} TO {{3}} USING (true)",
     ),
     Template(
         "row-security",
         _RESTRICTIVE_POLICIES,
-        "Limit it to roles that do not use the inbox. As the table's owner, run "
+        "Limit it to roles that do not use the inbox. If it isolates tenants, this "
+        "ends that isolation for the other roles. As the table's owner, run "
         "ALTER POLICY {{2}} ON {{0}} TO <roles>",
     ),
     Template(
