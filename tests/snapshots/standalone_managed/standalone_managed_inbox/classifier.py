@@ -204,7 +204,7 @@ _MSSQL_TRANSIENT = (
 # A table or key in an English, German, Spanish, French or Japanese error.
 _MSSQL_NAME = re.compile(
     r"""\B['"«]\s?(.*?)\s?['"»]\B"""  # In quotes. \B excludes an apostrophe.
-    r"|(?:das|eindeutigen) (\S+)-(?:Objekt|Index)"  # German can omit the quotes.
+    r"|(?:das|eindeutigen) (\S+)-(?:Obj\w+|Index)"  # German can omit the quotes.
     r"|PRIMARY KEY.*"  # Skip the names of a primary key.
     r"|\(.*",  # Skip the duplicate value, which the sender controls.
     re.DOTALL,
