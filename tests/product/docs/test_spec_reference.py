@@ -5,10 +5,11 @@ import re
 import pytest
 
 from inboxgen.spec import json_schema, load
-from tests.product.docs.spec_reference import RUNTIME_MARK, spec_sections
+from tests.product.docs.spec_reference import runtime_spec_sections, spec_sections
 from tests.support.pages import blocks
 
 PAGE = "\n\n".join(spec_sections())
+RUNTIME_PAGE = "\n\n".join(runtime_spec_sections())
 
 
 def test_the_opening_spec_is_valid_as_shown(tmp_path):
@@ -21,15 +22,20 @@ def test_every_key_has_one_row():
     schema = json_schema()
     keys = [key for definition in (schema, *schema["$defs"].values()) for key in definition["properties"]]
     tables, _, _ = PAGE.partition("## Value types")
-    assert sorted(re.findall(r"^\| `(\w+)` ", tables, re.MULTILINE)) == sorted(keys)
+    assert sorted(re.findall(r"^\| `(\w+)` ", tables + RUNTIME_PAGE, re.MULTILINE)) == sorted(keys)
 
 
-def test_the_page_has_no_regular_expression_or_escape():
-    assert re.findall(r".*[\\^].*", PAGE) == []
+def test_the_first_page_names_every_top_level_key():
+    # A hint advises removing any setting that this page lacks.
+    assert [key for key in json_schema()["properties"] if f"`{key}`" not in PAGE] == []
+
+
+def test_the_pages_have_no_regular_expression_or_escape():
+    assert re.findall(r".*[\\^].*", PAGE + RUNTIME_PAGE) == []
 
 
 @pytest.mark.parametrize(
-    ("start", "is_marked"),
+    ("start", "needs_runtime"),
     [
         ("| `retention` ", False),
         ("| `telemetry` ", True),
@@ -37,11 +43,11 @@ def test_the_page_has_no_regular_expression_or_escape():
         ("| `fast_path` ", True),
         ("| `metadata` ", False),
         ("| `flask` ", True),
-        ("## `table`\n\n", False),
+        ("## `migrations`\n\n", False),
         ("## `table.partition`\n\n", True),
         ("## `outbox.publishes.NAME`\n\n", True),
     ],
 )
-def test_only_what_needs_the_runtime_is_marked(start, is_marked):
-    (line,) = re.findall(f"^{re.escape(start)}.*", PAGE, re.MULTILINE)
-    assert (RUNTIME_MARK in line) == is_marked
+def test_only_what_needs_the_runtime_is_on_its_page(start, needs_runtime):
+    assert (start in RUNTIME_PAGE) == needs_runtime
+    assert (start in PAGE) != needs_runtime

@@ -5,7 +5,7 @@ import re
 from tests.support.pages import DOCS, FENCED_BLOCK, ROOT, blocks
 
 EXPLANATIONS = ROOT / "inboxgen/diagnostics/explanations"
-COMMAND_HELP = DOCS / "reference/cli.md"
+COMMAND_HELP = (DOCS / "reference/cli.md", DOCS / "reference/runtime-cli.md")
 RISKY_COMMAND = re.compile(
     r"""
     (?:\balembic|\bflask\ db)\ (?:\S+\ )*?(?:downgrade|stamp)\b.*
@@ -32,6 +32,6 @@ def documented_commands():
     return {
         (page.relative_to(EXPLANATIONS if page.parent == EXPLANATIONS else ROOT).as_posix(), command)
         for page in pages
-        if page != COMMAND_HELP
+        if page not in COMMAND_HELP
         for command in risky_commands(page.read_text(encoding="utf-8"))
     }
