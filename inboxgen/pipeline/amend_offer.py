@@ -38,7 +38,7 @@ def _can_recreate_table(loaded: LoadedSpec, history: History) -> bool:
     if history.lock is None or loaded.inbox.table.was:
         return False
     try:
-        earlier = before_last_revision(loaded, history, confirmed=history.lock.head)
+        earlier = before_last_revision(loaded, history, revision_to_replace=history.lock.head)
     except RepositoryError:
         return False
     return not earlier.head and not was_adopted(history.lock.inbox)

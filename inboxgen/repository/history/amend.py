@@ -18,7 +18,7 @@ def amended(
     lock: Lock | None,
     environment: AlembicEnvironment | None,
     *,
-    confirmed: str,
+    revision_to_replace: str,
     spec_name: str,
     lock_path: str,
     spec_path: str,
@@ -26,7 +26,7 @@ def amended(
     """Return the lock file with the revisions of its last edit marked as pending, so that they are generated again.
 
     The revision's files become replaceable, and edits to them are rejected as in any generated file. Consumers and
-    messages are not rolled back. `confirmed` is the revision given to `--replace`, if any. `spec_path` is the path
+    messages are not rolled back. `revision_to_replace` is the value of `--replace`, if any. `spec_path` is the path
     from the command line; other paths are relative to its directory.
 
     Raises RepositoryError if there is no revision (R416), the last run was interrupted (R417), another revision
@@ -52,7 +52,7 @@ def amended(
     squashed |= lock.head in known and not known.keys() >= set(own)
     if squashed or (not lock.earlier.head and any(entry.kind == FileKind.IMMUTABLE for entry in entries)):
         raise RepositoryError([rejection("R419", lock_path, spec_path)])
-    if lock.protected and confirmed != lock.head:
+    if lock.protected and revision_to_replace != lock.head:
         raise RepositoryError([protected_revisions(own, lock_path, spec_path)])
     first_parents = known[own[0]].parents if own[0] in known else (lock.earlier.head,)
     parents = (next(iter(first_parents), ""), *lock.earlier.between)

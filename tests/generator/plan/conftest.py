@@ -5,9 +5,10 @@ from pathlib import Path
 
 import pytest
 
+from inboxgen.pipeline.flags import Flags
 from inboxgen.pipeline.planning import prepare
 from inboxgen.pipeline.workspace import open_workspace
-from inboxgen.repository.plan.planner import DEFAULT_OPTIONS, Options, Plan
+from inboxgen.repository.plan.planner import Plan
 from tests.support import fake_product
 
 Planner = Callable[..., Plan]
@@ -30,7 +31,7 @@ def project(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def planned(project: Path) -> Planner:
     """Provide a function that plans a run of `new`."""
 
-    def plan(options: Options = DEFAULT_OPTIONS, after: str = "", init_alembic: bool = False) -> Plan:
-        return prepare(open_workspace("orders.yaml"), options=options, after=after, init_alembic=init_alembic)[1]
+    def plan(**flags: object) -> Plan:
+        return prepare(open_workspace("orders.yaml"), Flags(**flags))[1]
 
     return plan

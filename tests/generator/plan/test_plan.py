@@ -8,7 +8,6 @@ import pytest
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.repository.lock.file import parse_lock
 from inboxgen.repository.plan.apply import apply
-from inboxgen.repository.plan.planner import Options
 from tests.generator.plan.conftest import Planner
 from tests.support.fake_product import rewrite
 from tests.support.printed import by_system
@@ -18,7 +17,7 @@ HANDLER = "orders_inbox/handlers/credit.py"
 
 
 def codes(planned: Planner, **options: object) -> list[tuple[str, str]]:
-    return [(diagnostic.code, diagnostic.location.path) for diagnostic in planned(Options(**options)).rejections]  # type: ignore[arg-type]
+    return [(diagnostic.code, diagnostic.location.path) for diagnostic in planned(**options).rejections]  # type: ignore[arg-type]
 
 
 def frozen_sql(project: Path) -> Path:
@@ -98,7 +97,7 @@ def test_a_generated_file_that_was_edited_is_rejected_and_force_drops_the_edit(p
     with pytest.raises(RepositoryError):
         apply(planned())
     assert (project / MODELS).read_text() == "mine\n"
-    apply(planned(Options(force=True)))
+    apply(planned(force=True))
     assert (project / MODELS).read_text() == "COLUMNS = 'id'\n"
 
 
@@ -124,7 +123,7 @@ def test_immutable_files_are_never_rendered_again(project: Path, planned: Planne
     frozen_sql(project).write_text("by a DBA\n")
     path = frozen_sql(project).relative_to(project).as_posix()
     assert codes(planned, force=True) == [("R405", path)]
-    plan = planned(Options(accept=frozenset({path})))
+    plan = planned(accept=(path,))
     assert not plan.rejections
     apply(plan)
     assert frozen_sql(project).read_text() == "by a DBA\n"
@@ -134,7 +133,7 @@ def test_immutable_files_are_never_rendered_again(project: Path, planned: Planne
 
 def test_accepting_what_is_not_immutable_is_rejected(project: Path, planned: Planner) -> None:
     apply(planned())
-    assert codes(planned, accept=frozenset({MODELS, "no.sql"})) == [("R410", "no.sql"), ("R410", MODELS)]
+    assert codes(planned, accept=(MODELS, "no.sql")) == [("R410", "no.sql"), ("R410", MODELS)]
 
 
 def test_handlers_are_written_once_then_only_when_missing(project: Path, planned: Planner) -> None:
