@@ -164,3 +164,9 @@ ROLLBACKS: dict[str, Handler] = {
     "invalidate": after_applying(_invalidated),
     "reset": after_applying(lambda session: session.reset()),
 }
+SWALLOWS: dict[str, Handler] = {
+    "statement": swallow,
+    "statement, and more after it": swallow_and_continue,
+    "flush": swallow_flush,
+    "savepoint too late": swallow_before_a_savepoint,
+}

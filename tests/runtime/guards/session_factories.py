@@ -10,6 +10,7 @@ from typing import Any
 
 from sqlalchemy import Engine, Select, create_engine, event
 from sqlalchemy.orm import Session, sessionmaker
+from sqlalchemy.pool import NullPool
 from sqlalchemy.schema import CreateTable
 
 from tests.runtime.guards.conftest import DriverCase
@@ -64,3 +65,17 @@ def with_replica(counter: Counter, replica: Engine) -> sessionmaker[Session]:
             return replica if isinstance(clause, Select) else counter.engine
 
     return sessionmaker(class_=Routed)
+
+
+def with_attached_file(counter: Counter, file: Path, main: str, other: str) -> sessionmaker[Session]:
+    """Return a session factory that attaches a second SQLite file, and sets the journal mode of both files."""
+    counter.engine.dispose()  # an open connection would prevent changing the journal mode
+    engine = create_engine(counter.engine.url, poolclass=NullPool)
+
+    @event.listens_for(engine, "connect")
+    def attach(driver: Any, _: object) -> None:
+        driver.execute("ATTACH ? AS 'other one'", (str(file),))
+        driver.execute(f"PRAGMA main.journal_mode = {main}")
+        driver.execute(f'PRAGMA "other one".journal_mode = {other}')
+
+    return sessionmaker(engine)

@@ -2,6 +2,15 @@
 
 from __future__ import annotations
 
+EVERYWHERE = [
+    "COMMIT",
+    "commit work",
+    "  Commit  ",
+    "/* all is well */ COMMIT",
+    "-- all is well\nCOMMIT",
+    "ROLLBACK",
+    "rollback work",
+]
 STANDARD = ["END", "END TRANSACTION", "ROLLBACK TRANSACTION"]
 SQLITE = ["\ufeffCOMMIT"]
 POSTGRESQL = [
@@ -63,6 +72,24 @@ MARIADB = [
     "CASE WHEN 1 THEN COMMIT; END CASE",
     "FOR i IN 1..1 DO COMMIT; END FOR",
 ]
+# These persist on the pooled connection, and would redirect the next marker.
+REDIRECTING_STATEMENTS = {
+    "postgresql": [
+        "SET search_path TO other",
+        "SET SESSION search_path = other",
+        "SET SCHEMA 'other'",
+        "SET ROLE pg_monitor",
+        "SET SESSION AUTHORIZATION DEFAULT",
+        "RESET search_path",
+        "RESET ALL",
+        "SELECT set_config('search_path', 'other', false)",
+        "SELECT 1, set_config('search_path', 'other', false)",
+        "SELECT * FROM set_config('role', 'pg_monitor', false)",
+        "SELECT pg_catalog.set_config('search_path', '', FALSE)",
+    ],
+    "mariadb": ["USE mysql", "/* there */ use mysql"],
+    "mysql": ["USE mysql"],
+}
 ALLOWED = {
     "everywhere": [
         "SELECT 'COMMIT'",

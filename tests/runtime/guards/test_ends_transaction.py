@@ -10,35 +10,16 @@ from sqlalchemy.orm import Session
 
 from tests.runtime.guards.delivery import PROCESSED, Counter, apply, rolled_back
 from tests.runtime.guards.handlers import COMMITS, ROLLBACKS, after_applying, sending, sending_raw
-from tests.runtime.guards.statements import ALLOWED, MARIADB, MYSQL, POSTGRESQL, SQLITE, STANDARD
-
-EVERYWHERE = [
-    "COMMIT",
-    "commit work",
-    "  Commit  ",
-    "/* all is well */ COMMIT",
-    "-- all is well\nCOMMIT",
-    "ROLLBACK",
-    "rollback work",
-]
-# These persist on the pooled connection, and would redirect the next marker.
-REDIRECTING_STATEMENTS = {
-    "postgresql": [
-        "SET search_path TO other",
-        "SET SESSION search_path = other",
-        "SET SCHEMA 'other'",
-        "SET ROLE pg_monitor",
-        "SET SESSION AUTHORIZATION DEFAULT",
-        "RESET search_path",
-        "RESET ALL",
-        "SELECT set_config('search_path', 'other', false)",
-        "SELECT 1, set_config('search_path', 'other', false)",
-        "SELECT * FROM set_config('role', 'pg_monitor', false)",
-        "SELECT pg_catalog.set_config('search_path', '', FALSE)",
-    ],
-    "mariadb": ["USE mysql", "/* there */ use mysql"],
-    "mysql": ["USE mysql"],
-}
+from tests.runtime.guards.statements import (
+    ALLOWED,
+    EVERYWHERE,
+    MARIADB,
+    MYSQL,
+    POSTGRESQL,
+    REDIRECTING_STATEMENTS,
+    SQLITE,
+    STANDARD,
+)
 
 
 @pytest.mark.parametrize("way", COMMITS)

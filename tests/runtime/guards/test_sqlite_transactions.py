@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 from sqlalchemy import Engine, create_engine, event, text
 from sqlalchemy.orm import Session, sessionmaker
-from sqlalchemy.pool import NullPool
 
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, apply, fail, rolled_back
+from tests.runtime.guards.session_factories import with_attached_file
 from tests.support import shop
 
 
@@ -96,14 +96,6 @@ def test_attached_database_needs_an_atomic_journal_mode(
     counter: Counter, main: str, other: str, allowed: bool, tmp_path: Path
 ) -> None:
     """In WAL mode, a commit is not atomic across files."""
-    counter.engine.dispose()  # an open connection would prevent changing the journal mode
-    engine = create_engine(counter.engine.url, poolclass=NullPool)
-
-    @event.listens_for(engine, "connect")
-    def attach(driver: Any, _: object) -> None:
-        driver.execute("ATTACH ? AS 'other one'", (str(tmp_path / "other.db"),))
-        driver.execute(f"PRAGMA main.journal_mode = {main}")
-        driver.execute(f'PRAGMA "other one".journal_mode = {other}')
-
-    assert counter.deliver(sessions=sessionmaker(engine)) == (PROCESSED if allowed else rolled_back())
+    sessions = with_attached_file(counter, tmp_path / "other.db", main, other)
+    assert counter.deliver(sessions=sessions) == (PROCESSED if allowed else rolled_back())
     assert counter.deliver() == (DUPLICATE if allowed else PROCESSED)

@@ -18,17 +18,10 @@ from tests.runtime.guards.caught_errors import (
 )
 from tests.runtime.guards.delivery import PROCESSED, Counter, apply, rolled_back
 
-SWALLOWS = {
-    "statement": handlers.swallow,
-    "statement, and more after it": handlers.swallow_and_continue,
-    "flush": handlers.swallow_flush,
-    "savepoint too late": handlers.swallow_before_a_savepoint,
-}
 
-
-@pytest.mark.parametrize("way", SWALLOWS)
+@pytest.mark.parametrize("way", handlers.SWALLOWS)
 def test_swallowed_error_is_rejected(counter: Counter, way: str) -> None:
-    assert counter.deliver(SWALLOWS[way]) == rolled_back()
+    assert counter.deliver(handlers.SWALLOWS[way]) == rolled_back()
     counter.assert_intact()
 
 
