@@ -39,7 +39,7 @@ _EXAMPLES = {
 
 _STARTER = """\
 # The `{name}` inbox deduplicates {preset.title} messages.
-# Run `inboxgen new` on this file after each edit. inboxgen's docs/reference/spec.md lists all keys.
+# Run `inboxgen new` on this file after each edit. For the keys, start at inboxgen's docs/reference/spec.md.
 inbox: {name}
 
 # The databases of production and of your tests: postgresql, mssql, sqlite, mysql, mariadb.

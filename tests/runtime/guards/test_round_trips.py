@@ -1,4 +1,4 @@
-"""Compare each driver's round trips with the table in docs/reference/performance.md."""
+"""Compare each driver's round trips with the table in docs/reference/runtime-performance.md."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from tests.support.servers import NoServer
 ROW = re.compile(r"^\| ([a-z0-9, -]+) \| (\d+) \| (\d+)(?:, on MySQL (\d+))? \| (\d+) \|$", re.MULTILINE)
 DOCUMENTED = {
     name + on: Trips(int(without), int(new), int(duplicate))
-    for names, without, usual, on_mysql, duplicate in ROW.findall(read_page("reference/performance.md"))
+    for names, without, usual, on_mysql, duplicate in ROW.findall(read_page("reference/runtime-performance.md"))
     for on, new in (("", usual), ("-on-mysql", on_mysql or usual))
     for name in names.split(", ")
 }

@@ -1,0 +1,34 @@
+"""A reader who copies a spec from the manual can acknowledge whenever their call of `consume_*` returns."""
+
+import re
+
+import pytest
+
+from inboxgen.brokers import client_of
+from inboxgen.cli.starter.completion import complete_spec
+from inboxgen.spec import load
+from tests.support.pages import DOCS, ROOT, blocks
+
+PAGES = sorted([ROOT / "README.md", *DOCS.rglob("*.md"), *ROOT.glob("inboxgen/diagnostics/explanations/*.md")])
+
+
+def whole_specs():
+    for page in PAGES:
+        for number, (language, text) in enumerate(blocks(page.read_text(encoding="utf-8"))):
+            has_required_keys = all(re.search(f"(?m)^{key}:", text) for key in ("dialects", "consumers"))
+            if language == "yaml" and has_required_keys and "# invalid" not in text:
+                yield pytest.param(text, id=f"{page.relative_to(ROOT).as_posix()}-{number}")
+
+
+def test_the_specs_are_found():
+    assert len(list(whole_specs())) > 25
+
+
+@pytest.mark.parametrize("text", list(whole_specs()))
+def test_a_lock_timeout_raises_in_the_readers_own_code(text, tmp_path):
+    (tmp_path / ".git").mkdir()
+    path = tmp_path / "orders.yaml"
+    path.write_text(text, encoding="utf-8")
+    complete_spec(path)  # as the first `new` does, if the spec has no `inbox`
+    inbox = load(path)
+    assert inbox.raises_lock_timeout or inbox.caller_transaction or client_of(inbox)
