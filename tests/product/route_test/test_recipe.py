@@ -206,13 +206,20 @@ def event(message):
     return {"id": message, "account": message}
 
 
+def for_two_events(code):
+    """Repeat the example's `with` statement, as the guide advises for a request with several events."""
+    start, statement = re.split(r"(?m)^(?=    with )", code)
+    return start + statement + statement.replace('event["id"]', 'event["id"] + "-2"')
+
+
 @on_each_database_and_api
-def test_the_route_with_injected_services_passes_the_route_test(shop):
+@pytest.mark.parametrize("code", [INJECTED_ROUTE, for_two_events(INJECTED_ROUTE)], ids=["one event", "two events"])
+def test_the_route_with_injected_services_passes_the_route_test(shop, code):
     applications = {}
 
     def application(sessions):
         if not applications:
-            applications[sessions] = injected_application(shop, sessions.kw["bind"], Work())
+            applications[sessions] = injected_application(shop, sessions.kw["bind"], Work(), code)
         return applications[sessions]
 
     def deliver(sessions, message):
@@ -234,7 +241,7 @@ def test_the_plain_recipe_raises_if_injected_services_commit(shop):
             add_credit(db, message)
             db.commit()
 
-    plain = INJECTED_ROUTE.replace("Session(db.bind) as session, session.", "db.").replace("(session, ", "(db, ")
+    plain = INJECTED_ROUTE.replace("Session(engine) as session, session.", "db.").replace("(session, ", "(db, ")
     client = TestClient(injected_application(shop, shop.observer, pay, plain.replace(", lambda: db", "")))
     message = new_id()
     with pytest.raises(load(shop, "").AtomicityError, match="Give the work `inner`"):
