@@ -28,6 +28,7 @@ COMMITS = {
     "0.15": "097c010ac",
     "0.16": "cc3c4054c",
     "0.17": "2c3baa075",
+    "0.18": "690e3eba1",
 }
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 

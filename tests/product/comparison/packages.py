@@ -30,6 +30,7 @@ RELEASES = {
     "0.15": "097c010ac",
     "0.16": "cc3c4054c",
     "0.17": "2c3baa075",
+    "0.18": "690e3eba1",
 }
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"

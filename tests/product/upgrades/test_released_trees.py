@@ -76,6 +76,7 @@ def upgrade(tree, url):
             (recorded("0.15", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (recorded("0.16", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (recorded("0.17", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
+            (recorded("0.18", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (KEY_CHANGE, ["settle_tenant"], "postgresql"),
             (KEY_CHANGE, ["settle_tenant"], "mariadb"),
             (KEY_CHANGE, ["settle_tenant"], "sqlite"),
@@ -98,6 +99,7 @@ def upgrade(tree, url):
             (recorded("0.15", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.16", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.17", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.18", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
@@ -111,6 +113,7 @@ def upgrade(tree, url):
             (recorded("0.15", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.16", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.17", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.18", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (TABLE_RENAME, ["drop_old_name"], "mariadb"),
             (recorded("0.10", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.11", "table_rename"), ["drop_old_name"], "mariadb"),
@@ -120,6 +123,7 @@ def upgrade(tree, url):
             (recorded("0.15", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.16", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.17", "table_rename"), ["drop_old_name"], "mariadb"),
+            (recorded("0.18", "table_rename"), ["drop_old_name"], "mariadb"),
         ]
     ),
     indirect=["url"],
@@ -157,6 +161,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
             (recorded("0.15", "all_tables"), True),
             (recorded("0.16", "all_tables"), True),
             (recorded("0.17", "all_tables"), True),
+            (recorded("0.18", "all_tables"), True),
         ]
     ),
 )
@@ -190,6 +195,7 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
             recorded("0.15", "caller"),
             recorded("0.16", "caller"),
             recorded("0.17", "caller"),
+            recorded("0.18", "caller"),
         ]
     ),
 )
@@ -238,6 +244,9 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
             recorded("0.17", "extra_column_added"),
             recorded("0.17", "standalone_extra_column"),
             recorded("0.17", "standalone_extra_column_added"),
+            recorded("0.18", "extra_column_added"),
+            recorded("0.18", "standalone_extra_column"),
+            recorded("0.18", "standalone_extra_column_added"),
         ]
     ),
 )
@@ -273,6 +282,7 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
             recorded("0.15", "standalone_extra_column_removed"),
             recorded("0.16", "standalone_extra_column_removed"),
             recorded("0.17", "standalone_extra_column_removed"),
+            recorded("0.18", "standalone_extra_column_removed"),
         ]
     ),
 )
@@ -322,6 +332,7 @@ def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, ur
             (recorded("0.15", "webhook_each"), "sqlite"),
             (recorded("0.16", "webhook_each"), "sqlite"),
             (recorded("0.17", "webhook_each"), "sqlite"),
+            (recorded("0.18", "webhook_each"), "sqlite"),
         ]
     ),
     indirect=["url"],
@@ -372,6 +383,7 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
             recorded("0.15", "webhook_own_decoder"),
             recorded("0.16", "webhook_own_decoder"),
             recorded("0.17", "webhook_own_decoder"),
+            recorded("0.18", "webhook_own_decoder"),
         ]
     ),
 )
@@ -411,6 +423,7 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
             recorded("0.15", "outbox"),
             recorded("0.16", "outbox"),
             recorded("0.17", "outbox"),
+            recorded("0.18", "outbox"),
         ]
     ),
 )
@@ -431,7 +444,7 @@ def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path)
     oldest_and_latest(
         [
             recorded(version, "outbox_traced")
-            for version in ("0.6", "0.10", "0.11", "0.12", "0.13", "0.14", "0.15", "0.16", "0.17")
+            for version in ("0.6", "0.10", "0.11", "0.12", "0.13", "0.14", "0.15", "0.16", "0.17", "0.18")
         ]
     ),
 )
@@ -451,7 +464,9 @@ def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, t
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
 @pytest.mark.parametrize(
     "released",
-    oldest_and_latest([recorded(version, "outbox_model") for version in ("0.13", "0.14", "0.15", "0.16", "0.17")]),
+    oldest_and_latest(
+        [recorded(version, "outbox_model") for version in ("0.13", "0.14", "0.15", "0.16", "0.17", "0.18")]
+    ),
 )
 def test_a_waiting_pydantic_model_is_sent_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -465,7 +480,8 @@ def test_a_waiting_pydantic_model_is_sent_by_either_release(released, url, tmp_p
 
 
 @pytest.mark.parametrize(
-    "released", oldest_and_latest([recorded(version, "json_mode") for version in ("0.14", "0.15", "0.16", "0.17")])
+    "released",
+    oldest_and_latest([recorded(version, "json_mode") for version in ("0.14", "0.15", "0.16", "0.17", "0.18")]),
 )
 def test_json_mode_keeps_a_float_between_releases(released, sqlite_url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -482,7 +498,9 @@ def test_json_mode_keeps_a_float_between_releases(released, sqlite_url, tmp_path
 
 @pytest.mark.parametrize(
     "released",
-    oldest_and_latest([recorded(version, "package_rename") for version in ("0.13", "0.14", "0.15", "0.16", "0.17")]),
+    oldest_and_latest(
+        [recorded(version, "package_rename") for version in ("0.13", "0.14", "0.15", "0.16", "0.17", "0.18")]
+    ),
 )
 def test_the_import_of_a_renamed_package_is_changed_after_the_upgrade(released, sqlite_url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -518,6 +536,7 @@ def test_the_import_of_a_renamed_package_is_changed_after_the_upgrade(released, 
             recorded("0.15", "library"),
             recorded("0.16", "library"),
             recorded("0.17", "library"),
+            recorded("0.18", "library"),
         ]
     ),
     ids=version_of,
@@ -564,6 +583,8 @@ def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
             recorded("0.16", "standalone_spellings"),
             recorded("0.17", "spellings"),
             recorded("0.17", "standalone_spellings"),
+            recorded("0.18", "spellings"),
+            recorded("0.18", "standalone_spellings"),
         ]
     ),
 )
