@@ -1,4 +1,4 @@
-"""Alembic environment, created by `inboxgen new --init-alembic`. You may edit it."""
+"""Alembic environment, created by `inboxgen new`. You may edit it."""
 
 from __future__ import annotations
 
@@ -13,14 +13,23 @@ from logging.config import fileConfig
 from alembic import context
 from alembic.config import Config
 from alembic.util import CommandError
-from sqlalchemy import URL, Connection, create_engine, make_url
+from sqlalchemy import URL, Connection, MetaData, create_engine, make_url
 from sqlalchemy.exc import ArgumentError, NoSuchModuleError
 from sqlalchemy.pool import NullPool
 
 from orders_inbox.models import with_inbox
 
-# Add the metadata of your own tables to the list.
-target_metadata = with_inbox([])
+# List the metadata of all your own tables. Autogenerate then drops any other table.
+your_metadata: list[MetaData] = []
+target_metadata = with_inbox(your_metadata)
+
+
+def include_object(
+    _item: object, _name: object, kind: str, is_reflected: bool, model: object
+) -> bool:
+    """Keep autogenerate from dropping your tables while `your_metadata` is empty."""
+    is_table_without_model = kind == "table" and is_reflected and model is None
+    return bool(your_metadata) or not is_table_without_model
 
 
 def callers_url() -> str | None:
@@ -106,6 +115,7 @@ def run_migrations(connection: Connection) -> None:
     context.configure(
         connection=connection,
         target_metadata=target_metadata,
+        include_object=include_object,
         # Release each revision's locks before the next one starts. Do not set this
         # offline: after an error, psql would go on and commit the next revision
         # without recording it, and a retry would repeat that revision.

@@ -151,7 +151,9 @@ def remove_the_code(project, upgrade):
     """Follow the steps that delete the files, edit `env.py` and add the revision."""
     run_command(printed_command(REMOVAL, "rm -r"), cwd=project)
     env = project / "migrations/env.py"
-    name, use = ("with_inbox", "with_inbox([])") if upgrade == STANDALONE_UPGRADE else ("Base", "[Base.metadata]")
+    is_standalone = upgrade == STANDALONE_UPGRADE
+    name = "with_inbox" if is_standalone else "Base"
+    use = "with_inbox(your_metadata)" if is_standalone else "[Base.metadata, *your_metadata]"
     replace_in(env, f"from orders_inbox.models import {name}\n", "")
     replace_in(env, f"= {use}", "= []")
     add_revision(project, printed_command(REMOVAL, "alembic revision"), upgrade)
