@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import ast
 import re
+import tomllib
 from collections.abc import MutableMapping, Sequence
 from typing import Any
 
 import tomlkit
-from tomlkit.items import Array, String
+from tomlkit.items import Array, Item
 
 from inboxgen.repository.configure.env_metadata import inbox_condition
 from inboxgen.repository.configure.env_wrapper import models_import, wrap_in_place, wrapper_import
@@ -60,26 +61,43 @@ def add_exclusion(text: str, exclusion: Exclusion) -> str:
     """Extend a setting in a TOML file, preserving its comments and layout."""
     try:
         document = tomlkit.parse(text)
-        table: MutableMapping[str, Any] = document
-        for name in filter(None, exclusion.section.split(".")):
-            table = table.setdefault(name, {})
-        if exclusion.uses_regex:
-            table[exclusion.key] = _extended_regex(table.get(exclusion.key, ""), exclusion.regex)
-        elif table.get(exclusion.key):
-            table[exclusion.key].extend(exclusion.patterns)
-        else:
-            table[exclusion.key] = _new_array(exclusion.patterns, text)
+        value = _extend_setting(_section(document, exclusion.section), exclusion, text)
         edited = tomlkit.dumps(document)
-        tomlkit.parse(edited)
+        intended = _meaning(text)
+        _section(intended, exclusion.section)[exclusion.key] = value.unwrap()
+        # tomlkit can misplace a new table, which loses it or captures the keys after it.
+        return edited if _meaning(edited) == intended else text
     except (ValueError, AttributeError):  # The file is invalid, or the setting is not an array.
         return text
-    return edited
 
 
-def _extended_regex(current: str, addition: str) -> String:
+def _meaning(text: str) -> dict[str, Any]:
+    return tomllib.loads(text, parse_float=str)  # As a float, `nan` would not equal itself.
+
+
+def _section(table: MutableMapping[str, Any], section: str) -> MutableMapping[str, Any]:
+    for name in filter(None, section.split(".")):
+        table = table.setdefault(name, {})
+    return table
+
+
+def _extend_setting(table: MutableMapping[str, Any], exclusion: Exclusion, text: str) -> Item:
+    """Add the exclusion to its table, and return the setting's new value."""
+    value = table.get(exclusion.key)
+    if exclusion.uses_regex:
+        value = table[exclusion.key] = _extended_regex(value or "", exclusion.regex)
+    elif value:
+        value.extend(exclusion.patterns)
+    else:
+        value = table[exclusion.key] = _new_array(exclusion.patterns, text)
+    return value
+
+
+def _extended_regex(current: str, addition: str) -> Item:
     """Add an alternative. The current value may have several lines and end in a comment."""
     if "\n" in current:
-        return tomlkit.string(f"\n{current.strip()}\n|{addition}\n", literal=True, multiline=True)
+        # With tomlkit.string(), some versions write the first newline twice.
+        return tomlkit.value(f"'''\n{current.strip()}\n|{addition}\n'''")
     return tomlkit.string(f"{current}|{addition}" if current else addition, literal=True)
 
 

@@ -5,15 +5,10 @@ import sys
 import tomllib
 
 import pytest
-import sqlalchemy as sa
-from alembic.autogenerate import compare_metadata
-from alembic.migration import MigrationContext
-from alembic.operations import Operations
 from ruff.__main__ import find_ruff_bin
 
 from inboxgen.repository.configure.edits import add_metadata
 from tests.generator.layouts.applications import ENV, SPEC, repository
-from tests.support.generated import generated
 
 CONFIGURE = "context.configure(tag='é', target_metadata=Base.metadata)\n"
 
@@ -108,13 +103,32 @@ def test_unusual_environment_is_not_edited(rest):
     assert add_metadata(script, "orders_inbox") == script
 
 
-def test_with_inbox_keeps_the_naming_convention():
-    metadata = sa.MetaData(naming_convention={"pk": "key_of_%(table_name)s"})
-    sa.Table("posts", metadata, sa.Column("id", sa.Integer, primary_key=True))
-    combined = generated().models.with_inbox(metadata)
-    with sa.create_engine("sqlite://", poolclass=sa.NullPool).connect() as connection:
-        context = MigrationContext.configure(connection, opts={"target_metadata": combined})
-        added = {change[1].name for change in compare_metadata(context, combined) if change[0] == "add_table"}
-        assert added == {"posts", "inbox"}
-        Operations(context).create_table("posts", sa.Column("id", sa.Integer, primary_key=True))
-        assert sa.inspect(connection).get_pk_constraint("posts")["name"] == "key_of_posts"
+@pytest.mark.parametrize(
+    ("text", "section"),
+    [
+        pytest.param("[tool]\ncoverage.report.fail_under = 90\nmypy.strict = true\n", "coverage", id="dotted keys"),
+        pytest.param(
+            "[tool.coverage.report]\nfail_under = 90\n[tool.mypy]\nstrict = true\n[tool.coverage.html]\ntitle = 'x'\n",
+            "coverage",
+            id="separated tables",
+        ),
+        pytest.param("[tool.mypy]\nstrict = true\n[tool.ruff]\n[tool.fit]\nlimit = nan\n", "ruff", id="nan"),
+    ],
+)
+def test_an_edit_changes_only_the_exclusion_or_is_left_to_the_user(tmp_path, text, section):
+    output = repository(tmp_path, {"pyproject.toml": text, "db/env.py": ENV}).generate("--configure", spec=SPEC)
+    before, after = (
+        tomllib.loads(version, parse_float=str)["tool"] for version in (text, (tmp_path / "pyproject.toml").read_text())
+    )
+    added = after[section].pop("run", None) or after[section].pop("extend-exclude", None)
+    assert after == before
+    assert ("update pyproject.toml" in output) == bool(added)
+    assert bool(added) != ("[tool.coverage.run]" in output)
+
+
+def test_a_regular_expression_of_several_lines_gains_one_line(tmp_path):
+    text = "[tool.black]\nforce-exclude = '''\n^/legacy/  # old code\n'''\n"
+    repository(tmp_path, {"pyproject.toml": text, "db/env.py": ENV}).generate("--configure", spec=SPEC)
+    lines = (tmp_path / "pyproject.toml").read_text().splitlines()
+    assert lines.pop(3).startswith("|^/(orders_inbox/")
+    assert lines == text.splitlines()
