@@ -12,11 +12,12 @@ from inboxgen.repository.project import project_folders, source_files
 from inboxgen.repository.revisions.config import INI, TEMPLATE, TOML, AlembicConfig, ConfigReader, config_error
 from inboxgen.repository.revisions.env_script import ENV
 from inboxgen.repository.revisions.flask_alembic import extension_module
+from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import read_file
 from inboxgen.spec.paths import absolute, folders_up_to_root, relative
 
 _IMPORTS_ALEMBIC = re.compile(r"^\s*(from|import) alembic\b", re.MULTILINE)
-_DEFINES_PARENT = re.compile(r"^down_revision\s*[:=]", re.MULTILINE)
+_DEFINES_PARENT = re.compile(r"^down_revision\s*[:=].*", re.MULTILINE)
 
 
 def find_config(root: Path, configured: str, section: str, *, search_project: bool = True) -> AlembicConfig | None:
@@ -64,6 +65,19 @@ def reject_unlisted_revisions(root: Path, script_folder: str) -> None:
                 why="the inbox's revision would become a second base, and upgrading to the head would fail",
                 fix=f"set script_location and version_locations in an {INI} next to the spec",
             )
+
+
+def unread_child(root: Path, environment: AlembicEnvironment, parent: str) -> str | None:
+    """Return a revision that follows `parent` in a subdirectory of the versions, which only code could list."""
+    if environment.has_version_locations:
+        return None
+    read = {revision.path for revision in environment.revisions.values()}
+    for path in source_files(root / environment.version_folders[0]):
+        if (name := relative(root, path)) not in read:
+            line = _DEFINES_PARENT.search(read_file(path).text or "")
+            if line and parent in re.split("[\"']", line[0]):
+                return name
+    return None
 
 
 def _is_alembic_script(path: Path) -> bool:
