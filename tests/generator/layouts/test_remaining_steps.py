@@ -141,6 +141,12 @@ def test_every_create_all_is_named_unless_its_file_imports_the_package(tmp_path,
     assert ("Skip this where one of your other modules already does it first" in output) is bool(routes)
 
 
+@pytest.mark.parametrize(("calls", "rest"), [(3, ""), (4, " and 1 more"), (50, " and 47 more")])
+def test_at_most_three_calls_of_create_all_are_named(tmp_path, calls, rest):
+    output = repository(tmp_path, {"db.py": CREATE_ALL * calls}).generate(spec=f"{SPEC}migrations: none\n")
+    assert f". db.py:1, db.py:2, db.py:3{rest} each build a database" in output
+
+
 def test_functions_of_the_revision_template_can_be_copied_and_accepted(tmp_path):
     added = "def check_data(connection):\n    pass\n"
     template = "<%!\ndef helper(): pass\n%>\ndef upgrade(): pass\ndef upgrade_${name}(): pass\n" + added
