@@ -45,7 +45,14 @@ def test_two_heads_are_rejected_and_both_named() -> None:
     with pytest.raises(RepositoryError, match="u2, u3") as error:
         TWO_HEADS.first_parent()
     assert code(error) == "R510"
-    assert "--after u2" in error.value.diagnostics[0].fix
+    assert "`inboxgen new SPEC --after REV`" in error.value.diagnostics[0].fix
+
+
+def test_each_head_is_named_with_the_labels_that_it_inherits() -> None:
+    lines = {"a1": "", "a2": "a1", "b1": "", "c1": ""}
+    with pytest.raises(RepositoryError) as error:
+        environment(lines, {"a1": "legacy", "a2": "django", "b1": "main"}).first_parent()
+    assert error.value.diagnostics[0].what == "Alembic has 3 heads: a2 (django, legacy), b1 (main), c1"
 
 
 @pytest.mark.parametrize("after", ["u2", "u3"])

@@ -137,5 +137,5 @@ def test_head_is_chosen_or_the_heads_are_merged(generated, reported, inboxgen, s
     (FOLDER / "migrations/script.py.mako").write_text(template)
     for name in ("aaa", "bbb"):
         (FOLDER / f"migrations/versions/{name}.py").write_text(f"revision = '{name}'\ndown_revision = None\n")
-    run_printed(reported("R510", "new"), start)
+    run_printed(reported("R510", "new").replace("--after REV", "--after bbb"), start)
     assert inboxgen("new", SPEC).code == 0
