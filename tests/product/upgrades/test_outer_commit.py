@@ -1,4 +1,4 @@
-"""An inbox from 0.17 may still commit inside `service_session` after `begin()`. A new one may not."""
+"""An inbox from 0.17 may still commit inside `service_session` after `begin()`. Others may not."""
 
 import subprocess
 import sys
@@ -6,6 +6,7 @@ import sys
 import pytest
 
 from tests.support.releases import Tree, recorded
+from tests.support.repositories import drop_checksum
 
 PROGRAM = """\
 from sqlalchemy import create_engine, text
@@ -48,3 +49,14 @@ def test_only_a_new_inbox_refuses_the_commit(name, tmp_path):
     new = Tree(tmp_path / "new")
     new.generate("--init-alembic", spec=tree.spec)
     assert output_of_program(new) == ["refused", "refused", "0"]
+
+
+@pytest.mark.parametrize("recorded_by_last_release", [False, True])
+def test_an_inbox_that_lacked_service_session_refuses_the_commit(recorded_by_last_release, tmp_path):
+    tree = Tree.copy_of(recorded("0.17", "standalone_caller_no_extras"), tmp_path)
+    if recorded_by_last_release:  # 0.18 added this line to every older inbox.
+        with drop_checksum(tree.root / "orders.lock").open("a") as lock:
+            lock.write("legacy outer_commit\n")
+        assert tree.lock.features.legacy == ("outer_commit",)
+    tree.generate(spec=tree.spec.replace("extras: []", "extras: [service_session]"))
+    assert output_of_program(tree) == ["refused", "refused", "0"]
