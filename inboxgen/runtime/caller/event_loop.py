@@ -32,6 +32,9 @@ def claim_without_freezing(
         task = None
     if task is None or connection.dialect.is_async:
         return claim()
+    is_unnamed = connection.engine.url.database in (None, "", ":memory:")
+    if connection.dialect.name == "sqlite" and is_unnamed:
+        return claim()  # In-memory databases are separate, despite one URL.
     place = (connection.engine.url, connection.schema_for_object(table), table)
     message = (task.get_loop(), place, *marker.items())
     driver = connection.connection.dbapi_connection

@@ -2,7 +2,9 @@
 
 import asyncio
 import random
+import sqlite3
 from contextlib import suppress
+from functools import partial
 from uuid import uuid4
 
 import pytest
@@ -62,16 +64,35 @@ def test_a_caught_refusal_frees_the_connection_and_prevents_the_commit(app):
 
 
 @pytest.mark.parametrize("app", ["sqlite3"], indirect=True)
-def test_one_task_can_claim_in_two_databases_with_one_url(app):
+def test_one_task_can_claim_in_two_databases_with_one_url(app, tmp_path):
     async def claim_both(*engines):
         with Session(engines[0]) as first, Session(engines[1]) as second:
             return [app.claim(first), app.claim(second)]
 
-    tenants = [sa.create_engine("sqlite://") for _ in range(2)]
+    tenants = [
+        sa.create_engine("sqlite:///tenant.db", creator=partial(sqlite3.connect, tmp_path / name)) for name in "ab"
+    ]
     for engine in tenants:
         app.package.Marker.metadata.create_all(engine)
     assert in_tasks(claim_both(*tenants)) == [[True, True]]
     for engine in tenants:
+        engine.dispose()
+
+
+@pytest.mark.parametrize("url", ["sqlite://", "sqlite:///", "sqlite:///:memory:"])
+@pytest.mark.parametrize("app", ["sqlite3"], indirect=True)
+def test_each_task_can_claim_in_an_in_memory_database_of_its_own(app, url):
+    """Tests do that if they share an event loop, and leave their sessions open."""
+
+    async def claim(session):
+        return app.claim(session)
+
+    engines = [sa.create_engine(url) for _ in range(2)]
+    for engine in engines:
+        app.package.Marker.metadata.create_all(engine)
+    with Session(engines[0]) as first, Session(engines[1]) as second:
+        assert in_tasks(claim(first), claim(second)) == [True, True]
+    for engine in engines:
         engine.dispose()
 
 
