@@ -22,17 +22,6 @@ def hook_that_hides_inbox(script: ast.Module, inbox_names: Collection[str], tabl
     return min(lines, default=None)
 
 
-def hook_that_reads_wrapper(script: ast.Module, inbox_names: Collection[str]) -> int | None:
-    """Return the line at which a hook mistakes the list from `with_inbox` for a `MetaData`."""
-    for node in _hook_code(script):
-        match node:
-            case ast.Attribute(value=ast.Name(id=variable), attr=attribute) if attribute in _TABLE_LISTS:
-                calls = [value for value in _definitions(script, variable) if isinstance(value, ast.Call)]
-                if any(ast.unparse(call.func) in inbox_names for call in calls):
-                    return node.lineno
-    return None
-
-
 def _hook_code(script: ast.Module) -> list[ast.AST]:
     """Return the nodes of the hook, and of the functions and variables of env.py that it uses."""
     code: list[ast.AST] = []

@@ -79,7 +79,7 @@ def missing_metadata(
         value = wrapped("your_metadata", module, inbox_condition(script, sections, None) or {})
         fix = f"`{statement}`, then pass `{value}` to `context.configure` for {_describe(database)}"
         return diagnostic(Location(repository.shown(path)), "", fix)
-    # The wrapper returns a list. Assigning that to the variable would break code that reads `target_metadata.tables`.
+    # The wrapper returns a list. Assigning that to the variable would break code that needs a real MetaData.
     value = wrapped(ast.unparse(argument), module, condition)
     fix = f"`{statement}`, then pass `target_metadata={value}` to each `context.configure`"
     source = text.split("\n")[argument.lineno - 1]

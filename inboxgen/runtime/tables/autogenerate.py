@@ -7,7 +7,22 @@ from sqlalchemy import event
 
 
 class _TargetMetadata(list[sa.MetaData]):
-    naming_convention: object = None
+    """A list that has the attributes of your metadata, for Alembic and its plugins."""
+
+    yours: object = None
+    naming_convention: object = None  # Also if `yours` is a list, which has none.
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self.yours, name)
+
+    # Code that copies or filters by these would otherwise drop the inbox.
+    @property
+    def tables(self) -> dict[str, sa.Table]:
+        return {name: table for each in self for name, table in each.tables.items()}
+
+    @property
+    def sorted_tables(self) -> list[sa.Table]:
+        return [table for each in self for table in each.sorted_tables]
 
 
 def target_metadata(
@@ -20,7 +35,7 @@ def target_metadata(
     listed = [yours] if isinstance(yours, sa.MetaData) else list(yours)
     # With `app.metadata`, it is listed already. Alembic rejects duplicate tables.
     combined = _TargetMetadata(listed if inbox in listed else [*listed, inbox])
-    # With a plain list, your migrations would ignore your naming convention.
+    combined.yours = yours
     combined.naming_convention = getattr(yours, "naming_convention", None)
     return combined
 

@@ -42,7 +42,22 @@ class Marker(Base):
 
 
 class _TargetMetadata(list[sa.MetaData]):
-    naming_convention: object = None  # With a plain list, Alembic would ignore yours.
+    """A list that has the attributes of your metadata, for Alembic and its plugins."""
+
+    yours: object = None
+    naming_convention: object = None  # Also if `yours` is a list, which has none.
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(self.yours, name)
+
+    # Code that copies or filters by these would otherwise drop the inbox.
+    @property
+    def tables(self) -> dict[str, sa.Table]:
+        return {name: table for each in self for name, table in each.tables.items()}
+
+    @property
+    def sorted_tables(self) -> list[sa.Table]:
+        return [table for each in self for table in each.sorted_tables]
 
 
 def with_inbox(
@@ -55,5 +70,6 @@ def with_inbox(
     combined = _TargetMetadata(
         yours if Base.metadata in yours else [*yours, Base.metadata]
     )
+    combined.yours = metadata
     combined.naming_convention = getattr(metadata, "naming_convention", None)
     return combined
