@@ -1,4 +1,4 @@
-"""The Alembic environment that `--init-alembic` creates from templates/alembic/."""
+"""The Alembic environment that a first run can create from templates/alembic/."""
 
 from __future__ import annotations
 

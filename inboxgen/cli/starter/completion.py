@@ -29,15 +29,16 @@ _GROUPS = (
 )  # fmt: skip
 
 
-def complete_spec(path: Path, *, dry_run: bool = False) -> tuple[str, ...]:
-    """Append the inbox's name and the project's settings, and return those lines. A dry run only prints them.
-
-    Raises SpecError, and leaves the file as it was, if the spec has another mistake or the write fails.
-    """
+def missing_settings(path: Path) -> tuple[str, ...]:
+    """Return the lines that complete a spec without `inbox`. Raises SpecError if it has another mistake."""
     written = written_keys(path)
     if not written or "inbox" in written or completion_obstacle(path):
         return ()
-    lines = _missing_lines(path, written)
+    return tuple(_missing_lines(path, written))
+
+
+def complete_spec(path: Path, lines: tuple[str, ...], *, dry_run: bool) -> None:
+    """Append `lines`, and print them. Raises SpecError, and leaves the file as it was, if the write fails."""
     try:
         if not dry_run:
             append(path, ["", indentation(path) + _HEADING, *lines])
@@ -45,11 +46,14 @@ def complete_spec(path: Path, *, dry_run: bool = False) -> tuple[str, ...]:
         fix = for_unwritten_name(f"the write failed: {error.strerror}")
         location = Location(path.as_posix())
         raise SpecError([Diagnostic(location, "E202", "required key `inbox` is missing", fix=fix)]) from None
-    shown = printable(path.as_posix())
-    print_result(f"update {shown}\n")
-    verb = "would add" if dry_run else "added"
-    print_message(f"note: {verb} to {shown}:\n" + "".join(f"  {line.lstrip()}\n" for line in lines))
-    return tuple(lines)
+    print_result(f"update {printable(path.as_posix())}\n")
+    print_settings(path, lines, verb="would add" if dry_run else "added")
+
+
+def print_settings(path: Path, lines: tuple[str, ...], *, verb: str) -> None:
+    """Show the lines that complete the spec."""
+    settings = "".join(f"  {line.lstrip()}\n" for line in lines)
+    print_message(f"note: {verb} to {printable(path.as_posix())}:\n{settings}")
 
 
 def _missing_lines(path: Path, written: frozenset[str]) -> list[str]:

@@ -16,7 +16,7 @@ def empty_directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.parametrize("option", ["--init-alembic", "--configure"])
+@pytest.mark.parametrize("option", ["", "--configure"])
 @pytest.mark.parametrize("code", ["E101", "E114"])
 def test_a_missing_or_empty_spec_leads_to_the_helps_own_text(inboxgen, code, option):
     path = Path("orders.yaml")

@@ -103,6 +103,7 @@ def test_first_run_is_repeated_with_its_options(spec, reported, code, program):
 
 
 def test_dry_run_stays_a_dry_run(spec, reported):
+    Path("requirements.txt").touch()
     assert "create " in run_printed(reported("R412", "new", "--dry-run"), "inboxgen new")
     assert list(FOLDER.iterdir()) == [spec]
 

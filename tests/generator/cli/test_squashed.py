@@ -149,7 +149,7 @@ def test_several_heads_need_after(repository: Repository) -> None:
     add_user_revision(repository, "def")
     output = repository.new(WIDER, "--squashed").output
     assert "R510" in output
-    run_printed(output.replace("--after abc", "--after def"), "inboxgen new", cwd=repository.root)
+    run_printed(output.replace("--after REV", "--after def"), "inboxgen new", cwd=repository.root)
     assert head(repository) == "def"
 
 

@@ -1,4 +1,4 @@
-"""An application that calls `create_all()` whenever it starts, also for a migration, gets a way to record the revision."""
+"""An application that calls `create_all()` even before a migration gets a way to record the revision."""
 
 import re
 

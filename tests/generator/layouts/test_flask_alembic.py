@@ -45,4 +45,4 @@ def test_ini_file_can_describe_the_environment(tmp_path):
 
 
 def test_template_alone_is_not_an_environment(tmp_path):
-    assert "[R412]" in repository(tmp_path, {"shop/templates/script.py.mako": ""}).new(SPEC).output
+    assert "[R412]" in repository(tmp_path, {"shop/templates/script.py.mako": "", "app.py": ""}).new(SPEC).output

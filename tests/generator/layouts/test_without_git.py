@@ -28,7 +28,7 @@ def test_the_error_names_the_missing_git_directory(tmp_path, sqlite_url, setting
 
 
 def test_a_new_project_without_git_is_told_to_create_an_environment(tmp_path):
-    write(tmp_path, {"orders.yaml": STANDALONE})
+    write(tmp_path, {"orders.yaml": STANDALONE, "app.py": ""})
     answer = Tree(tmp_path).inboxgen("new", "orders.yaml")
     assert "--init-alembic" in answer.output
     assert ".git" not in answer.output

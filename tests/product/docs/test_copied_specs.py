@@ -5,7 +5,7 @@ import re
 import pytest
 
 from inboxgen.brokers import client_of
-from inboxgen.cli.starter.completion import complete_spec
+from inboxgen.cli.starter.completion import missing_settings
 from inboxgen.spec import load
 from tests.support.pages import DOCS, ROOT, blocks
 
@@ -29,6 +29,5 @@ def test_a_lock_timeout_raises_in_the_readers_own_code(text, tmp_path):
     (tmp_path / ".git").mkdir()
     path = tmp_path / "orders.yaml"
     path.write_text(text, encoding="utf-8")
-    complete_spec(path)  # as the first `new` does, if the spec has no `inbox`
-    inbox = load(path)
+    inbox = load(path, appended=missing_settings(path))  # as the first `new` does, if the spec has no `inbox`
     assert inbox.raises_lock_timeout or inbox.caller_transaction or client_of(inbox)
