@@ -18,8 +18,7 @@ def check_until_commit(claim: Claim, tables: Collection[str]) -> Iterator[Violat
     # A retry around the claim repeats the claim too.
     inside = [replace(call, context=_inner_context(call, claim.call)) for call in calls]
     # Unlike in a block, the application may catch an error here, provided that it then does not commit.
-    yield from (found for found in rules.check_transactional(inside, claim.transaction) if found.code != "L104")
-    yield from rules.check_marker_writes(inside, claim.transaction, tables)
+    yield from (found for found in rules.check_calls(inside, claim.work, tables) if found.code != "L104")
     for call in (claim.call, *calls):
         for catcher, is_certain in claim.if_new.committing_catchers(call):
             if is_certain:

@@ -74,6 +74,13 @@ class OpenTransaction:
             steps += [step for site in generators for step in _steps_at(self._pending, site)]
         return not self._before_commit.isdisjoint(steps)
 
+    def statements(self) -> list[Site]:
+        """Return the statements that are known to start after the claim, and before its commit."""
+        starts = {step.statement for step in self._pending & self._before_commit}
+        later = {step.statement for step in self._later}
+        sites = [site for site in starts - later if site]
+        return sorted(sites, key=lambda site: (site.scope.source.path, site.node.lineno, site.node.col_offset))
+
     def _has_other_session(self, call: Call) -> bool:
         """Return whether a call runs in a service or a nested context, where a commit is not the marker's."""
         managers = [site for site in call.context if isinstance(site, Manager) and site not in self._claim.context]

@@ -31,6 +31,7 @@ def check_lost_updates(
     if set(dialects) == {Dialect.SQLITE}:
         return  # The marker's insert has taken the only write lock.
     ineffective = [call for call in calls if ignored_options(call, transaction)]
+    transaction = transaction.with_services(calls)
     for call in calls:
         target = _incremented_attribute(call)
         row = _loaded_row(call.scope.value_of(target.value), transaction) if target else None

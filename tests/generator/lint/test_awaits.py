@@ -143,3 +143,62 @@ def test_an_async_claim_is_allowed(project):
             await session.commit()
     """
     check(project, code, f"{CALLER}api: async\n")
+
+
+def test_async_with_and_async_for(project):
+    code = """
+        import asyncio
+
+        from orders_inbox import claim_credit, service_session
+        from shop.db import db
+
+        async def takes_a_lock(session, key, lock):
+            with session.begin():
+                if claim_credit(session, key):
+                    async with lock:  # W123
+                        session.add(Payment())
+
+        async def streams(session, key, lines):
+            if claim_credit(session, key):
+                async for line in lines:  # W123
+                    session.add(Payment(line))
+            session.commit()
+
+        async def collects(session, key, lines):
+            with session.begin():
+                if claim_credit(session, key):
+                    session.add_all([Payment(line) async for line in lines])  # W123
+
+        async def pay(lock):
+            db.session.commit()
+            async with lock:  # W123
+                db.session.add(Payment())
+
+        async def in_a_service(key, lock):
+            with db.session.begin():
+                if claim_credit(db.session, key):
+                    with service_session(db.session):
+                        await pay(lock)
+
+        async def outside_the_transaction(session, key, lock, lines):
+            async with lock:
+                async for line in lines:
+                    with session.begin():
+                        if claim_credit(session, key):
+                            session.add(Payment(line))
+                    async with lock:
+                        pass
+
+        async def wait_for(lock):
+            async with lock:
+                pass
+
+        def with_its_own_loop(session, key, lock):
+            with session.begin():
+                if claim_credit(session, key):
+                    asyncio.run(wait_for(lock))
+
+        async def in_a_thread(session, key, lock):
+            await asyncio.to_thread(with_its_own_loop, session, key, lock)
+    """
+    check(project, code, CALLER)

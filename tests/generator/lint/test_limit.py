@@ -62,7 +62,8 @@ def test_file_that_is_named_beside_its_spec_is_checked_once(caller, monkeypatch)
 
 def test_unfinished_claim_is_a_note(caller, monkeypatch):
     caller.write("route.py", long_route(50))
-    assert caller.run("lint", "orders.yaml") == (0, "no problems in 1 handler\n", "")
+    status, out, err = caller.run("lint", "orders.yaml")
+    assert (status, out.count("warning[W125]"), err) == (0, 50, "")  # Each service swallows its error.
     monkeypatch.setattr(limit, "MAX_STEPS", 1000)
 
     status, out, err = caller.run("lint", "orders.yaml")

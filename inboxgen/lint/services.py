@@ -1,0 +1,69 @@
+"""Apply the error rules to the work in `service_session`, whose sessions and commits hide it from them.
+
+Releases up to 0.18 passed that code, so each new finding is the warning W125.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
+
+from inboxgen.lint import claims, database, rules
+from inboxgen.lint.database import Transaction
+from inboxgen.lint.paths import Claim
+from inboxgen.lint.rules import Violation
+from inboxgen.lint.values import Call, Site
+
+_CAUGHT_ERRORS = ("L104", "L112")
+_RAISE_AGAIN = (
+    "raise it again, even after a rollback, which in `service_session` does not undo the marker; "
+    "or put `with session.begin_nested():` inside the block that catches it"
+)
+
+
+def check_claim(claim: Claim, tables: Collection[str]) -> Iterator[Violation]:
+    """Check a claim that includes its services, and leave out what is reported without them."""
+    errors = claims.check_until_commit(replace(claim, includes_services=False), tables)
+    return _new_warnings(claims.check_until_commit(claim, tables), errors, claim.tracer.calls, claim.work)
+
+
+def check_calls(calls: Sequence[Call], transaction: Transaction, tables: Collection[str]) -> Iterator[Violation]:
+    """Check the services among the `calls` of a handler or a block."""
+    inside = list(filter(database.is_in_service_session, calls))
+    if inside:
+        work = replace(transaction.with_services(inside), survives_errors=False)
+        found = rules.check_calls(inside, work, tables)
+        yield from _new_warnings(found, rules.check_calls(inside, transaction, tables), calls, work)
+
+
+def _new_warnings(
+    found: Iterable[Violation], errors: Iterable[Violation], calls: Sequence[Call], work: Transaction
+) -> Iterator[Violation]:
+    known = {(error.code, error.site) for error in errors}
+    undoing = [call for call in calls if database.ends_transaction(call, work.operation(call.target) or "")]
+    for violation in found:
+        is_allowed = violation.code == "L102" or _recovers(violation, undoing)  # A service may end its savepoint.
+        if is_allowed or (violation.code, violation.site) in known:
+            continue
+        if violation.code in _CAUGHT_ERRORS:
+            what = "a caught error reaches the marker's commit"
+            yield replace(violation, code="L112", what=what, fix=_RAISE_AGAIN, warning="W125")
+        else:
+            yield violation if violation.code.startswith("W") else replace(violation, warning="W125")
+
+
+def _recovers(violation: Violation, undoing: Sequence[Call]) -> bool:
+    """Return whether one of the `undoing` calls does what a savepoint would do in other code."""
+    node = violation.site.node
+    if violation.code == "L103":  # A retry is reported at its decorator, its loop or that loop's iterable.
+        return any(node in (site.node, getattr(site.node, "iter", None)) for call in undoing for site in call.context)
+    if isinstance(node, ast.ExceptHandler) and _catches_only_conflicts(node, violation.site):
+        clause = set(ast.walk(node))
+        return any(site.node in clause for call in undoing for site in (call.site, *call.context))
+    return False
+
+
+def _catches_only_conflicts(clause: ast.ExceptHandler, site: Site) -> bool:
+    """Return whether a clause is the usual way to insert a row unless it exists."""
+    return clause.type is not None and site.scope.value_of(clause.type).name.endswith(".IntegrityError")
