@@ -19,7 +19,8 @@ from sqlalchemy.pool import NullPool
 
 from orders_inbox.models import with_inbox
 
-# List the metadata of all your own tables. Autogenerate then drops any other table.
+# List the metadata of all your own tables. Autogenerate then drops each table that has
+# no model, even one that you created with plain SQL.
 your_metadata: list[MetaData] = []
 target_metadata = with_inbox(your_metadata)
 
