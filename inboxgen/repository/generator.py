@@ -8,17 +8,19 @@ from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
-# The spec parser is not listed, because its effect is visible in the normalized spec.
+# Every part of inboxgen that can affect a generated file.
 RENDERING = (
     "brokers",
     "changes",
     "dialects",
-    "targets",
     "model",
     "names.py",
-    "repository/handlers.py",
+    "pipeline",
+    "repository",
     "runtime",
     "schema.py",
+    "spec",
+    "targets",
 )
 
 _PACKAGE = Path(__file__).parents[1]

@@ -142,8 +142,11 @@ def test_every_template_is_used() -> None:
         assert any(text in code for text in known), f"{name} is rendered nowhere"
 
 
-def test_hashed_generator_sources_exist() -> None:
-    """A renamed module would drop out of the generator's hash, and its changes would go unnoticed."""
+def test_the_generators_hash_covers_all_that_affects_the_output() -> None:
+    """After a change of any other module, `check` would pass stale files without rendering them."""
+    only_read_or_print = {"__main__", "cli", "lint", "adoption", "verification", "diagnostics", "testing"}
+    # `__init__` has only the version, which the runtime repeats.
+    assert {Path(name).stem for name in RENDERING} == LAYER.keys() - only_read_or_print - {"__init__"}
     assert [name for name in RENDERING if not (PACKAGE / name).exists()] == []
 
 
