@@ -2,6 +2,7 @@ from __future__ import annotations
 
 import errno
 import os
+import signal
 import stat
 import sys
 from collections.abc import Callable
@@ -107,6 +108,29 @@ def test_a_run_killed_at_any_write_is_finished_by_the_next(
         assert snapshot(project) == expected, f"killed at write {number}"
         number += 1
     assert number > 30
+
+
+@pytest.mark.parametrize("limit", [0, 40])
+@pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")
+def test_a_run_killed_inside_a_write_leaves_the_old_file(project: Path, planned: Planner, limit: int) -> None:
+    import resource
+
+    apply(planned())
+    change(project)
+    before = snapshot(project)
+    plan = planned()
+    if (child := os.fork()) == 0:
+        try:
+            # The kernel stores the bytes up to this size, and then kills the process.
+            signal.signal(signal.SIGXFSZ, signal.SIG_DFL)
+            resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
+            resource.setrlimit(resource.RLIMIT_FSIZE, (limit, limit))
+            apply(plan)
+        finally:
+            os._exit(1)
+    assert os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]) == -signal.SIGXFSZ
+    assert {name: text for name, text in snapshot(project).items() if name in before} == before
+    assert not planned().rejections
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")

@@ -52,7 +52,7 @@ def assert_same_keys(standalone, full, valid):
         "dialects: [mssql]\ndrivers: [pyodbc]",
         "dialects: [mssql]\ndrivers: [pymssql]",
     ],
-    ids=["mixed", "postgresql", "pyodbc", "pymssql"],
+    ids=["mixed", "single", "single with ODBC", "single with TDS"],  # An id that names a server is slow.
 )
 def test_key_types(databases):
     assert_same_keys(*packages(ALL_TYPES, databases), KEY)

@@ -247,3 +247,23 @@ def test_missing_await_is_rejected(app):
         with pytest.raises(TypeError, match="await"):
             bool(claim)
         assert app.awaited(claim)
+
+
+def test_a_purge_between_the_insert_and_the_read_leads_to_a_second_insert(app):
+    inserts = []
+
+    def purge_before_the_read(_connection, cursor, statement, *_):
+        if statement.lstrip().startswith("INSERT"):
+            inserts.append(statement)
+        elif len(inserts) == 1 and "SELECT" in statement:
+            inserts.append("purged")
+            cursor.execute(f"DELETE FROM inbox WHERE message_id = '{app.message}'")
+
+    with app.session() as session:
+        assert app.claim(session)
+        session.commit()
+        sa.event.listen(session.bind, "before_cursor_execute", purge_before_the_read)
+        assert app.claim(session)
+        session.commit()
+    assert len(inserts) == 3
+    assert app.committed() == {"credit"}

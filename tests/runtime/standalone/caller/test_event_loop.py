@@ -79,6 +79,19 @@ def test_one_task_can_claim_in_two_databases_with_one_url(app, tmp_path):
         engine.dispose()
 
 
+@on_postgresql
+def test_two_tasks_can_claim_one_message_for_two_consumers(app):
+    async def deliver_to(consumer, session):
+        with session.begin():
+            is_new = app.claim(session, consumer)
+            await asyncio.sleep(0)
+        return is_new
+
+    with app.session() as first, app.session() as second:
+        assert in_tasks(deliver_to("credit", first), deliver_to("email", second)) == [True, True]
+    assert app.committed() == {"credit", "email"}
+
+
 @pytest.mark.parametrize("url", ["sqlite://", "sqlite:///", "sqlite:///:memory:"])
 @pytest.mark.parametrize("app", ["sqlite3"], indirect=True)
 def test_each_task_can_claim_in_an_in_memory_database_of_its_own(app, url):

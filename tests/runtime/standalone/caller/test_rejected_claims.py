@@ -19,7 +19,10 @@ DATABASE_ERRORS = {
 }
 
 
-@pytest.mark.parametrize("fault", [name for name, (server, *_) in TABLE_FAULTS.items() if server != "mysql"])
+@pytest.mark.parametrize(
+    "fault",
+    [pytest.param(name, id=f"{server}-{name}") for name, (server, *_) in TABLE_FAULTS.items() if server != "mysql"],
+)
 def test_rejected_claim_raises(fault, runtime, settings, tmp_path):
     package = generated(SPEC + settings)
     server, statements, _ = TABLE_FAULTS[fault]
@@ -45,5 +48,23 @@ def test_rejected_claim_raises(fault, runtime, settings, tmp_path):
                 package.claim_credit(session, package.MessageKey(message_id="nested"))
             if fault == "trigger that returns NULL":
                 assert not package.claim_credit(session, old)
+    except NoServer as error:
+        missing(str(error))
+
+
+@pytest.mark.parametrize(
+    ("server", "fault"), [("sqlite", "trigger that ignores"), ("postgresql", "trigger that returns NULL")]
+)
+def test_the_marker_of_another_consumer_proves_no_duplicate(server, fault, settings, tmp_path):
+    package = generated(SPEC + settings)
+    key = package.MessageKey(message_id="evt_1")
+    try:
+        with database(server, generated(SPEC), tmp_path, "wal") as engine, Session(engine) as session:
+            assert package.claim_credit(session, key)
+            for statement in TABLE_FAULTS[fault][1]:
+                session.connection().exec_driver_sql(statement)
+            session.commit()
+            with pytest.raises(package.RefusedWithoutMarker):
+                package.claim_email(session, key)
     except NoServer as error:
         missing(str(error))

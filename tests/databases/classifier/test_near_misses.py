@@ -1,0 +1,15 @@
+"""Both classifiers get the exceptions with which test_mutants.py finds small mistakes in the runtime's."""
+
+import pytest
+
+from tests.databases.classifier.near_misses import cases
+
+
+@pytest.fixture(scope="module")
+def classifier(build):
+    return build()
+
+
+@pytest.mark.parametrize(("make_error", "fault"), cases(), ids=range(len(cases())))
+def test_each_has_its_fault(classifier, make_error, fault):
+    assert classifier.diagnose(make_error()).name == fault
