@@ -300,7 +300,7 @@ def test_the_explain_page_shows_a_violation_and_its_fix(project, code, other_lin
 
 
 def test_the_examples_of_the_guide_get_no_warning(project):
-    pages = ("standalone.md", "services.md")
+    pages = ("standalone.md", "fastapi.md", "flask.md", "services.md")
     examples = [text for page in pages for text in snippets(page, "python") if "claim_credit(" in text]
     assert len(examples) >= 4
     project.write("shop/billing.py", "def start_subscription(session, _):" + "\n session.add(1); session.commit()" * 2)

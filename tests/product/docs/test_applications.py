@@ -89,7 +89,7 @@ with SessionLocal() as session:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("page", "runtime"), [("caller-transaction.md", "copy"), ("standalone.md", "copy"), ("standalone.md", "none")]
+    ("page", "runtime"), [("caller-transaction.md", "copy"), ("fastapi.md", "copy"), ("fastapi.md", "none")]
 )
 def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, page, runtime):
     pytest.importorskip("fastapi")

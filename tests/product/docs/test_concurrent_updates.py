@@ -16,7 +16,7 @@ from tests.support.servers import MYSQL_DRIVER, POSTGRESQL_DRIVER
 SPEC = "inbox: orders\ndialects: [postgresql, mysql]\ntransaction: caller\nconsumers: [credit]\n"
 RUNTIME_SPEC = SPEC + "key: {message_id: string(255)}\n"
 STANDALONE_SPEC = SPEC + "key: {event_id: string(255)}\nruntime: none\n"
-PAGES = ("standalone.md", "caller-transaction.md", "reference/sessions.md", "reference/errors.md")
+PAGES = ("fastapi.md", "caller-transaction.md", "reference/sessions.md", "reference/errors.md")
 ADVICE = re.compile(r"with_for_update|\.values\(paid=")
 EXAMPLES = [
     pytest.param(code, id=f"{page}-{number}")

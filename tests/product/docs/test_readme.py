@@ -26,7 +26,7 @@ def follow_the_example(url, directory):
     terminal = Terminal(directory)
     _, steps = read_page("../README.md").split("## Generate an inbox")
     # test_readme_start.py runs the two commands for an existing project, and route_test/test_recipe.py the recipe.
-    _install, spec, generate, _configure, _sql, migrate, handler, script, output, _recipe, edit, diff = blocks(steps)
+    _install, spec, generate, _configure, _sql, migrate, handler, script, output, edit, diff, _recipe = blocks(steps)
     assert DOCUMENTED_URL in migrate.text
 
     terminal.follow(spec)

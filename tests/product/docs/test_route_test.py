@@ -14,7 +14,7 @@ from tests.product.docs.terminal import Terminal
 from tests.support.pages import ROOT, blocks, read_page, snippets
 
 MODULE = Path(inboxgen.testing.__file__)
-STANDALONE_ROUTE, _ = read_page("standalone.md").split("## Deduplicate a route")[1].split("### 4. Delete old markers")
+STANDALONE_ROUTE, _ = read_page("standalone.md").split("## 1. Write the spec")[1].split("## 5. Delete old markers")
 ROUTES = (
     """\
 # shop/api.py

@@ -19,7 +19,7 @@ from tests.product.route_test.conftest import on
 from tests.product.route_test.harness import new_id
 from tests.runtime.caller.application import SPEC
 from tests.support.generated import generated
-from tests.support.pages import blocks, section, snippets
+from tests.support.pages import blocks, read_page, section, snippets
 from tests.support.shop import credits
 
 fastapi = pytest.importorskip("fastapi")
@@ -29,8 +29,8 @@ TestClient = pytest.importorskip("fastapi.testclient").TestClient
 SYNC_DRIVERS = ("sqlite3", "psycopg", "pymysql-on-mysql")
 on_each_database_and_api = on(*SYNC_DRIVERS, "aiosqlite", "asyncpg", "asyncmy-on-mysql")
 ((_, RECIPE),) = blocks(section("standalone.md", "The recipe"))
-((_, INJECTED_ROUTE),) = blocks(section("standalone.md", "Injected services"))
-((_, FLASK_ROUTE),) = blocks(section("standalone.md", "With Flask-SQLAlchemy"))
+((_, INJECTED_ROUTE),) = blocks(section("fastapi.md", "Injected services"))
+((_, FLASK_ROUTE),) = blocks(read_page("flask.md"))
 
 
 def as_async(code):
@@ -122,7 +122,7 @@ def test_the_recipe_passes_the_route_test_after_an_earlier_query(shop):
 @on_each_database_and_api
 def test_begin_raises_the_documented_error_after_a_query(shop):
     route, message = recipe_route(shop, Work()), new_id()
-    (error,) = re.findall(r'raises "(.*?)"', section("standalone.md", "The recipe"))
+    (error,) = re.findall(r'raises "(.*?)"', section("standalone.md", "A transaction is already begun"))
 
     def deliver(db):
         db.execute(sa.text("SELECT 1"))
