@@ -17,9 +17,8 @@ from sqlalchemy.util import await_only, greenlet_spawn
 from inboxgen.testing import CannotTest, assert_applied_once
 from tests.product.route_test.conftest import on
 from tests.product.route_test.harness import new_id
-from tests.runtime.caller.application import SPEC
-from tests.support.generated import generated
-from tests.support.pages import blocks, read_page, section, snippets
+from tests.product.route_test.recipe import FLASK_ROUTE, INJECTED_ROUTE, RECIPE, Work, add_credit, event, load
+from tests.support.pages import section, snippets
 from tests.support.shop import credits
 
 fastapi = pytest.importorskip("fastapi")
@@ -28,48 +27,6 @@ TestClient = pytest.importorskip("fastapi.testclient").TestClient
 
 SYNC_DRIVERS = ("sqlite3", "psycopg", "pymysql-on-mysql")
 on_each_database_and_api = on(*SYNC_DRIVERS, "aiosqlite", "asyncpg", "asyncmy-on-mysql")
-((_, RECIPE),) = blocks(section("standalone.md", "The recipe"))
-((_, INJECTED_ROUTE),) = blocks(section("fastapi.md", "Injected services"))
-((_, FLASK_ROUTE),) = blocks(read_page("flask.md"))
-
-
-def as_async(code):
-    """Make the changes that the guide lists for `api: async`."""
-    code = re.sub(r"(?m)^( *)(with|def) ", r"\1async \2 ", code).replace(" Session(", " AsyncSession(")
-    return re.sub(r"(?<= )(claim_credit|pay|billing\.pay|db\.commit)\(", r"await \1(", code)
-
-
-def load(shop, code, **names):
-    """Run an example, with the package and `names` in place of the shop's modules."""
-    package = generated(SPEC + "runtime: none\n" + ("api: async\n" if shop.is_async else ""))
-    scope = vars(package) | names | {"AsyncSession": AsyncSession}
-    scope["MessageKey"] = lambda event_id: package.MessageKey(message_id=event_id)
-    exec(re.sub(r"(?m)^from shop\..*", "", as_async(code) if shop.is_async else code), scope)
-    return SimpleNamespace(**scope)
-
-
-class Work:
-    """A service that rolls back once and commits twice. It fails between its commits while `failures` has an entry."""
-
-    def __init__(self, *failures):
-        self.failures = list(failures)
-
-    def __call__(self, session, message):
-        if isinstance(session, AsyncSession):
-            return session.run_sync(self, message)
-        add_credit(session, message)
-        session.rollback()
-        add_credit(session, message)
-        session.commit()
-        if self.failures:
-            raise self.failures.pop()
-        add_credit(session, message)
-        session.commit()
-        return None
-
-
-def add_credit(session, message):
-    return session.execute(sa.insert(credits).values(message=message))
 
 
 def recipe_route(shop, work):
@@ -200,10 +157,6 @@ def injected_application(shop, engine, work, code=INJECTED_ROUTE):
         return SimpleNamespace(pay=lambda account: work(db, account))
 
     return load(shop, code, Billing=SimpleNamespace, get_billing=get_billing, get_db=get_db).app
-
-
-def event(message):
-    return {"id": message, "account": message}
 
 
 def for_two_events(code):
