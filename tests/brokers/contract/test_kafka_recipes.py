@@ -9,14 +9,14 @@ import yaml
 from tests.brokers.contract.adapter import Message
 from tests.brokers.contract.handlers import FOLDER_VARIABLE
 from tests.support.command_line import caller
-from tests.support.pages import blocks, read_page
+from tests.support.pages import blocks, whole_section
 from tests.support.trees import SPEC_PATHS
 
 pytestmark = pytest.mark.adapters("kafka")
 EXAMPLE = yaml.safe_load(SPEC_PATHS["debezium"].read_text(encoding="utf-8"))
-TOMBSTONES = read_page("reference/messages.md").split("\n## Kafka tombstones\n")[1].split("\n## ")[0]
-CHANGE_EVENTS = read_page("producers.md").split("\n## Debezium change events\n")[1].split("\n## ")[0]
-AUDIT_LOG = read_page("reference/messages.md").split("\n## An audit log from Debezium\n")[1].split("\n## ")[0]
+TOMBSTONES = whole_section("reference/messages.md", "Kafka tombstones")
+CHANGE_EVENTS = whole_section("producers.md", "Debezium change events")
+AUDIT_LOG = whole_section("reference/messages.md", "An audit log from Debezium")
 COMPACTED, DEBEZIUM, LSN_KEY = (yaml.safe_load(block.text) for block in blocks(TOMBSTONES + CHANGE_EVENTS + AUDIT_LOG))
 SOURCE = {"connector": "postgresql", "name": "shop", "db": "shop", "schema": "public", "table": "customers"}
 

@@ -11,8 +11,8 @@ from urllib.parse import urlsplit
 from tests.brokers.transport.certificates import certificates
 from tests.brokers.transport.nats import PlainClient, private_server
 from tests.brokers.transport.servers import kafka_certificates, server_url
+from tests.support.pages import whole_section
 
-PAGES = Path(__file__).parents[3] / "docs" / "brokers"
 DOCUMENTED_FOLDER = "/etc/tls"
 
 
@@ -105,7 +105,7 @@ class Deployment:
 @contextmanager
 def documented_deployment(adapter, deploy, folder):
     kind = adapter.broker["kind"]
-    section = (PAGES / f"{kind}.md").read_text().split("\n## TLS\n")[1].split("\n## ")[0]
+    section = whole_section(f"brokers/{kind}.md", "TLS")
     url = re.search(r"BROKER_URL='(.+)'", section)[1]
     modules = re.findall(r"```python\n(.+?)```", section, re.DOTALL) or [""]
     module = modules[0 if adapter.api == "sync" else -1]

@@ -16,7 +16,7 @@ from tests.brokers.own_loop.harness import EXAMPLE, WAIT_SECONDS
 from tests.brokers.transport.servers import server_url
 from tests.brokers.transport.workers import wait_until
 from tests.support.generated import environment
-from tests.support.pages import blocks
+from tests.support.pages import blocks, whole_section
 
 pika = pytest.importorskip("pika")
 
@@ -26,8 +26,7 @@ FAIL_50_TIMES = "CREATE SEQUENCE attempts; ALTER TABLE payment ADD CHECK (nextva
 
 def readme_script(database_url, broker_url, queue):
     """Return the commands with the test's addresses, and with a fault in the table that they create."""
-    _, _, section = (EXAMPLE / "README.md").read_text().partition("## Run one")
-    setup, run, *_ = (block.text for block in blocks(section))
+    setup, run, *_ = (block.text for block in blocks(whole_section(EXAMPLE / "README.md", "Run one")))
     replacements = {
         "pip install": ": pip install",  # The packages and the database already exist.
         "createdb": ": createdb",

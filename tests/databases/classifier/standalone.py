@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from pathlib import Path
 from typing import Any
 
 from sqlalchemy import exc
@@ -16,9 +15,9 @@ from inboxgen.targets.package import shared_context
 from inboxgen.targets.package.standalone import StandaloneContext
 from inboxgen.targets.rendering.render import render
 from tests.databases.classifier.rendered import classifier_of
+from tests.support.pages import section
 
-REFERENCE = Path(__file__).parents[3] / "docs/reference/standalone.md"
-# Rows of its table of differences.
+# Rows of the reference's table of differences.
 LOST_CONNECTION = "Any error that SQLAlchemy attributes to a lost connection"
 MISSING_TABLE = "A missing table or privilege in the inbox's own SQL"
 UNKNOWN_DATABASE = "MySQL's unknown database (1049), outside the handler's SQL"
@@ -56,9 +55,9 @@ def compared_classifier(inbox: Inbox) -> Classifier:
 
 def listed_differences() -> dict[str, Fault]:
     """Return the standalone classifier's fault for each row of the reference's table."""
-    section = REFERENCE.read_text(encoding="utf-8").split("### Differences in `classify`")[1].partition("\n#")[0]
+    table = section("reference/standalone.md", "Differences in `classify`")
     faults = {"OTHER": Fault.OTHER, "TRANSIENT": Fault.UNAVAILABLE, "DUPLICATE": Fault.UNIQUE_OURS}
-    return {row: faults[verdict] for row, verdict in re.findall(r"(?m)^\| (.+?) \| `(\w+)` \|", section)}
+    return {row: faults[verdict] for row, verdict in re.findall(r"(?m)^\| (.+?) \| `(\w+)` \|", table)}
 
 
 def _difference(fault: Fault, error: BaseException) -> str | None:

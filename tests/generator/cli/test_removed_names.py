@@ -5,7 +5,7 @@ import re
 import pytest
 
 from inboxgen.cli.notes.removed_names import MODULES_WITH_PUBLIC_CLASSES, PUBLIC_NAMES
-from tests.support.pages import read_page
+from tests.support.pages import section
 from tests.support.releases import Tree
 
 BASE = "inbox: orders\ndialects: [sqlite]\nmigrations: none\n"
@@ -88,8 +88,9 @@ def test_moving_the_package_and_adding_the_runtime_lose_nothing(tmp_path):
 
 
 def test_names_agree_with_the_manual():
-    section = read_page("reference/releases.md").partition("- The classes in `messages`")[2].partition("\n- `x-")[0]
-    documented = {part for name in re.findall(r"`([\w.]+)`", section) for part in name.split(".")}
+    public = section("reference/releases.md", "What is public")
+    entries = public.partition("- The classes in `messages`")[2].partition("\n- `x-")[0]
+    documented = {part for name in re.findall(r"`([\w.]+)`", entries) for part in name.split(".")}
     modules = {part for module in (*PUBLIC_NAMES, *MODULES_WITH_PUBLIC_CLASSES) for part in module.split(".")}
     assert documented - modules - {"errors", "verify", "py"} == set().union(*PUBLIC_NAMES.values())
 

@@ -49,6 +49,11 @@ class Terminal:
         with path.open("a" if append else "w", encoding="utf-8") as file:
             file.write(text)
 
+    def edit(self, name, old, new):
+        file = self.directory / name
+        assert old in file.read_text(encoding="utf-8")
+        file.write_text(file.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
+
     def add_extras(self, entries):
         """Replace the entries of the spec's `extras`, and regenerate."""
         spec = self.directory / "orders.yaml"

@@ -8,9 +8,9 @@ import pytest
 
 from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
-from tests.support.pages import blocks, read_page, snippets
+from tests.support.pages import blocks, snippets, split_at
 
-BEFORE_THE_RELAY, _ = read_page("applications.md").split("### 5. Start the relay")
+BEFORE_THE_RELAY, _ = split_at("applications.md", "5. Start the relay")
 POST_TWICE = """\
 # post_twice.py
 from fastapi.testclient import TestClient

@@ -13,12 +13,11 @@ from sqlalchemy import NullPool, create_engine, inspect
 
 from tests.brokers.transport.workers import wait_until
 from tests.product.docs.terminal import Terminal
-from tests.support.pages import ROOT, blocks, read_page, section, snippets
+from tests.support.pages import ROOT, blocks, section, snippets, whole_section
 from tests.support.printed import commit_all, printed_command, run_command
 
 pytestmark = pytest.mark.slow
-GUIDE = read_page("deployment.md")
-_, REMOVAL = GUIDE.split("## Remove an inbox")
+REMOVAL = whole_section("deployment.md", "Remove an inbox")
 STANDALONE_UPGRADE, RUNTIME_UPGRADE = (block.text for block in blocks(REMOVAL))
 SQLITE = {"DATABASE_URL": "sqlite:///shop.db"}
 # The quickstart's route imports Pydantic. The generated package must not need it.
@@ -92,7 +91,7 @@ def run_with_only(libraries, image, *arguments):
 
 
 def test_an_image_needs_only_the_listed_files_and_libraries(deployed, tmp_path):
-    table = GUIDE.split("## What to put in an image")[1].split("\n\n")[1]
+    table = section("deployment.md", "What to put in an image").split("\n\n")[0]
     image = tmp_path / "image"
     image.mkdir()
     for name in ["route.py", *re.findall(r"`(\w+/|\w+\.ini)`", table)]:
@@ -136,7 +135,7 @@ def test_a_second_inbox_is_migrated_and_checked_with_the_first(project):
 
 
 def test_the_inbox_keeps_working_without_inboxgen(project):
-    (step,) = re.findall(r"\d\. Delete (.*?)\. ", GUIDE.split("## Stop using inboxgen")[1].split("\n## ")[0])
+    (step,) = re.findall(r"\d\. Delete (.*?)\. ", section("deployment.md", "Stop using inboxgen"))
     for name in re.findall("`(.*?)`", step):
         (project / name).unlink()
     libraries = ["sqlalchemy", "typing_extensions", "alembic", "mako", "markupsafe"]

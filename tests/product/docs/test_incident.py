@@ -11,7 +11,7 @@ from tests.brokers.transport.fault_proxy import fault_proxy
 from tests.brokers.transport.workers import wait_until
 from tests.product.docs.running_worker import worker
 from tests.product.docs.terminal import Terminal
-from tests.support.pages import blocks, read_page
+from tests.support.pages import blocks, whole_section
 from tests.support.servers import POSTGRESQL_DRIVER, autocommit_engine
 
 SPEC = """\
@@ -39,8 +39,10 @@ TIME_OR_DURATION = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d(:\d\d,\d+)?|\b\d+ s\b"
 
 @pytest.mark.slow
 def test_incident_page(target, postgresql_url, tmp_path):
-    page = re.sub("/(tmp|app)/", f"{tmp_path}/", read_page("incident.md"))
-    _, during_outage, diagnosis, *recovery = page.split("\n## ")
+    steps = ("1. Wait out an outage", "2. Find the cause", "3. Fix and replay", "4. Drop what cannot be processed")
+    during_outage, diagnosis, *recovery = (
+        re.sub("/(tmp|app)/", f"{tmp_path}/", whole_section("incident.md", step)) for step in steps
+    )
     url = postgresql_url.set(drivername=POSTGRESQL_DRIVER)
     direct_url = url.render_as_string(hide_password=False)
     log = tmp_path / "worker.log"

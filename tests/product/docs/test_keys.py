@@ -8,17 +8,13 @@ from sqlalchemy import create_engine
 from sqlalchemy.orm import Session
 
 from tests.support.generated import generated
-from tests.support.pages import read_page, snippets
+from tests.support.pages import read_page, snippets, whole_section
 from tests.support.repositories import Repository
 from tests.support.trees import generate
 
 PAGE = read_page("keys.md")
 SPEC = "inbox: orders\nruntime: none\ndialects: [sqlite]\nconsumers: [credit, email]\ntransaction: caller\n"
 KEY_EXAMPLES = re.findall(r"\| (?:`(key: .+)`|Nothing.*) \| `(MessageKey.+)` \|", PAGE)
-
-
-def section(heading):
-    return PAGE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
 
 
 def test_every_example_of_a_key_is_found():
@@ -42,7 +38,7 @@ def test_each_consumer_claims_the_key_once(setting, expression):
 
 @pytest.mark.parametrize("event", [{}, {"id": None}], ids=["missing", "null"])
 def test_only_str_turns_an_absent_id_into_a_key(event):
-    unsafe, safe = re.findall(r"`([^`]*event[.\[][^`]*)`", section("Choose a key"))
+    unsafe, safe = re.findall(r"`([^`]*event[.\[][^`]*)`", whole_section("keys.md", "Choose a key"))
     package = generated(SPEC + "key: {message_id: string(255)}")
     assert package.MessageKey(message_id=eval(unsafe, {"event": event})) == package.MessageKey(message_id="None")
     with pytest.raises((KeyError, TypeError, ValueError), match="id"):
@@ -85,7 +81,7 @@ def test_r608_advises_that_only_for_text_ids_in_own_code(tmp_path, spec, new_typ
 
 def test_every_column_is_explained():
     columns = generated(SPEC).Marker.__table__.columns
-    assert re.findall(r"^\| `(\w+)` \|", section("The table's columns"), re.MULTILINE) == [
+    assert re.findall(r"^\| `(\w+)` \|", whole_section("keys.md", "The table's columns"), re.MULTILINE) == [
         column.name for column in columns
     ]
 

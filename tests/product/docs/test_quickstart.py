@@ -13,10 +13,10 @@ from tests.brokers.transport.conftest import target as target
 from tests.brokers.transport.workers import wait_until
 from tests.product.docs.running_worker import worker
 from tests.product.docs.terminal import Terminal
-from tests.support.pages import blocks, extras_of_section, read_page, snippets
+from tests.support.pages import blocks, extras_of_section, read_page, section, snippets, split_at
 
 # The installation needs a package index, so the steps run in the tests' own environment.
-_, STEPS = read_page("quickstart.md").split("## 1. Generate the inbox")
+_, STEPS = split_at("quickstart.md", "1. Generate the inbox")
 MALFORMED_ID = "22222222-2222-4222-8222-222222222222"
 # The route acknowledges whenever `consume_credit` returns, so a guide that replaces the spec must keep this.
 SHORT_RULE_SETTING = "\non_lock_timeout: raise"
@@ -89,7 +89,7 @@ def test_the_route_test_fails_as_the_quickstart_says(terminal):
 def test_rabbitmq_walkthrough(target, terminal):
     ((earlier_markers,),) = query(terminal, "SELECT COUNT(*) FROM inbox")
     target.delete()  # The worker's --declare must create the queue.
-    page, _ = read_page("runtime.md").split("## The runtime as a dependency")
+    page, _ = split_at("runtime.md", "The runtime as a dependency")
     page = substitute(page, "amqp://guest:guest@localhost", target.url)
     page = substitute(page, "run credit", f"run credit={target.name}")
     page = substitute(page, 'routing_key="credit"', f'routing_key="{target.name}"')
@@ -108,7 +108,7 @@ def test_rabbitmq_walkthrough(target, terminal):
     assert target.count(".dead") == 0
     assert query(terminal, "SELECT id FROM orders_dead_letters") == []
 
-    cleanup, _ = read_page("operations.md").split("Without `--dry-run`")
+    cleanup, _ = section("operations.md", "Clean up old rows").split("Without `--dry-run`")
     follow(terminal, cleanup)
     assert "\n0 markers would be deleted" in terminal.output
     terminal.run("python -m orders_inbox purge")
@@ -128,7 +128,7 @@ def test_testing_page(postgresql_url, terminal, runtime):
         connection.exec_driver_sql("CREATE TABLE account (id INTEGER PRIMARY KEY, balance INTEGER)")
     documented_url = "postgresql+psycopg://postgres@localhost/test"
     actual_url = url.render_as_string(hide_password=False)
-    commands, fixture = read_page("testing.md").split("## Routes and callbacks")
+    commands, fixture = split_at("testing.md", "Routes and callbacks under a rollback fixture")
     follow(terminal, substitute(commands, documented_url, actual_url))
     assert " passed" in terminal.output
     assert "skipped" not in terminal.output
@@ -146,7 +146,7 @@ def test_testing_page(postgresql_url, terminal, runtime):
 def test_migration_guide(terminal):
     markers = query(terminal, "SELECT message_id, 'shop', consumer FROM inbox ORDER BY id")
     spec = terminal.directory / "orders.yaml"
-    widening, rename = read_page("migrations.md").split("## Rename a consumer")
+    widening, rename = split_at("migrations.md", "Rename a consumer")
     for block in blocks(widening + read_page("key-change.md")):
         if block.language == "python":
             terminal.write(REDELIVER.format(message_id=markers[0][0], build_key=block.text))

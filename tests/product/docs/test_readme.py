@@ -4,7 +4,7 @@ import pytest
 from sqlalchemy import NullPool, create_engine
 
 from tests.product.docs.terminal import Terminal
-from tests.support.pages import blocks, read_page
+from tests.support.pages import blocks, read_page, split_at
 from tests.support.printed import printed_command
 from tests.support.trees import files, tree
 
@@ -24,7 +24,7 @@ def test_the_example_on_postgresql(postgresql_url, tmp_path):
 
 def follow_the_example(url, directory):
     terminal = Terminal(directory)
-    _, steps = read_page("../README.md").split("## Generate an inbox")
+    _, steps = split_at("../README.md", "Generate an inbox")
     # test_readme_start.py runs the two commands for an existing project, and route_test/test_recipe.py the recipe.
     _install, spec, generate, _configure, _sql, migrate, handler, script, output, edit, diff, _recipe = blocks(steps)
     assert DOCUMENTED_URL in migrate.text

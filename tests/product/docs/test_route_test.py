@@ -2,6 +2,7 @@
 
 import ast
 import re
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -11,37 +12,67 @@ import pytest
 import inboxgen.testing
 from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
-from tests.support.pages import ROOT, blocks, read_page, snippets
+from tests.support.pages import ROOT, blocks, section, snippets
 
 MODULE = Path(inboxgen.testing.__file__)
-STANDALONE_ROUTE, _ = read_page("standalone.md").split("## 1. Write the spec")[1].split("## 5. Delete old markers")
+STEPS = ("1. Write the spec", "2. Generate the code and the table", "3. Claim each message")
+STANDALONE_ROUTE = "".join(section("standalone.md", step) for step in STEPS)
 ROUTES = (
     """\
+# Add to shop/db.py
+def get_db():
+    with SessionLocal() as db:
+        yield db
+""",
+    """\
 # shop/api.py
-from fastapi import FastAPI
+from fastapi import Depends, FastAPI
 
-from shop.db import SessionLocal
+from shop.db import get_db
 from shop.payments import record_payment
 
 app = FastAPI()
 
 @app.post("/payments")
-def receive(event: dict):
-    with SessionLocal() as session:
-        record_payment(session, **event)
+def receive(event: dict, db=Depends(get_db)):
+    record_payment(db, **event)
+""",
+    """\
+# shop/extensions.py
+from flask_sqlalchemy import SQLAlchemy
+
+from shop.models import Base
+
+db = SQLAlchemy(metadata=Base.metadata)
+""",
+    """\
+# shop/mail.py
+def send_receipt(event_id, address):
+    raise NotImplementedError
 """,
     """\
 # shop/web.py
 from flask import Flask, request
-from flask_sqlalchemy import SQLAlchemy
 
-from shop.payments import record_payment
+from shop import mail
+from shop.extensions import db
+from shop.models import Payment
+from shop.orders_inbox import MessageKey, claim_credit
+
+def receive():
+    session, event_id, account = db.session, request.json["event_id"], request.json["account"]
+    with session.begin():
+        if is_new := claim_credit(session, MessageKey(event_id=event_id)):
+            session.add(Payment(account=account, amount=request.json["amount"]))
+    if is_new:
+        mail.send_receipt(event_id, account)
+    return ""
 
 def create_app(config):
     app = Flask(__name__)
     app.config.update(config)
-    db = SQLAlchemy(app)
-    app.post("/payments")(lambda: record_payment(db.session, **request.json) or "")
+    db.init_app(app)
+    app.post("/payments")(receive)
     return app
 """,
     """\
@@ -75,42 +106,112 @@ def on_message(channel, method, properties, body):
         channel.basic_ack(method.delivery_tag)
 """,
 )
+# The application's other tests. They run after the route tests, and still get their in-memory databases.
+OTHER_TESTS = (
+    """\
+# tests/conftest.py
+import pytest
+from sqlalchemy import StaticPool, create_engine
+from sqlalchemy.orm import Session
 
+from shop import api
+from shop.db import get_db
+from shop.extensions import db
+from shop.models import Base
+from shop.web import create_app
+
+engine = create_engine("sqlite://", poolclass=StaticPool, connect_args={"check_same_thread": False})
+Base.metadata.create_all(engine)
+shared = Session(engine)
+api.app.dependency_overrides[get_db] = lambda: shared
 
 @pytest.fixture
-def terminal(tmp_path):
+def app():
+    return create_app({"SQLALCHEMY_DATABASE_URI": "sqlite://"})
+
+@pytest.fixture(autouse=True)
+def context(app):
+    with app.app_context():
+        db.create_all()
+        yield
+""",
+    """\
+# tests/test_others.py
+from shop import api
+from shop.db import get_db
+from shop.extensions import db
+
+def test_the_databases_are_in_memory():
+    assert str(api.app.dependency_overrides[get_db]().bind.url) == "sqlite://"
+    assert db.engine.url.database in (None, ":memory:")
+""",
+)
+(COMMAND,) = (text.strip() for text in snippets("route-test.md", "sh") if "pytest" in text)
+CLAIM = "claim_credit(session, MessageKey(event_id=event_id))"
+
+
+@pytest.fixture(scope="module")
+def followed(tmp_path_factory):
     pytest.importorskip("fastapi")
     pytest.importorskip("celery")
     pytest.importorskip("pika")
-    write_application(tmp_path)
-    (tmp_path / "tests/routes").mkdir(parents=True)
-    terminal = Terminal(tmp_path)
-    terminal.environment["INBOXGEN_CHECKOUT"] = str(ROOT)
+    terminal = Terminal(tmp_path_factory.mktemp("shop"))
+    write_application(terminal.directory)
     for block in blocks(STANDALONE_ROUTE):
         terminal.follow(block._replace(text=block.text.replace("[sqlite]", "[sqlite, postgresql]")))
-    for text in (*ROUTES, *snippets("route-test.md", "python")):
+    for text in (*ROUTES, *snippets("route-test.md", "python"), *snippets("reference/route-test.md", "python")):
         terminal.write(text)
+    return terminal.directory
+
+
+@pytest.fixture
+def terminal(followed, tmp_path):
+    terminal = Terminal(shutil.copytree(followed, tmp_path / "shop"))
+    terminal.environment["INBOXGEN_CHECKOUT"] = str(ROOT)
     return terminal
 
 
 @pytest.mark.slow
 def test_the_guides_tests_pass_and_fail_without_the_claim(terminal, postgresql_url):
-    (command,) = (text.strip() for text in snippets("route-test.md", "sh") if "pytest" in text)
-    terminal.run(command)
-    assert "4 passed" in terminal.output
+    for text in OTHER_TESTS:
+        terminal.write(text)
+    terminal.run(f"{COMMAND} tests/test_others.py")
+    assert "5 passed" in terminal.output
 
-    payments = terminal.directory / "shop/payments.py"
-    claim = "claim_credit(session, MessageKey(event_id=event_id))"
-    payments.write_text(payments.read_text().replace(claim, "True"))
+    for name in ("shop/payments.py", "shop/web.py"):
+        terminal.edit(name, CLAIM, "True")
     terminal.environment["TEST_DATABASE_URL"] = postgresql_url.render_as_string(hide_password=False)
-    terminal.run(f"{command} || true")
+    terminal.run(f"{COMMAND} || true")
     assert "4 failed" in terminal.output
     assert terminal.output.count("REPEATED [twice]") >= 4
 
 
 @pytest.mark.slow
+def test_the_first_test_needs_no_other_file(terminal):
+    (terminal.directory / "tests/routes/conftest.py").unlink()
+    terminal.run("python -m pytest -q tests/routes/test_fastapi.py")
+    assert "1 passed" in terminal.output
+
+
+@pytest.mark.slow
+def test_both_web_tests_find_a_key_that_two_events_share(terminal):
+    for name in ("shop/payments.py", "shop/web.py"):
+        terminal.edit(name, "MessageKey(event_id=event_id)", "MessageKey(event_id=account)")
+    terminal.run(f"{COMMAND} -k 'fastapi or flask' || true")
+    assert "2 failed" in terminal.output
+    assert terminal.output.count("LOST [related]") >= 2
+
+
+@pytest.mark.slow
+def test_the_flask_test_finds_a_repeated_send(terminal):
+    terminal.edit("shop/web.py", "    if is_new:\n", "    if True:\n")
+    terminal.run(f"{COMMAND} -k flask || true")
+    assert "REPEATED [twice]" in terminal.output
+
+
+@pytest.mark.slow
 def test_the_copied_module_works_without_inboxgen(terminal):
-    (command,) = (text for text in snippets("route-test.md", "sh") if text.startswith("cp "))
+    (command,) = (text for text in snippets("reference/route-test.md", "sh") if text.startswith("cp "))
     terminal.run(command)
     (terminal.directory / "tests/__init__.py").touch()  # Otherwise this repository's tests have that name.
     test = terminal.directory / "tests/routes/test_flask.py"
@@ -129,7 +230,7 @@ def test_the_guide_shows_the_examples_real_failure():
 
 
 def test_the_reference_lists_every_name_for_skip():
-    table = read_page("reference/route-test.md").partition("\n## Faults\n")[2].partition("\n#")[0]
+    table = section("reference/route-test.md", "Faults")
     assert re.findall(r"^\| `(.+?)` \|", table, re.MULTILINE) == inboxgen.testing._SKIP_NAMES
 
 

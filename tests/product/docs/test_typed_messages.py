@@ -12,10 +12,10 @@ from pydantic import TypeAdapter, ValidationError
 
 from tests.product.docs.terminal import Terminal
 from tests.support.generated import generated
-from tests.support.pages import blocks, read_page
+from tests.support.pages import blocks, read_page, split_at
 
 PAGE = read_page("typed-messages.md")
-FIRST_EXAMPLE, OWN_MODEL = map(blocks, PAGE.split("## Your own Pydantic model"))
+FIRST_EXAMPLE, OWN_MODEL = map(blocks, split_at("typed-messages.md", "Your own Pydantic model"))
 SPEC = "inbox: orders\nruntime: none\ndialects: [sqlite]\nconsumers: {credit: {handles: OrderPaid}}\nmessages:\n"
 
 

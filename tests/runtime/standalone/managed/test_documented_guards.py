@@ -14,7 +14,7 @@ from tests.runtime.guards.delivery import rolled_back
 from tests.runtime.standalone.managed.conftest import standalone
 from tests.runtime.standalone.managed.mistakes import MISTAKES
 from tests.support.generated import generated
-from tests.support.pages import read_page
+from tests.support.pages import read_page, whole_section
 
 ITEM = r"^ *(?:- |\| )"  # the start of a list item or a table row
 
@@ -50,11 +50,6 @@ ENTRIES_WITHOUT_A_CASE = (
 
 def one_line(text):
     return " ".join(text.split())
-
-
-def part(page, heading):
-    """Return the text under a second-level heading, with its subsections."""
-    return read_page(page).split(f"\n## {heading}\n")[1].split("\n## ")[0]
 
 
 def passages(text):
@@ -94,27 +89,27 @@ def test_a_mistake_is_either_rejected_or_listed(mistake, full_counter_on, full_i
 
 
 def test_each_rejected_mistake_has_a_case():
-    assert unquoted(passages(part("reference/guards.md", "What the guards reject")), DESCRIBED) == []
+    assert unquoted(passages(whole_section("reference/guards.md", "What the guards reject")), DESCRIBED) == []
 
 
 def test_each_later_section_has_a_case():
     """If a number has changed, add a case for each new mistake before you update it."""
     page = read_page("reference/guards.md")
     _, *pieces = re.split(
-        r"^#+ (.+)\n", page.replace(part("reference/guards.md", "What the guards reject"), ""), flags=re.M
+        r"^#+ (.+)\n", page.replace(whole_section("reference/guards.md", "What the guards reject"), ""), flags=re.M
     )
     sections = dict(zip(pieces[::2], pieces[1::2], strict=True))
-    del sections["Guards and their limits"], sections["What the guards reject"]
+    del sections["Guards and their limits"]
     sizes = {heading: len(re.findall(ITEM, text, re.MULTILINE)) for heading, text in sections.items()}
     assert sizes == LATER_SECTIONS | SECTIONS_WITHOUT_A_CASE
     assert unquoted([sections[heading] for heading in LATER_SECTIONS], DESCRIBED) == []
 
 
 def test_each_entry_under_fewer_guards_has_a_case():
-    _introduction, _, entries = part("reference/standalone.md", "Fewer guards").partition("\n\n###")
+    _introduction, _, entries = whole_section("reference/standalone.md", "Fewer guards").partition("\n\n###")
     assert unquoted(passages(f"###{entries}"), {*LISTED, *ENTRIES_WITHOUT_A_CASE}) == []
 
 
 def test_the_pages_have_the_quoted_passages():
     assert absent(DESCRIBED, read_page("reference/guards.md")) == set()
-    assert absent({*LISTED, *ENTRIES_WITHOUT_A_CASE}, part("reference/standalone.md", "Fewer guards")) == set()
+    assert absent({*LISTED, *ENTRIES_WITHOUT_A_CASE}, whole_section("reference/standalone.md", "Fewer guards")) == set()
