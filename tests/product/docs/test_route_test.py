@@ -187,10 +187,16 @@ def test_the_guides_tests_pass_and_fail_without_the_claim(terminal, postgresql_u
 
 
 @pytest.mark.slow
-def test_the_first_test_needs_no_other_file(terminal):
+@pytest.mark.parametrize("session", ["db", "SessionLocal()"])
+def test_the_first_test_needs_no_other_file_and_spares_the_real_database(terminal, session):
+    terminal.edit("shop/api.py", "import get_db", "import SessionLocal, get_db")
+    terminal.edit("shop/api.py", "record_payment(db,", f"record_payment({session},")
+    real_database = terminal.directory / "shop.db"
+    before = real_database.read_bytes()
     (terminal.directory / "tests/routes/conftest.py").unlink()
     terminal.run("python -m pytest -q tests/routes/test_fastapi.py")
     assert "1 passed" in terminal.output
+    assert real_database.read_bytes() == before
 
 
 @pytest.mark.slow

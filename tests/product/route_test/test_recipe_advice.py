@@ -178,6 +178,11 @@ def test_an_old_check_in_redis_still_skips_but_no_longer_records(shop, recorded_
     assert (post_three_times(client, old), post_three_times(client, new)) == ([204] * 3, FAILS_THEN_SUCCEEDS)
     assert (shop.count_credits(old), shop.count_credits(new)) == (0, 2)
 
+    for_old_instances = serve(shop, GET_DB, f'{skips}    recorded.add(event["id"])\n', recorded=recorded_ids)
+    rolling = new_id()
+    assert post_three_times(for_old_instances, rolling) == FAILS_THEN_SUCCEEDS
+    assert (shop.count_credits(rolling), recorded_ids.has(rolling)) == (2, True)
+
     records = RECIPE_ROUTE.replace("    db.commit()\n", '    if not recorded.add(event["id"]):\n        return\n')
     lost = new_id()
     assert post_three_times(serve(shop, GET_DB, records, recorded=recorded_ids), lost) == FAILS_THEN_SUCCEEDS
