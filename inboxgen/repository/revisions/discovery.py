@@ -72,8 +72,10 @@ def unread_child(root: Path, environment: AlembicEnvironment, parent: str) -> st
     if environment.has_version_locations:
         return None
     read = {revision.path for revision in environment.revisions.values()}
-    for path in source_files(root / environment.version_folders[0]):
-        if (name := relative(root, path)) not in read:
+    versions = root / environment.version_folders[0]
+    for path in source_files(versions):
+        # `environment` also lacks a revision that this run replaces, but that one is not in a subdirectory.
+        if path.parent != versions and (name := relative(root, path)) not in read:
             line = _DEFINES_PARENT.search(read_file(path).text or "")
             if line and parent in re.split("[\"']", line[0]):
                 return name

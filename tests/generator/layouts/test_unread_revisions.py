@@ -42,3 +42,8 @@ def test_the_printed_fix_leaves_one_head(tree, sqlite_url):
 def test_other_files_get_no_warning(tree, path, text):
     write(tree.root, {f"migrations/versions/{path}": text})
     assert "warning" not in tree.generate("--configure", spec=histories.STANDALONE)
+
+
+def test_an_amended_first_revision_gets_no_warning(tree):
+    tree.generate("--configure", spec=histories.STANDALONE)
+    assert "warning" not in tree.generate("--amend", spec=f"{histories.STANDALONE}key: {{message_id: bigint}}\n")
