@@ -14,10 +14,10 @@ from tests.brokers.contract.publishing import Sender, open_publisher, outgoing
 from tests.brokers.contract.service import message
 from tests.brokers.contract.tls import (
     DOCUMENTED_FOLDER,
-    PAGES,
     documented_deployment,
 )
 from tests.brokers.transport.certificates import certificates
+from tests.support.pages import read_page
 
 ADAPTERS = ("rabbitmq*", "kafka", "nats", "redis")
 # By broker: what an error must name for the certificate authority, and for the client certificate.
@@ -67,7 +67,7 @@ def test_relay_uses_the_workers_settings(tls, kind, tmp_path):
 @pytest.mark.adapters("rabbitmq*")
 def test_relay_without_a_connection_function_takes_the_files_from_its_url(adapter, source):
     client = "pika" if adapter.api == "sync" else "aio-pika"
-    query = re.search(rf"\| {client} \| `(.*cafile.+)`", (PAGES / "rabbitmq.md").read_text())[1]
+    query = re.search(rf"\| {client} \| `(.*cafile.+)`", read_page("brokers/rabbitmq.md"))[1]
     url = f"amqps://guest:guest@localhost:{source.node.tls_port}/%2F?{query}"
     with open_publisher(adapter, url.replace(DOCUMENTED_FOLDER, str(certificates()))) as publisher:
         assert publisher.send(outgoing(source.name)) == [None]
