@@ -13,9 +13,10 @@ from tests.support.repositories import count, execute
 SPEC = "inbox: orders\ndialects: [sqlite, postgresql]\nconsumers: [credit]\n"
 MODELS = """\
 import sqlalchemy as sa
+from sqlalchemy.orm import declarative_base
 
-metadata = sa.MetaData()
-sa.Table("account", metadata, sa.Column("id", sa.Integer, index=True))
+Base = declarative_base()
+sa.Table("account", Base.metadata, sa.Column("id", sa.Integer, index=True))
 """
 WARNING = "this lists only the inbox, so `alembic revision --autogenerate` would drop every other table"
 
@@ -47,7 +48,9 @@ def edit_env(tree, old, new):
 
 def list_own_metadata(tree):
     write(tree.root, {"shop.py": MODELS})
-    edit_env(tree, "your_metadata: list[MetaData] = []", "import shop\nyour_metadata: list[MetaData] = [shop.metadata]")
+    # Most applications have this name, so env.py must not need it for the inbox.
+    listed = "from shop import Base\nyour_metadata: list[MetaData] = [Base.metadata]"
+    edit_env(tree, "your_metadata: list[MetaData] = []", listed)
 
 
 @pytest.mark.parametrize("runtime", ["none", "copy"])

@@ -150,11 +150,8 @@ def remove_the_code(project, upgrade):
     """Follow the steps that delete the files, edit `env.py` and add the revision."""
     run_command(printed_command(REMOVAL, "rm -r"), cwd=project)
     env = project / "migrations/env.py"
-    is_standalone = upgrade == STANDALONE_UPGRADE
-    name = "with_inbox" if is_standalone else "Base"
-    use = "with_inbox(your_metadata)" if is_standalone else "[Base.metadata, *your_metadata]"
-    replace_in(env, f"from orders_inbox.models import {name}\n", "")
-    replace_in(env, f"= {use}", "= []")
+    replace_in(env, "from orders_inbox.models import with_inbox\n", "")
+    replace_in(env, "with_inbox(your_metadata)", "your_metadata")
     add_revision(project, printed_command(REMOVAL, "alembic revision"), upgrade)
 
 

@@ -17,12 +17,12 @@ from sqlalchemy import URL, Connection, MetaData, create_engine, make_url
 from sqlalchemy.exc import ArgumentError, NoSuchModuleError
 from sqlalchemy.pool import NullPool
 
-from schema_inbox.models import Base
+from schema_inbox.models import with_inbox
 
 # List the metadata of all your own tables. Autogenerate then drops each table that has
 # no model, even one that you created with plain SQL.
 your_metadata: list[MetaData] = []
-target_metadata = [Base.metadata, *your_metadata]
+target_metadata = with_inbox(your_metadata)
 
 
 def include_object(
