@@ -17,8 +17,7 @@ from inboxgen.lint.values import Call, Site
 
 _CAUGHT_ERRORS = ("L104", "L112")
 _RAISE_AGAIN = (
-    "raise it again, even after a rollback, which in `service_session` does not undo the marker; "
-    "or put `with session.begin_nested():` inside the block that catches it"
+    f"raise it again, even after a rollback, which in `service_session` does not undo the marker; {rules.SAVEPOINT_FIX}"
 )
 
 

@@ -194,6 +194,16 @@ SERVICE_WORK = {
         "await DB.rollback()",
         "await DB.rollback(); raise",
     ),
+    "rolls back and responds": Work(
+        """
+        if await DB.get(Account, 1) is None:
+            await DB.rollback()
+            return JSONResponse({}, status_code=404)  # W113
+        COMMIT
+        """,
+        "return JSONResponse({}, status_code=404)",
+        "raise RuntimeError",
+    ),
     "inserts unless the row exists": Work(
         """
         try:
@@ -237,7 +247,7 @@ def cases():
     for form_name, form in FORMS.items():
         for work_name, work in (WORK | SERVICE_WORK if form.has_service else WORK).items():
             # These forms return no response, and L104 does not follow the path from a caught error.
-            if form_name not in OTHER_FORMS or work_name not in ("W113", "retries"):
+            if form_name not in OTHER_FORMS or work_name not in ("W113", "rolls back and responds", "retries"):
                 yield pytest.param(form, work, id=f"{work_name}-{form_name}")
 
 
@@ -297,3 +307,17 @@ def test_the_warning_has_the_advice_for_a_service(project):
     _, out, err = project.run("lint", "orders.yaml")
     assert "warning[W125]: a caught error reaches the marker's commit, as in L112" in out + err
     assert "fix: raise it again, even after a rollback" in out + err
+
+
+def test_a_response_after_a_rollback_is_reported_in_a_block(project):
+    route = FORMS["block"].route.replace("await pay", "return await pay")
+    lint(project, FORMS["block"]._replace(route=route), SERVICE_WORK["rolls back and responds"].body)
+
+
+@pytest.mark.parametrize(("form", "code"), [("plain", "L112"), ("inner", "W125"), ("bare handler", "L104")])
+def test_a_savepoint_is_advised_only_for_optional_work(project, form, code):
+    """It also ends the report, although the marker still commits without that work."""
+    bare_handler = Form("async def handle(session, message): await pay(session)", settings=INBOX)
+    lint(project, FORMS.get(form, bare_handler), WORK["L112"].body.replace("L112", code))
+    _, out, err = project.run("lint", "orders.yaml")
+    assert "only if the message is complete without that work, put `with session.begin_nested():`" in out + err
