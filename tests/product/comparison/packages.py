@@ -31,6 +31,7 @@ RELEASES = {
     "0.16": "cc3c4054c",
     "0.17": "2c3baa075",
     "0.18": "690e3eba1",
+    "0.19": "f370a8994",
 }
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"
