@@ -120,10 +120,13 @@ def test_alembic_from_an_ordinary_table_and_back(url, layout, tmp_path):
     (script,) = tmp_path.glob("golden/orders/postgresql/0002_*_inbox.sql")
     assert "seconds per million markers" in script.read_text()
     assert repository.new(spec(layout, WITH_REGION, ONE_CONSUMER)).code == 0
-    # Once the user has listed metadata, autogenerate reports a table that is neither a model nor a partition.
-    env = tmp_path / "migrations/env.py"
-    env.write_text(env.read_text().replace("list[MetaData] = []", "list[MetaData] = [MetaData()]"))
+    # Autogenerate reports only a table that is neither a model nor a partition, with and without the hook of env.py.
     completed = repository.alembic(url, "upgrade head", "check")
+    assert completed.status == 0, completed.stderr
+    assert re.findall(r"keeping table '(\w+)'", completed.stderr) == ["effects"]
+    env = tmp_path / "migrations/env.py"
+    env.write_text(env.read_text().replace("include_object=include_object,", ""))
+    completed = repository.alembic(url, "check")
     assert completed.status != 0 and "'effects'" in completed.stdout + completed.stderr, completed.stderr
     assert re.findall(r"Detected removed \w+ '(\w+)'", completed.stderr) == ["effects"]
     verified = repository.inboxgen("verify", "orders.yaml", "--url", url.render_as_string(hide_password=False))
