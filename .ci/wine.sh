@@ -42,6 +42,11 @@ install_windows_programs() {
   done
 }
 
+# End the processes of our prefix. Before it is set, wineserver would end those of the user's own.
+stop_wine() {
+  [ -z "${windows_packages:-}" ] || wineserver --kill || true
+}
+
 # Under Wine 8.0, Python's standard streams must be pipes.
 windows_python() {
   true | env -u TMPDIR -u INBOXGEN_TEST_SHARED_ROOT PYTHONPATH="Z:$PWD" wine 'C:\py\python.exe' "$@" 2>&1 | cat

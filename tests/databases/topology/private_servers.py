@@ -19,7 +19,7 @@ from tests.databases.topology.waiting import wait_until
 from tests.support.servers import DOWNLOADS, autocommit_engine
 
 # Most servers do not run as root.
-USER = "nobody" if os.geteuid() == 0 else None
+USER = "nobody" if os.name == "posix" and os.geteuid() == 0 else None
 MYSQLD = DOWNLOADS / "bin/mysqld"
 _PORTS = iter(random.SystemRandom().sample(range(20000, 25000), 500))
 
