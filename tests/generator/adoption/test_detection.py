@@ -76,8 +76,8 @@ def test_other_server_is_reported_but_not_added(adopt, tree):
 
 
 def test_command_creates_a_missing_alembic_environment(adopt):
-    assert "`inboxgen new SPEC --configure --init-alembic`" in adopt(HOOKS, "sqlite", "--standalone").err
+    assert "`inboxgen new SPEC --init-alembic`" in adopt(HOOKS, "sqlite", "--standalone").err
 
 
-def test_command_for_a_spec_with_the_runtime_also_configures(adopt):
+def test_command_for_a_spec_with_the_runtime_also_configures(adopt, tree):
     assert "`inboxgen new SPEC --configure`" in adopt(HOOKS, "sqlite").err
