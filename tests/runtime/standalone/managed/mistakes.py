@@ -268,6 +268,9 @@ def through_the_driver():
     yield Mistake("executescript", "sqlite", by(after_applying(running_a_script)), BYPASSES, RAW_COMMIT)
     yield from on(MYSQL_DIALECTS, "procedure commits", partial(in_a_procedure, "COMMIT"), BYPASSES, RAW_COMMIT)
     yield from on(MYSQL_DIALECTS, "procedure rolls back", partial(in_a_procedure, "ROLLBACK"), BYPASSES)
+    reports = partial(in_a_procedure, "BEGIN ROLLBACK; SELECT 'failed'; END")
+    listed = "with PyMySQL, if the procedure returns a result"
+    yield from on(MYSQL_DIALECTS, "procedure rolls back, result", reports, BYPASSES, listed)
     rolls_back = writing_after(raw_driver.roll_back_by_method)
     yield from on(ENGINES, "raw rollback", by(rolls_back), CONTINUES)
     yield from on(ENGINES, "raw ROLLBACK", by(writing_after(raw_driver.roll_back_by_statement)), CONTINUES)
