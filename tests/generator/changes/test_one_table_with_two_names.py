@@ -3,16 +3,15 @@
 import shutil
 
 import pytest
-from sqlalchemy import create_engine, inspect
 
 from tests.databases.topology.private_servers import MariaDB
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.instance import deliver
+from tests.generator.changes.moves import SPEC, in_schema, objects
 from tests.support.forks import call
 from tests.support.releases import Tree
 from tests.support.repositories import execute
 
-SPEC = "inbox: orders\ndialects: [{}]\nconsumers: [credit]\nkey: {{message_id: ascii(40)}}\n"
 OTHER_CASE = "table: {name: Inbox, was: inbox}\n"
 RENAMED_COLUMNS = "names: {consumer: Consumer, processed_at: done_at}\n"
 with_and_without_columns = pytest.mark.parametrize("columns", ["", RENAMED_COLUMNS], ids=["table", "columns"])
@@ -24,24 +23,6 @@ def server_that_ignores_case():
         server.create()
         server.start("--lower-case-table-names=1")
         yield server
-
-
-def in_schema(schema):
-    return f"table: {{name: inbox, schema: {schema}, was: inbox}}\n"
-
-
-def objects(url):
-    """Return the views, and the columns and indexes of each table."""
-    engine = create_engine(url)
-    catalog = inspect(engine)
-    tables = {
-        table: sorted(item["name"] for item in (*catalog.get_columns(table), *catalog.get_indexes(table)))
-        for table in catalog.get_table_names()
-        if table != "alembic_version"
-    }
-    views = catalog.get_view_names()
-    engine.dispose()
-    return views, tables
 
 
 def live_through(edit, url, folder, *, first="", can_rerun=True):

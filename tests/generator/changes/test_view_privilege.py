@@ -8,7 +8,7 @@ import pytest
 
 from tests.generator.changes.adoption_clients import run_in_client
 from tests.generator.changes.instance import deliver
-from tests.generator.changes.test_one_table_with_two_names import SPEC, in_schema, objects
+from tests.generator.changes.moves import SPEC, in_schema, objects
 from tests.product.upgrades.conftest import sample_upgrade
 from tests.support.forks import call
 from tests.support.releases import COLUMN_RENAME, Tree, recorded
