@@ -13,40 +13,25 @@ import pytest
 
 from inboxgen.changes import detect
 from inboxgen.changes.creation import create_inbox
-from inboxgen.changes.migration import Migration
-from inboxgen.changes.staging import stage
-from inboxgen.changes.upgrade import adopt_and_upgrade, upgrade_schema
 from inboxgen.dialects import DATABASES
 from inboxgen.dialects.ownership import NAME_IS_TAKEN
 from inboxgen.dialects.steps import OutsideTransaction, Steps
-from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
+from inboxgen.model import MYSQL_DIALECTS, Dialect
 from inboxgen.targets.sql.scripts import script
-from tests.databases.migrations.cases import CASES, ENGINES, OUTBOX_CASES
+from tests.databases.migrations.cases import ENGINES
 from tests.databases.migrations.clients import FAILURE, run_script
 from tests.databases.migrations.databases import Database
 from tests.databases.migrations.lock_waits import commit_during_lock_wait
 from tests.databases.migrations.obstacles import OBSTACLES
 from tests.databases.migrations.single_steps import inbox_of, run_steps
 from tests.databases.migrations.states import MARKERS, state_of
+from tests.databases.migrations.uses import BY_MESSAGE, PLAIN, SPECS, migrations_of
 from tests.support.repositories import fill
 
 SERVERS = ("postgresql", "mariadb", "mysql")
 POSTGRESQL = ("postgresql",)
 MYSQL = ("mariadb", "mysql")
 SQLITE = ("sqlite",)
-
-PLAIN = CASES["add_consumer"].before
-CLAIMS = CASES["transaction_to_external"].after
-SPECS = {name: (case.before, case.after) for name, case in (CASES | OUTBOX_CASES).items()} | {
-    "partition": (PLAIN, PLAIN + "table: {partition: {by: message_id, count: 2}}\n"),
-    "distribute": (PLAIN, PLAIN + "table: {distribute: {by: message_id}}\n"),
-    "create": (CLAIMS, CLAIMS),
-    "upgrade_schema": (CLAIMS, CLAIMS),
-    "adopt": (PLAIN, PLAIN),
-    "adopt_with_claims": (CLAIMS, CLAIMS),
-    "adopt_with_outbox": (PLAIN, OUTBOX_CASES["add_outbox"].after),
-}
-CLAIM_KEYS = ("claim_keys",)
 
 
 @dataclass(frozen=True)
@@ -66,19 +51,6 @@ class Use:
     setup: str = ""
     reason: str = ""
     engines: tuple[str, ...] = ENGINES
-
-
-def migrations_of(change: str, old: Inbox, new: Inbox) -> tuple[Inbox, dict[str, Migration | None]]:
-    """Return the inbox that the database has at first, and the migrations from there."""
-    if change == "create":
-        up = {dialect: create_inbox(new, dialect) for dialect in new.dialects}
-        return old, {"expand": Migration(change, "", up, {})}
-    if change == "upgrade_schema":
-        return replace(old, missing_upgrades=CLAIM_KEYS), {"expand": upgrade_schema(new, CLAIM_KEYS)}
-    if change.startswith("adopt"):
-        return replace(old, missing_upgrades=CLAIM_KEYS), {"expand": adopt_and_upgrade(new)}
-    detected = detect(old, stage(old, new))
-    return old, {"expand": detected.expand, "contract": detected.contract}
 
 
 def prepare(use: Use, where: Database, folder: Path) -> tuple[Steps, list[str], str]:
@@ -304,6 +276,23 @@ def test_last_transaction_fails_after_an_earlier_error(failing: str, use: Use, w
     after = state_of(where)
     assert "recorded" not in after.columns
     assert after.indexes["inbox"] >= indexes
+
+
+@pytest.mark.parametrize("where", POSTGRESQL, indirect=True)
+@pytest.mark.parametrize("step", ["expand", "contract", "undo_expand"])
+def test_distributed_table_needs_its_key_by_name(step: str, where: Database, tmp_path: Path) -> None:
+    """Citus rejects the INSERT that tests a key elsewhere. These steps also run on an ordinary table."""
+    old, new = (inbox_of(spec + BY_MESSAGE, tmp_path) for spec in SPECS["add_key_column"])
+    migration = migrations_of("add_key_column", old, new)[1][step.removeprefix("undo_")]
+    steps = (migration.down if step.startswith("undo_") else migration.up)[Dialect.POSTGRESQL]
+    key = (old if step == "undo_expand" else new).dedup.name
+    prepare(Use("add_key_column", step), where, tmp_path)
+    where.run(f"DROP INDEX IF EXISTS {key}")
+    indexes = state_of(where).indexes
+    without_build = tuple(sql for sql in steps.statements if not isinstance(sql, OutsideTransaction))
+    error = run_steps(where, replace(steps, statements=without_build))
+    assert f"The unique key {key} is missing or invalid" in on_one_line(error)
+    assert state_of(where).indexes == indexes
 
 
 @pytest.mark.parametrize("where", MYSQL, indirect=True)
