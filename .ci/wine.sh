@@ -37,7 +37,7 @@ install_windows_python() {
 install_windows_programs() {
   local name scripts=$WINEPREFIX/drive_c/py/Scripts
   cp "$windows_packages/bin/ruff.exe" "$scripts"
-  for name in alembic inboxgen; do
+  for name in alembic inboxgen pytest; do
     printf '@python -m %s %%*\r\n' "$name" >"$scripts/$name.bat"
   done
 }

@@ -30,6 +30,12 @@ QUOTE = by_system("'", '"')
 CHANGE_FOLDER = by_system("(cd", "pushd")
 
 
+def step_before(revision: str) -> str:
+    """Return the target that reverts `revision`, as it is printed. On Windows, a word with @ is quoted."""
+    target = f"{revision}@{revision}-1"
+    return by_system(target, f'"{target}"')
+
+
 def printed_command(text: str, start: str, containing: str = "") -> str:
     """Return the first command in `text` that begins with `start` and has `containing` in it.
 

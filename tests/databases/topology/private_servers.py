@@ -40,7 +40,7 @@ def program(name):
 class Server:
     """A server process with a temporary folder. Subclasses provide `command` and `url`."""
 
-    stop_signal = signal.SIGKILL
+    stop_signal = "SIGKILL"  # A name, because Windows lacks these signals, and the fast tests import this module.
     user = USER
 
     def __init__(self):
@@ -72,7 +72,7 @@ class Server:
 
     def crash(self):
         if self.process:
-            self.process.send_signal(self.stop_signal)
+            self.process.send_signal(signal.Signals[self.stop_signal])
             self.process.wait()
 
     def sql(self, *statements):
@@ -91,7 +91,7 @@ class Server:
 class PostgreSQL(Server):
     """Listens only on a Unix socket in its folder."""
 
-    stop_signal = signal.SIGQUIT  # immediate shutdown, which also ends the backends
+    stop_signal = "SIGQUIT"  # immediate shutdown, which also ends the backends
 
     def create(self):
         self._run("initdb", "-D", self.data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync")

@@ -12,7 +12,7 @@ from inboxgen.repository.lock.file import Lock, parse_lock
 from inboxgen.repository.plan import apply as writer
 from inboxgen.repository.revisions.environment import find_environment
 from inboxgen.repository.revisions.graph import AlembicEnvironment
-from tests.support.printed import run_printed
+from tests.support.printed import run_printed, step_before
 from tests.support.repositories import Repository
 
 FIRST = "inbox: orders\ndialects: [postgresql, sqlite]\nconsumers: [credit, email]\nkey: {message_id: string(100)}\n"
@@ -46,7 +46,7 @@ def test_the_last_revision_is_regenerated(repository: Repository, tmp_path_facto
     assert answer.code == 0, answer.output
     third = lock(repository).head
     assert f"revision {second} was replaced by {third}" in answer.output
-    assert f"alembic downgrade {second}@{second}-1" in answer.output
+    assert f"alembic downgrade {step_before(second)}" in answer.output
     assert [revision.parents for revision in environment(repository).revisions.values() if revision.id == third] == [
         (first,)
     ]
@@ -71,7 +71,7 @@ def test_the_first_revision_can_be_amended(repository: Repository, tmp_path_fact
     first = lock(repository).head
     answer = repository.new(LONGER, "--amend")
     assert answer.code == 0, answer.output
-    assert f"alembic downgrade {first}@{first}-1" in answer.output
+    assert f"alembic downgrade {step_before(first)}" in answer.output
     straight = Repository(tmp_path_factory.mktemp("straight"))
     straight.new(LONGER, "--init-alembic")
     ours = {path: text for path, text in straight.files().items() if path != "orders.lock"}
@@ -242,7 +242,7 @@ def test_a_combined_edit_gets_one_downgrade_command(repository: Repository) -> N
     new = ", ".join((*lock(repository).earlier.between, lock(repository).head))
     assert f"revisions {old} were replaced by {new}: " in output
     oldest = old.partition(",")[0]
-    assert output.count("alembic downgrade") == output.count(f"alembic downgrade {oldest}@{oldest}-1") == 1
+    assert output.count("alembic downgrade") == output.count(f"alembic downgrade {step_before(oldest)}") == 1
 
 
 def test_a_removed_revision_after_a_user_revision_is_not_called_replaced(repository: Repository) -> None:
@@ -252,4 +252,4 @@ def test_a_removed_revision_after_a_user_revision_is_not_called_replaced(reposit
     removed = lock(repository).head
     output = repository.new(FIRST, "--amend").output
     assert "was removed" in output
-    assert f"alembic downgrade {removed}@{removed}-1" in output
+    assert f"alembic downgrade {step_before(removed)}" in output

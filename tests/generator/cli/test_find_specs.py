@@ -99,6 +99,8 @@ def test_looking_upward_stops_at_a_possible_spec_or_another_project(shop, file):
 def test_a_lock_file_finds_a_spec_with_any_suffix(tmp_path, name):
     shop = Repository(tmp_path)
     generate(shop, name, "orders")
+    if (tmp_path / "orders.yaml").exists():
+        pytest.skip("this file system ignores case, so the spec has the usual suffix")
     write(tmp_path, COMMITTING_HANDLER)
     for arguments in ([], ["."], ["orders"], ["orders.lock"]):
         assert shop.inboxgen("check", *arguments).output == f"{name}: up to date\n"

@@ -69,10 +69,10 @@ def test_an_edited_module_is_moved_by_the_printed_command(tree, module):
 
 
 def test_a_module_that_became_a_package_is_moved_whole(tree):
-    write(tree.root, {"orders_inbox/decoder/__init__.py": "EDITED = True\n"})
+    write(tree.root, {"orders_inbox/decoder/__init__.py": "EDITED = True"})
     run_printed(tree.new(f"{SPEC}package: moved\n").output, "mkdir", cwd=tree.root)
     tree.generate()
-    assert_moved(tree, {"decoder/__init__.py": b"EDITED = True\n"})
+    assert_moved(tree, {"decoder/__init__.py": b"EDITED = True"})
 
 
 @pytest.mark.parametrize("module", [*MODULES, "decoder/__init__.py"])

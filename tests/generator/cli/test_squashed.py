@@ -9,7 +9,7 @@ from sqlalchemy import URL
 
 from inboxgen.repository.lock.file import parse_lock
 from inboxgen.repository.plan import apply as writer
-from tests.support.printed import commit_all, run_command, run_printed
+from tests.support.printed import commit_all, run_command, run_printed, step_before
 from tests.support.repositories import Repository
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nkey: {message_id: string(100)}\n"
@@ -138,7 +138,7 @@ def test_the_last_revision_can_follow_the_squashed_one(repository: Repository) -
     assert repository.inboxgen("check").code == 0
     made = repository.new(WIDEST, "--amend", "--force")
     assert made.code == 0, made.output
-    assert f"alembic downgrade {last.name[:12]}@{last.name[:12]}-1" in made.output
+    assert f"alembic downgrade {step_before(last.name[:12])}" in made.output
     assert len(list(repository.root.glob("migrations/versions/*.py"))) == 2
     assert repository.inboxgen("check").code == 0
 

@@ -44,9 +44,8 @@ def test_the_printed_command_names_both_configuration_files(tmp_path, sqlite_url
     write(backend, {"pyproject.toml": '[project]\nname = "shop"\nversion = "1"\n'})
     run_command("alembic init -t pyproject migrations", cwd=backend)
     settings = '[tool.alembic]\nscript_location = "%(here)s/migrations"\nprepend_sys_path = ["%(here)s"]\n'
-    ini = re.sub(
-        r"(?m)^sqlalchemy.url.*", lambda _: f"sqlalchemy.url = {sqlite_url}", (backend / "alembic.ini").read_text()
-    )
+    setting = f"sqlalchemy.url = {sqlite_url}".replace("%", "%%")
+    ini = re.sub(r"(?m)^sqlalchemy.url.*", lambda _: setting, (backend / "alembic.ini").read_text())
     write(backend, {"pyproject.toml": settings, "alembic.ini": ini})
     answer = Repository(tmp_path).new("dialects: [sqlite]\nconsumers: [credit]\n")
     run_printed(answer.output, "alembic", "upgrade head", cwd=tmp_path)
