@@ -30,6 +30,7 @@ COMMITS = {
     "0.17": "2c3baa075",
     "0.18": "690e3eba1",
     "0.19": "f370a8994",
+    "0.20": "4fd31ad56",
 }
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 

@@ -32,6 +32,7 @@ RELEASES = {
     "0.17": "2c3baa075",
     "0.18": "690e3eba1",
     "0.19": "f370a8994",
+    "0.20": "4fd31ad56",
 }
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"
