@@ -1,0 +1,180 @@
+"""The manual's remedy for a connection that is opened at import, in servers that fork their workers."""
+
+import os
+import re
+import shutil
+import signal
+import sys
+import sysconfig
+from contextlib import ExitStack, contextmanager, suppress
+
+import pytest
+
+for library in ("celery", "gunicorn", "httpx", "pika"):
+    pytest.importorskip(library)
+
+from tests.brokers.own_loop.harness import event  # noqa: E402
+from tests.brokers.own_loop.senders import CELERY_TASK, CELERY_WORKER, request_sender, task_sender  # noqa: E402
+
+# Message 1 pauses after its first claim, and then fails.
+PAUSE = """
+import os
+import time
+from pathlib import Path
+
+def pause_and_fail_once(event, backend):
+    os.write(1, f"claimed in process {os.getpid()} on backend {backend}\\n".encode())
+    resume = Path(os.environ["RESUME"])
+    if event["amount"] == 1 and not resume.exists():
+        while not resume.exists():
+            time.sleep(0.05)
+        raise TimeoutError
+"""
+SYNC = """
+from sqlalchemy import create_engine, text
+from sqlalchemy.orm import scoped_session, sessionmaker
+
+from orders_inbox import Marker, MessageKey, claim_credit
+from settings import DATABASE_URL
+
+engine = create_engine(DATABASE_URL)
+db = scoped_session(sessionmaker(engine))
+
+def credit(event):
+    with db() as session:
+        if claim_credit(session, MessageKey(event_id=event["event_id"])):
+            pause_and_fail_once(event, session.scalar(text("SELECT pg_backend_pid()")))
+            session.execute(text("INSERT INTO payment VALUES (:amount)"), event)
+        session.commit()
+
+Marker.metadata.create_all(engine)
+"""
+ASYNC = """
+import asyncio
+
+from sqlalchemy import text
+from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+
+from orders_async_inbox import Marker, MessageKey, claim_credit
+from settings import DATABASE_URL
+
+engine = create_async_engine(DATABASE_URL)
+
+async def apply(event):
+    async with AsyncSession(engine) as session, session.begin():
+        if await claim_credit(session, MessageKey(event_id=event["event_id"])):
+            pause_and_fail_once(event, await session.scalar(text("SELECT pg_backend_pid()")))
+            await session.execute(text("INSERT INTO payment VALUES (:amount)"), event)
+
+def credit(event):
+    asyncio.run(apply(event))
+
+async def create_tables():
+    async with engine.begin() as connection:
+        await connection.run_sync(Marker.metadata.create_all)
+
+asyncio.run(create_tables())
+"""
+QUERY = "db.execute(text('SELECT 1'))\n"
+WSGI = """
+import json
+
+from {business_code} import credit
+
+def application(environ, start_response):
+    credit(json.loads(environ["wsgi.input"].read(int(environ["CONTENT_LENGTH"]))))
+    start_response("200 OK", [("Content-Length", "2")])
+    return [b"{{}}"]
+"""
+# `Service` runs only Python, and does not expose the id of its process.
+EXEC = "import os, sys; print('server', os.getpid()); os.execv(sys.argv[1], sys.argv[1:])"
+COMMANDS = {
+    "celery": "python application.py",
+    "gunicorn": "gunicorn --preload --workers 2 --timeout 0 --bind unix:{SOURCE} application",
+    "uwsgi": "uwsgi --master --workers 2 --die-on-term --need-app -H {prefix} --http-socket {SOURCE} -w application",
+}
+
+
+@pytest.fixture
+def stack():
+    with ExitStack() as stack:
+        yield stack
+
+
+@contextmanager
+def running(service, server, folder, **settings):
+    program, *arguments = (
+        part.format(prefix=sys.prefix, **service.broker.settings) for part in COMMANDS[server].split()
+    )
+    executable = shutil.which(program, path=sysconfig.get_path("scripts"))
+    if not executable:
+        pytest.skip(f"{program} is not installed")
+    # gunicorn creates its control socket in one of these.
+    settings |= {"HOME": str(folder), "XDG_RUNTIME_DIR": str(folder)}
+    service.start(arguments=["-c", EXEC, executable, *arguments], cwd=folder, **settings)
+    process_id = int(service.wait(lambda: re.search(r"server (\d+)\n", service.log()), "the server")[1])
+    try:
+        yield
+    finally:
+        # A killed server would leave its workers running.
+        with suppress(ProcessLookupError):
+            os.kill(process_id, signal.SIGTERM)
+        service.wait_for_exit()
+
+
+@pytest.fixture
+def overlap(stack, own_loop, tmp_path):  # In this order, the server ends before its sender.
+    """Provide a function that commits message 2 while another worker is between the claim and the failure of message 1.
+
+    It returns the number of connections that the two workers used, and the payments after message 1 was retried.
+    """
+
+    def overlap(server, code):
+        business_code = "payments_async" if "async def" in code else "payments"
+        script = CELERY_WORKER if server == "celery" else WSGI.format(business_code=business_code)
+        files = {"application.py": script, "on_celery.py": CELERY_TASK, f"{business_code}.py": PAUSE + code}
+        sender = stack.enter_context(task_sender() if server == "celery" else request_sender())
+        service = own_loop("application", sender, files=files)
+        resume = tmp_path / "resume"
+
+        def claims():
+            return re.findall(r"claimed in process (\d+) on backend (\d+)", service.log())
+
+        with running(service, server, tmp_path / "example", RESUME=str(resume)):
+            try:
+                sender.publish(event(1))
+                service.wait(claims, "the claim of message 1")
+                sender.publish(event(2))
+                service.wait(sender.replies, "the reply to message 2")
+                processes, backends = map(set, zip(*claims(), strict=True))
+                assert len(processes) == 2
+            finally:
+                resume.touch()
+            service.wait(lambda: len(sender.replies()) == 2, "the reply to the retry of message 1")
+        return len(backends), service.payments()
+
+    return overlap
+
+
+@pytest.mark.parametrize(
+    ("server", "code"),
+    [
+        *(pytest.param(server, SYNC, id=server) for server in COMMANDS),
+        pytest.param("gunicorn", ASYNC, id="async engine"),
+        pytest.param("gunicorn", f"{SYNC}{QUERY}engine.dispose()", id="dispose with an open session"),
+    ],
+)
+def test_workers_that_share_a_connection_lose_a_message(overlap, server, code):
+    assert overlap(server, code) == (1, {2: 1})
+
+
+@pytest.mark.parametrize(
+    ("server", "code"),
+    [
+        *(pytest.param(server, f"{SYNC}engine.dispose()", id=server) for server in COMMANDS),
+        pytest.param("gunicorn", f"{ASYNC}asyncio.run(engine.dispose())", id="async engine"),
+        pytest.param("gunicorn", f"{SYNC}{QUERY}db.close()\nengine.dispose()", id="closed session"),
+    ],
+)
+def test_after_dispose_each_message_takes_effect_once(overlap, server, code):
+    assert overlap(server, code) == (2, {1: 1, 2: 1})
