@@ -2,7 +2,8 @@
 
 `targets` finds the handlers, `tracer` lists the calls that each one can make, and `rules` checks those calls.
 A `claim_*` call has no block, so `flow` orders the calls, `paths` follows them to the commit, and `claims` checks them.
-`begin_block` needs no path: it lists the calls that follow a claim in `with session.begin():`.
+`begin_block` needs no path: it lists the calls that follow a claim in `with session.begin():`, and warns of an
+acknowledgement among them.
 `rechecks` repeats the checks on those calls and on longer paths, and reports what is new as a warning. `caught_errors`
 finds the `except` clauses that only the paths can decide.
 `awaits`, `connection_options`, `early_ends`, `keys`, `late_use`, `responses`, `scope_changes` and `updates` find likely

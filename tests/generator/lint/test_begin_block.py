@@ -146,3 +146,22 @@ def test_an_await_is_reported_without_a_path_to_the_commit(project):
         await client.get(URL)  # W123
         client.retry()""")
     lint(project, "pass", route_of("plain", work), "async ")
+
+
+ANSWERS = {
+    "nack": "if late:\n    channel.basic_nack(tag)  # W126\n    return",
+    "ack": "pay(session)\nmessage.ack()  # W126",
+    "offset": "pay(session)\nself.consumer.commit()  # W126",
+    "nack before a raise": "if late:\n    msg.nak()\n    raise LookupError",
+    "nack before a rollback": "if late:\n    message.nack()\n    session.rollback()\n    return",
+    "another object": "review.reject()",
+    "discarded message": "if late:\n    message.reject(requeue=False)  # W126\n    return",
+    "seek": "if late:\n    consumer.seek(position)  # W126\n    return",
+    "savepoint": "with session.begin_nested():\n    pay(session)\nmessage.ack()",
+    "row": "message = session.get(Comment, 1)\nmessage.reject()  # unread",
+}
+
+
+@pytest.mark.parametrize("work", ANSWERS.values(), ids=ANSWERS)
+def test_the_broker_is_answered_only_after_the_block(project, work):
+    lint(project, "session.add(Payment())", route_of("plain", work))
