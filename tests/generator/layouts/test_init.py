@@ -30,6 +30,17 @@ def test_async_subproject(tmp_path, arguments):
     assert (str(inbox.package), inbox.layout.tests) == ("api/src/shop/billing_inbox", "api/checks")
 
 
+@pytest.mark.parametrize(
+    ("arguments", "api"), [((), "sync"), (("--standalone",), "sync"), (("--producer", "stripe"), "async")]
+)
+def test_sync_tasks_decide_unless_a_generated_route_receives_the_messages(tmp_path, arguments, api):
+    tasks = "from celery import Celery\nfrom sqlalchemy import create_engine\nengine = create_engine(URL)\n"
+    routes = "from sqlalchemy.ext.asyncio import AsyncSession\n"
+    tree = repository(tmp_path, ASYNC_SUBPROJECT | {"api/src/shop/tasks.py": tasks, "api/src/shop/routes.py": routes})
+    assert init(tree, *arguments).api == api
+    assert ("api: sync  # your sync tasks" in (tree.root / "billing.yaml").read_text()) == (api == "sync")
+
+
 def test_sync_application_with_requirements_and_a_url(tmp_path):
     files = {
         "pyproject.toml": "[invalid",
