@@ -70,7 +70,8 @@ class Classifier:
                 no_connection = cause.connection_invalidated
                 statement = cause.statement or ""
             # SQLAlchemy's TimeoutError means that the connection pool is exhausted.
-            if isinstance(cause, exc.TimeoutError) or _raised_during_checkout(cause):
+            is_lost = isinstance(cause, exc.TimeoutError | exc.DisconnectionError)
+            if is_lost or _raised_during_checkout(cause):
                 no_connection = True
             if self._caller_transaction and _lost_by_earlier_work(cause):
                 return Fault.RETRY

@@ -59,7 +59,7 @@ def _new_session(sessions: object) -> Session:
     session = sessions() if callable(sessions) else None
     if not isinstance(session, Session):
         raise TypeError(
-            f"sessions must be of type sessionmaker, got {sessions!r}. "
+            f"`api: sync` needs a sessionmaker, got {sessions!r}. "
             "A function that returns a session works too."
         )
     if session.in_transaction():

@@ -153,7 +153,7 @@ def _require_visible_commit(inbox: InboxDefinition, session: Session) -> None:
         raise AtomicityError(_JOINED)
     if not transaction.is_valid:
         raise AtomicityError(_NOT_ACTIVE)
-    inbox.check_engine(connection.dialect, connection.connection.dbapi_connection)
+    inbox.check_engine(connection)
 
 
 def _simulates_commits(bind: Engine | Connection) -> bool:

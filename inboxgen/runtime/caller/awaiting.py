@@ -15,4 +15,4 @@ class MustAwait:
         return self.claim.__await__()
 
     def __bool__(self) -> NoReturn:
-        raise TypeError("use `if await claim_...(session, key):`")
+        raise TypeError("use `if await claim_...(session, key):`, or `api: sync`")

@@ -44,7 +44,7 @@ def insert_row(session: Session, outbox: Outbox, row: Mapping[str, object]) -> N
         inbox.check_binds(session)
         raise
     database = inbox.backend(connection.dialect).database
-    inbox.check_engine(connection.dialect, connection.connection.dbapi_connection)
+    inbox.check_engine(connection)
     # Pending changes must take their row locks before the message takes its `seq`.
     # Otherwise two writers of one row could commit in the opposite order.
     session.flush()

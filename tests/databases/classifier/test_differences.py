@@ -39,7 +39,6 @@ def examples():
         standalone.OLD_MSSQL_PYTHON: [(shapes.mssql_python(shapes.duplicate_key_error("en index")[1]), "DUPLICATE")],
         standalone.LOST_CONNECTION: [
             (exc.DBAPIError(CLAIM, {}, shapes.pymysql(1062), connection_invalidated=True), "CONFLICT"),
-            (exc.DisconnectionError(), "OTHER"),
         ],
         "An unrecognized error while connecting, such as a connect hook's": [(connect_hook_error(), "TRANSIENT")],
         "A Citus worker that is lost during the commit": [

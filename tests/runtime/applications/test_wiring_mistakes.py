@@ -119,5 +119,5 @@ def test_a_synchronous_context_encloses_an_async_delivery(app, package, sessions
 
 
 def test_an_engine_is_not_a_session_factory(package, sessions):
-    with pytest.raises(TypeError, match=r"sessions must be of type async_sessionmaker, got .*AsyncEngine"):
+    with pytest.raises(TypeError, match=r"`api: async` needs an async_sessionmaker, got .*AsyncEngine"):
         asyncio.run(package.consume_credit(sessions.kw["bind"], package.MessageKey(message_id="a"), None))

@@ -70,7 +70,7 @@ def test_session_that_cannot_begin_again_does_not_hide_the_blocks_error(engine, 
 def test_wrong_calls_are_explained():
     with pytest.raises(TypeError, match="as is_new"):
         bool(block(Session()))
-    with pytest.raises(TypeError, match="must be of type Session"):
+    with pytest.raises(TypeError, match="`api: sync` needs a Session"):
         block(sessionmaker())
     with pytest.raises(TypeError, match="must be of type MessageKey"):
         generated(SPEC).deduplicate_credit(Session(), "a")

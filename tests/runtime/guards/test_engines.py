@@ -29,7 +29,7 @@ def test_autocommit_is_rejected(counter: Counter, way: str) -> None:
 def test_engine_or_session_instead_of_a_sessionmaker_is_rejected(counter: Counter) -> None:
     with Session(counter.engine) as session:
         for given in (counter.engine, session):
-            with pytest.raises(TypeError, match=rf"must be of type sessionmaker, got .*{type(given).__name__}"):
+            with pytest.raises(TypeError, match=rf"`api: sync` needs a sessionmaker, got .*{type(given).__name__}"):
                 consume(counter.package, given, "credit", counter.key, counter.message, apply)
 
 

@@ -126,5 +126,5 @@ def test_a_callers_block_publishes_with_its_marker(open_shop, sessions):
 
 def test_a_sync_session_is_rejected(open_shop):
     shop = open_shop("outbox_async")
-    with pytest.raises(TypeError, match="session must be of type AsyncSession"):
+    with pytest.raises(TypeError, match="`api: async` needs an AsyncSession"):
         asyncio.run(shop.publish(shop.sessions(), 1))

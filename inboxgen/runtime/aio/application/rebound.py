@@ -7,7 +7,14 @@ from typing import TypeVar
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, AsyncSession
 
 from ...definition import InboxDefinition
-from ..sessions import FactoryWrapper, as_current, open_session, rebind, unscoped
+from ..sessions import (
+    FactoryWrapper,
+    as_current,
+    call_factory,
+    open_session,
+    rebind,
+    unscoped,
+)
 from ..transactions import Transaction, TransactionSource, new_transaction
 
 _S = TypeVar("_S", bound=AsyncSession)
@@ -28,7 +35,7 @@ class Rebound(TransactionSource[_S], FactoryWrapper):
 
     def __call__(self) -> _S:
         """Return a new session with the application's class, options and listeners."""
-        session = unscoped(self.sessions)()
+        session = call_factory(unscoped(self.sessions))
         rebind(session, self.bind)
         return session
 

@@ -34,6 +34,7 @@ async def _run_and_commit(
         connection = await session.connection(
             bind_arguments=dict(inbox.bind), execution_options=options
         )
+        await connection.run_sync(inbox.check_can_commit)
         with leaving_read_only_server(inbox, core_connection(connection).engine):
             result = await connection.run_sync(work)
             forbid_restart()

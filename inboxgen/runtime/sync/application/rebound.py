@@ -9,7 +9,14 @@ from sqlalchemy import Connection, Engine
 from sqlalchemy.orm import Session
 
 from ...definition import InboxDefinition
-from ..sessions import FactoryWrapper, as_current, open_session, rebind, unscoped
+from ..sessions import (
+    FactoryWrapper,
+    as_current,
+    call_factory,
+    open_session,
+    rebind,
+    unscoped,
+)
 from ..transactions import Transaction, TransactionSource, new_transaction
 
 _S = TypeVar("_S", bound=Session)
@@ -30,7 +37,7 @@ class Rebound(TransactionSource[_S], FactoryWrapper):
 
     def __call__(self) -> _S:
         """Return a new session with the application's class, options and listeners."""
-        session = unscoped(self.sessions)()
+        session = call_factory(unscoped(self.sessions))
         rebind(session, self.bind)
         return session
 

@@ -33,6 +33,7 @@ def _run_and_commit(
         connection = session.connection(
             bind_arguments=dict(inbox.bind), execution_options=options
         )
+        inbox.check_can_commit(connection)
         with leaving_read_only_server(inbox, core_connection(connection).engine):
             result = work(connection)
             forbid_restart()

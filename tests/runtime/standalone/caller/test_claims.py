@@ -226,7 +226,7 @@ def test_scoped_session_is_accepted_but_not_a_factory(app):
     key = app.package.MessageKey(message_id=app.message)
     with app.session() as owner:
         factory = async_sessionmaker(async_session(owner).bind) if app.is_async else sessionmaker(owner.bind)
-        with pytest.raises(TypeError, match="session"):
+        with pytest.raises(TypeError, match=r"`api: a?sync` needs an? (Async)?Session, got"):
             app.awaited(app.package.claim_credit(factory, key))
         scoped = (async_scoped_session if app.is_async else scoped_session)(factory, lambda: "request")
         with app.entered(scoped.begin()):

@@ -174,7 +174,7 @@ def _without_comments(sql: str) -> str:
 def _current(session: Session | scoped_session[Any]) -> Session:
     current: Any = session() if isinstance(session, scoped_session) else session
     if not isinstance(current, Session):
-        raise TypeError(f"session must be of type Session, got {current!r}")
+        raise TypeError(f"`api: sync` needs a Session, got {current!r}")
     return current
 
 

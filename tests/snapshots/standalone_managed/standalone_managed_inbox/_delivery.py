@@ -64,7 +64,7 @@ def _new_session(sessions: object) -> AsyncSession:
     session = sessions() if callable(sessions) else None
     if not isinstance(session, AsyncSession):
         raise TypeError(
-            f"sessions must be of type async_sessionmaker, got {sessions!r}. "
+            f"`api: async` needs an async_sessionmaker, got {sessions!r}. "
             "A scoped session, or a function that returns a session, works too."
         )
     if session.in_transaction():

@@ -27,6 +27,13 @@ def check_connection(connection: sa.Connection) -> None:
         )
     if _is_autocommit(connection):  # The marker would commit before the writes.
         raise AtomicityError("the engine must not be in AUTOCOMMIT mode")
+    # After an interrupted BEGIN, asyncpg turns each transaction into a savepoint.
+    outermost = getattr(connection.connection.driver_connection, "_top_xact", None)
+    if "state:failed" in repr(outermost):
+        connection.invalidate()
+        raise exc.DisconnectionError(  # `classify` calls this TRANSIENT.
+            "closed a connection that cannot commit. Do two event loops use it?"
+        )
 
 
 def reject_other_dialect(name: str) -> None:

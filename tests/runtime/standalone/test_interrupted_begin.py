@@ -1,0 +1,86 @@
+"""After an interrupted BEGIN, asyncpg commits nothing. These tests fail if it renames the attribute that shows that."""
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+import sqlalchemy as sa
+from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
+
+from tests.runtime.external.conftest import skip_without_server
+from tests.support.databases import database
+from tests.support.generated import consume, generated, package_sources
+
+SPEC = "inbox: orders\ndialects: [postgresql]\napi: async\nkey: {message_id: string(9)}\nconsumers: [credit]\n"
+
+
+async def cancel_begin(engine):
+    async with engine.connect() as connection:
+        driver = (await connection.get_raw_connection()).driver_connection
+        with pytest.raises(TimeoutError):
+            async with asyncio.timeout(0):
+                await driver.transaction().start()
+
+
+async def query_from_another_loop(engine):
+    async def query():
+        async with engine.connect() as connection:
+            await connection.execute(sa.text("SELECT 1"))
+
+    await query()
+    with ThreadPoolExecutor() as pool, pytest.raises(RuntimeError, match="different loop"):
+        pool.submit(asyncio.run, query()).result()
+
+
+async def deliver(package, sessions):
+    key = package.MessageKey(message_id="a")
+    if hasattr(package, "claim_credit"):
+        async with sessions.begin() as session:
+            await package.claim_credit(session, key)
+    else:
+        await consume(package, sessions, "credit", key, {}, lambda *_: asyncio.sleep(0))
+
+
+async def store_dead_letter(package, sessions):
+    recorded = await package.record_failure(sessions, "credit", None, b"{", {}, package.PermanentFailure("not JSON"))
+    assert recorded.dead
+
+
+def rows_after_a_retry(package, interrupt, write, table, tmp_path):
+    async def fail_and_retry(url):
+        engine = create_async_engine(url.set(drivername="postgresql+asyncpg"))
+        try:
+            await interrupt(engine)
+            with pytest.raises(sa.exc.DisconnectionError, match="cannot commit") as raised:
+                await write(package, async_sessionmaker(engine))
+            assert package.classify(raised.value) is package.Verdict.TRANSIENT
+            await write(package, async_sessionmaker(engine))
+        finally:
+            await engine.dispose()
+
+    with skip_without_server(), database("postgresql", package, tmp_path) as engine:
+        asyncio.run(fail_and_retry(engine.url))
+        with engine.connect() as connection:
+            return connection.scalar(sa.select(sa.func.count()).select_from(table))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("interrupt", [cancel_begin, query_from_another_loop])
+@pytest.mark.parametrize("runtime", ["none", "copy"])
+@pytest.mark.parametrize("mode", ["managed", "caller"])
+def test_connection_is_replaced_before_the_claim(runtime, mode, interrupt, tmp_path):
+    package = generated(f"{SPEC}runtime: {runtime}\ntransaction: {mode}\n")
+    assert rows_after_a_retry(package, interrupt, deliver, package.Marker, tmp_path) == 1
+
+
+@pytest.mark.slow
+def test_connection_is_replaced_before_a_dead_letter_is_written(tmp_path):
+    """No claim precedes the dead letter of an undecodable message, which is acknowledged next."""
+    package = generated(f"{SPEC}dead_letters: {{max_failures: 3}}\n")
+    assert rows_after_a_retry(package, cancel_begin, store_dead_letter, package.models.DeadLetter, tmp_path) == 1
+
+
+@pytest.mark.parametrize(("drivers", "has_check"), [("psycopg", False), ("asyncpg", True)], ids=["without", "with"])
+def test_only_a_package_for_that_driver_has_the_check(drivers, has_check):
+    sources = package_sources(f"{SPEC}runtime: none\ndrivers: [{drivers}]\n")
+    assert any("_top_xact" in source for source in sources.values()) == has_check

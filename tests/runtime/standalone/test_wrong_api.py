@@ -1,0 +1,55 @@
+"""A session that does not fit the spec's `api` is rejected with an error that names that setting."""
+
+import asyncio
+from contextlib import asynccontextmanager, contextmanager
+
+import pytest
+from sqlalchemy.ext.asyncio import async_sessionmaker
+from sqlalchemy.orm import sessionmaker
+
+from tests.support.generated import generated
+
+SPEC = "inbox: orders\ndialects: [sqlite]\nkey: {message_id: string(9)}\nconsumers: [credit]\n"
+OTHER_FACTORIES = {"sync": async_sessionmaker(), "async": sessionmaker()}
+
+
+@asynccontextmanager
+async def open_async_session():
+    yield OTHER_FACTORIES["sync"]()
+
+
+@contextmanager
+def open_sync_session():
+    yield OTHER_FACTORIES["async"]()
+
+
+def assert_names_api(api, function, *arguments):
+    async def awaited():
+        await function(*arguments)
+
+    with pytest.raises(TypeError, match=f"`api: {api}` needs"):
+        asyncio.run(awaited()) if api == "async" else function(*arguments)
+
+
+@pytest.mark.parametrize("runtime", ["none", "copy"])
+@pytest.mark.parametrize(
+    ("api", "sessions"),
+    [*OTHER_FACTORIES.items(), ("sync", open_async_session), ("async", open_sync_session)],
+    ids=["sync", "async", "sync-manager", "async-manager"],
+)
+def test_consume(runtime, api, sessions):
+    package = generated(f"{SPEC}runtime: {runtime}\napi: {api}\n")
+    assert_names_api(api, package.consume_credit, sessions, package.MessageKey(message_id="a"), {})
+
+
+@pytest.mark.parametrize("runtime", ["none", "copy"])
+@pytest.mark.parametrize("api", OTHER_FACTORIES)
+def test_claim(runtime, api):
+    package = generated(f"{SPEC}runtime: {runtime}\napi: {api}\ntransaction: caller\n")
+    assert_names_api(api, package.claim_credit, OTHER_FACTORIES[api](), package.MessageKey(message_id="a"))
+
+
+@pytest.mark.parametrize("api", OTHER_FACTORIES)
+def test_work_without_a_handler(api):
+    package = generated(f"{SPEC}api: {api}\nretention: 30d\n")
+    assert_names_api(api, package.purge, OTHER_FACTORIES[api])
