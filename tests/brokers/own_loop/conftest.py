@@ -33,7 +33,7 @@ def own_loop(generate, postgresql_url, tmp_path):
     `spec` replaces the example's spec, and `files` maps the names of its files to other contents.
     """
 
-    def own_loop(loop, broker, *, spec=None, files=None):
+    def own_loop(loop, broker, *, spec=None, files=None, service_class=Service):
         folder = shutil.copytree(EXAMPLE, tmp_path / "example")
         for name, text in (files or {}).items():
             (folder / name).write_text(text)
@@ -50,7 +50,7 @@ def own_loop(generate, postgresql_url, tmp_path):
         database.execute(PAYMENTS)
 
         variables = {"DATABASE_URL": address.replace(":", "+psycopg:", 1), "PYTHONPATH": python_path(generated)}
-        return stack.enter_context(closing(Service(script, broker, database, variables)))
+        return stack.enter_context(closing(service_class(script, broker, database, variables)))
 
     with ExitStack() as stack:
         yield own_loop
