@@ -82,9 +82,9 @@ def upgrade(connection, scripts, target, x_arguments=()):
             context.run_migrations()
 
 
-def import_as(name, tree):
+def import_as(name, tree, package="shop_inbox"):
     """Import a tree's package under another name, so that several releases can be loaded at once."""
-    spec = importlib.util.spec_from_file_location(name, tree / "shop_inbox" / "__init__.py")
+    spec = importlib.util.spec_from_file_location(name, tree / package / "__init__.py")
     sys.modules[name] = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(sys.modules[name])
 

@@ -66,9 +66,8 @@ SKELETON_EXAMPLES = ["batch", "external", "orders", "outbox_caller", "reference"
 VERIFIED_PRESETS = ["event-grid", "github", "pubsub", "shopify", "slack", "sns", "standard-webhooks", "stripe"]
 WEBHOOK = "inbox: orders\ndialects: [sqlite]\nbroker: {kind: webhook, client: flask}\nconsumers: [credit]\n"
 # The generated skeletons keep their imports and signatures. These statements replace their `raise`.
+DEFAULT_HANDLER_BODY = "CALLS.append(message)"
 HANDLER_BODIES = {
-    "credit": "CALLS.append(message)",
-    "shipping": "CALLS.append(message)",
     "billing": "CALLS.append(message)\n    return Invoice(number=message.version)",
     "email": """CALLS.append((claim.idempotency_key, claim.attempt))
     if "crash" in message:
@@ -135,7 +134,8 @@ def record_tree(source, target):
     with generated_tree(specs, next(source.glob("application"), None)) as folder:
         for handler in folder.glob("orders_inbox/handlers/[a-z]*.py"):
             skeleton = handler.read_text().partition("\n    raise ")[0]
-            handler.write_text(f"{skeleton}\n    {HANDLER_BODIES[handler.stem]}\n\n\nCALLS = []\n")
+            body = HANDLER_BODIES.get(handler.stem, DEFAULT_HANDLER_BODY)
+            handler.write_text(f"{skeleton}\n    {body}\n\n\nCALLS = []\n")
         shutil.copytree(folder, target, ignore=shutil.ignore_patterns("_core"))
         # The runtime is the same in each tree, so a release's trees share one copy. See `releases.released_tree`.
         for core in folder.glob("orders_inbox/_core"):
