@@ -5,6 +5,7 @@ import sys
 from importlib import import_module
 
 import pytest
+import yaml
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import sessionmaker
 
@@ -34,8 +35,11 @@ def snippet(language, part):
     return found
 
 
-def test_the_handler_passes_its_test(tmp_path):
-    generate(snippet("yaml", "# orders.yaml").encode(), "orders.yaml", tmp_path)
+@pytest.mark.parametrize("key_from", [PAGE, "../README.md"])
+def test_the_handler_passes_its_test(key_from, tmp_path):
+    spec = yaml.safe_load(snippet("yaml", "# orders.yaml"))
+    spec["key"] = yaml.safe_load(snippets(key_from, "yaml")[0])["key"]
+    generate(yaml.safe_dump(spec).encode(), "orders.yaml", tmp_path)
     (tmp_path / "orders_inbox/handlers/credit.py").write_text(snippet("python", "handlers/credit.py"))
     (tmp_path / "test_page.py").write_text(snippet("python", "def test_"))
     (tmp_path / "conftest.py").write_text(CONFTEST)

@@ -143,6 +143,50 @@ def test_testing_page(postgresql_url, terminal, runtime):
 
 
 @pytest.mark.slow
+def test_the_test_of_a_handler_that_publishes(terminal):
+    outbox = "outbox: {broker: own, publishes: {OrderPaid: {to: paid}}}\n"
+    terminal.write(snippets("runtime.md", "yaml")[0] + outbox)
+    terminal.run("inboxgen new orders.yaml")
+    terminal.write(
+        "# Add to orders_inbox/handlers/credit.py\n"
+        "    from ..outbox import publish\n"
+        "    publish(session, message)\n"
+    )
+    text = section("testing.md", "Test a handler")
+    test, command = blocks(text)
+    terminal.follow(test)
+    terminal.run(command.text, exit_code=1)
+    assert "no such table: orders_outbox" in terminal.output
+
+    import_line, call = re.search(r"add\s+`(from .*?)`, and call `(.*?)` before `handle`", text).groups()
+    terminal.edit("tests/test_handler.py", "from orders_inbox import", f"{import_line}\nfrom orders_inbox import")
+    terminal.edit("tests/test_handler.py", "handle(session", f"{call}\n        handle(session")
+    terminal.follow(command)
+    assert "1 passed" in terminal.output
+
+
+@pytest.mark.slow
+def test_the_applications_sessions_replace_the_variable(terminal):
+    (setting,) = re.findall("`(app: .*?)`", section("runtime.md", "1. Change the spec"))
+    terminal.write(snippets("runtime.md", "yaml")[0])
+    terminal.run("inboxgen new orders.yaml\nalembic upgrade head")
+    url = terminal.environment.pop("DATABASE_URL")
+    (terminal.directory / ".env").write_text(f"DATABASE_URL={url}\n")
+    terminal.run("python -m orders_inbox stats", exit_code=2)
+
+    terminal.write(
+        "# shop/db.py\n"
+        "from pathlib import Path\n"
+        "from sqlalchemy import create_engine, orm\n"
+        "SessionLocal = orm.sessionmaker(create_engine(Path('.env').read_text().strip().partition('=')[2]))\n"
+    )
+    terminal.write(f"# Add to orders.yaml\n{setting}\n")
+    terminal.run("inboxgen new orders.yaml")
+    terminal.run("python -m orders_inbox stats")
+    assert "credit" in terminal.output
+
+
+@pytest.mark.slow
 def test_migration_guide(terminal):
     markers = query(terminal, "SELECT message_id, 'shop', consumer FROM inbox ORDER BY id")
     spec = terminal.directory / "orders.yaml"

@@ -5,6 +5,7 @@ from contextlib import AbstractContextManager
 from logging import ERROR, INFO, WARNING, Logger
 from typing import Any, Generic, NamedTuple, Protocol, TypeAlias, TypeVar
 
+from ...claim_notes import claim_note
 from ...decoding.decoder import Decoder
 from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
@@ -126,6 +127,8 @@ class Call(NamedTuple, Generic[_K]):
         result = f"{ending.consequence} ({attempt})"
         if ending.action is Action.DEAD_LETTER:
             result = self._with_advice(result)
+        elif note := claim_note(ending.error, self.log, self.consumer):
+            result = f"{note}; will be redelivered in {ending.delay:.1f} s ({attempt})"
         details = (self.consumer, printable(key), reason, result)
         if ending.is_unavailable and ending.action is Action.BACK_OFF:
             line = _LINE % details

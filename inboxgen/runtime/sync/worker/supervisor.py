@@ -75,6 +75,8 @@ def supervise(
         _open(loops, stop)
         if stop.is_set():
             return
+        for consumer, source in dict.fromkeys(places):  # concurrency repeats them
+            worker.log.info("%s: consuming from %s", consumer, source)
         running = [tasks.start(loop.run) for loop in loops]
         while all(map(tasks.is_running, running)):
             if on_alive and all(loop.health.is_alive for loop in loops):

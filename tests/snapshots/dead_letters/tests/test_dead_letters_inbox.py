@@ -7,6 +7,8 @@ Without it, only the tests on a temporary SQLite database run.
 Your handlers run on that database too. For each consumer, add a fixture to conftest.py
 that returns a message, named like `credit_message`.
 It can use this module's `sessions` fixture.
+Every run makes the real outside call of a handler with `effect: external`, so patch
+its client in that fixture.
 """
 
 import os
@@ -37,6 +39,7 @@ from dead_letters_inbox._core.sync.sessions import sessions_for
 from dead_letters_inbox.runtime import INBOX, Sessions
 
 CONSUMERS = ["credit", "email", "search"]
+EXTERNAL = ["email"]
 # These consumers store no marker, so they process every delivery.
 NATURAL = ["search"]
 URL_VARIABLE = "DEAD_LETTERS_INBOX_TEST_URL"
@@ -105,6 +108,9 @@ def test_your_handler_applies_a_message_once(
         if error.argname != f"{name}_message":
             raise
         fix = f"Add a fixture {name}_message to conftest.py that returns a message."
+        if name in EXTERNAL:
+            fix += " Every run makes the handler's real outside call,"
+            fix += " so patch its client in that fixture."
         raise pytest.fail.Exception(fix, pytrace=False) from None
     consume = getattr(consumers, f"consume_{name}")
     on_redelivery = Outcome.PROCESSED if name in NATURAL else Outcome.DUPLICATE

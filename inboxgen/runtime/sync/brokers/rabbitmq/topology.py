@@ -54,13 +54,16 @@ class Topology:
                 f"the name of queue {name} leaves no room for the suffixes of its "
                 f"delay queues. Use a name of at most {_MAX_SOURCE_BYTES} bytes."
             )
+        is_missing = not self._exists(name)
         # A misspelled queue would stay empty forever, so it is created only on request.
-        if not self._may_declare and not self._exists(name):
+        if is_missing and not self._may_declare:
             raise Unusable(
                 f"queue {name} does not exist. Create it, or pass --declare."
             )
         arguments = source_arguments(name, self._settings.min_delivery_limit)
         queue = self._ensure(name, QUORUM | arguments)
+        if is_missing:
+            self._settings.log.info("created queue %s", name)
         if not queue.is_complete:
             queue.arguments["x-queue-type"] = self._detect_type(name)
         if queue.arguments.get("x-queue-type") == "stream":

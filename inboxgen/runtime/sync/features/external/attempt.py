@@ -1,6 +1,7 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
 """Acquires a claim before the handler runs, and releases it if the handler fails."""
 
+from ....claim_notes import set_claim_note
 from ....features.external.leases import Found
 from ....outcomes import Report
 from ....text import describe
@@ -30,23 +31,43 @@ class Attempt:
             report = self._take_over(found)
         return report
 
-    def release(self, error: Exception) -> None:
-        """End the lease after the handler raised `error`."""
+    def release(self, error: Exception, *, has_begun: bool) -> None:
+        """End the lease after `error`. The handler raised it, if it has begun."""
         # A lease of 0 expires now, with an unknown result. None stores NULL, which
         # records that no attempt has had an effect.
         seconds: int | None = 0
         state = self._policy.on_unknown
-        if isinstance(error, self._effects.not_applied):
+        if not has_begun or isinstance(error, self._effects.not_applied):
             state = "in progress"
             if not self._may_be_done:
                 seconds = None
         change = self._effects.statements.change
         try:
-            self._lease.write(change, seconds, {"inbox__new_state": state})
+            report = self._lease.write(change, seconds, {"inbox__new_state": state})
         except Exception as release_error:
             # The lease expires by itself, and the caller needs the handler's error.
             reason = describe(release_error)
             self._log.warning("%s: release failed: %s", self._lease.label, reason)
+            self.note_unreleased(error)
+            return
+        if report.status != "processed":
+            self.note_unreleased(error)
+        elif state == "in progress":
+            self._note(error, None)
+        else:
+            result = "the next delivery is dead-lettered without running the handler"
+            self._note(error, f"the claim is marked as {state}, so {result}")
+
+    def note_unreleased(self, error: BaseException) -> None:
+        """Note for the log that `error` leaves the claim to `on_unknown`."""
+        state = self._policy.on_unknown
+        if state != "in progress":
+            result = f"it may be marked as {state} instead of retried"
+            self._note(error, f"the claim was not released, so {result}")
+
+    def _note(self, error: BaseException, note: str | None) -> None:
+        consumer = self._effects.inbox.name_in_spec(self._lease.consumer)
+        set_claim_note(error, self._log, consumer, note)
 
     def _take_over(self, found: Found) -> Report[None]:
         """Take over an expired or released claim, or park or fail it by the policy."""
