@@ -22,8 +22,15 @@ PERMANENT = "permanent"  # the handler raised PermanentFailure
 WAITING = "waiting"  # it was stored with its batch, and no attempt has started
 TOO_LARGE = "too large"  # the row has no body, so the broker keeps the message
 
+# The ends of a stored `error_class`.
+NOT_APPLIED_ERROR = ".NotApplied"
+UNDECODABLE_ERROR = ".decoding.Undecodable"
+OLD_RECORD_ERROR = ".old_records.OlderThanRetention"
 # After these errors, a marker may have been committed without its effect.
 ATOMICITY_ERRORS = (".guards.AtomicityError", ".batches.MarkersCommitted")
+# These classes decide what a marker proves, which claim `drop` closes, and whether a
+# replay needs --yes.
+STATE_ERRORS = (*ATOMICITY_ERRORS, UNDECODABLE_ERROR, OLD_RECORD_ERROR)
 
 
 class LetterStatus(NamedTuple):

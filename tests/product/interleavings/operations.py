@@ -81,10 +81,13 @@ class OperatedShop(Shop):
         self.acknowledged = [message for message in self.acknowledged if message not in self._dispensable]
         super().check()
 
+    def parse(self, arguments):
+        return _parser_of(self.module("__main__").COMMAND_LINE).parse_args(arguments)
+
     def operator(self, *arguments, error=None):
         """Run a command on the actor's engine. The handlers that it calls raise `error` after their effect."""
         command_line = self.module("__main__").COMMAND_LINE
-        options = _parser_of(command_line).parse_args(arguments)
+        options = self.parse(arguments)
         command = command_line.commands[options.command]
 
         def work(actor):

@@ -12,18 +12,14 @@ from ...deliveries.stored_errors import stored_error
 from ...letters.failure import AmbiguousLetter, Failure, MismatchLetter, Noted
 from ...letters.headers import stored_headers
 from ...letters.letter import Row
-from ...letters.status import ATOMICITY_ERRORS, DEAD, HANDLER_FAILED, MISMATCH, WAITING
+from ...letters.status import DEAD, HANDLER_FAILED, MISMATCH, STATE_ERRORS, WAITING
 from ...letters.store import DeadLetters
 from ...letters.table import LetterTable
 from ..status.messages import Messages
-from ..status.state import OLD_RECORD_ERROR, UNDECODABLE_ERROR, MarkerRow, Status
+from ..status.state import MarkerRow, Status
 from ..status.with_letters import MessagesWithLetters
 
 _K = TypeVar("_K", bound=Key)
-
-# These classes decide what a marker proves, which claim `drop` closes, and whether a
-# replay needs --yes.
-_STATE_ERRORS = (*ATOMICITY_ERRORS, UNDECODABLE_ERROR, OLD_RECORD_ERROR)
 
 
 class ClaimResolver(Protocol):
@@ -90,13 +86,14 @@ def replace_error(
     """Store the error of a failed replay, unless that could change a decision."""
     new_class, text = stored_error(error)
     old_class = row["error_class"] or ""
-    is_state = old_class.endswith(_STATE_ERRORS) or new_class.endswith(_STATE_ERRORS)
+    is_state = old_class.endswith(STATE_ERRORS) or new_class.endswith(STATE_ERRORS)
     if is_state and new_class != old_class:
         return
     column = letters.column
     update = letters.touch(row["identity"], letters.now(connection))
     # A delivery may have stored one of those classes since the row was read.
-    update = update.where(column.error_class == row["error_class"])
+    is_unchanged = column.error_class == row["error_class"]
+    update = update.where(is_unchanged | column.error_class.is_(None))
     values = {column.error_class: new_class, column.error: text}
     connection.execute(update.values(values))
 

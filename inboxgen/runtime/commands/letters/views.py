@@ -12,6 +12,7 @@ import sqlalchemy as sa
 from ...deliveries.stored_errors import split_location
 from ...letters.headers import stored_headers, write_headers
 from ...letters.letter import Row, has_body
+from ...letters.status import MISMATCH, WAITING
 from ...text import printable
 from ..output import is_terminal, print_note, table
 from ..results import EXIT_UNHEALTHY, CommandError, CommandResult
@@ -21,6 +22,7 @@ from .redaction import Redactor
 from .selection import Selection, pages
 
 NONE_FOUND = "No dead letters found."
+_NO_RESULT = "no result was reported"
 _LISTED_ERROR_LENGTH = 60
 _ROWS_ON_TERMINAL = 50
 _SHOWN_LENGTH = 20_000  # --json and --raw do not truncate.
@@ -97,15 +99,16 @@ class LetterViews:
     ) -> list[dict[str, Any]]:
         """Read `fields`, the error's location and the status of these rows."""
         rows = self._messages.letters.select(connection, fields, ids)
+        found = self._messages.find_letters(connection, ids)
+        statuses = {status.letter.id: status for status in found if status.letter}
+        rows = [row for row in rows if row["id"] in statuses]
         for row in rows:
+            status = statuses[row["id"]]
+            if status.has_outdated_error:
+                row["error"] = row["error_class"] = None
             row["error"], row["location"] = split_location(row["error"])
-        statuses = self._messages.find_letters(connection, ids)
-        states = {
-            status.letter.id: status.state for status in statuses if status.letter
-        }
-        return [
-            {**row, "status": states[row["id"]]} for row in rows if row["id"] in states
-        ]
+            row["status"] = status.state
+        return rows
 
     def _decode_content(self, row: dict[str, Any], hidden: Sequence[str]) -> None:
         """Replace a row's headers and body with their values, except `hidden` ones."""
@@ -148,13 +151,23 @@ def _as_listed(row: Row) -> Row:
     _, _, class_name = (cells.pop("error_class") or "").rpartition(".")
     first_line, _, _ = (row["error"] or "").partition("\n")
     parts = (class_name, first_line[:_LISTED_ERROR_LENGTH])
-    cells["error"] = ": ".join(part for part in parts if part)
+    error = ": ".join(part for part in parts if part)
+    cells["error"] = _NO_RESULT if _lacks_result(row) else error
     return cells
 
 
 def _format_details(row: Row) -> str:
+    details = dict(row)
+    if _lacks_result(row):
+        details["error"] = _NO_RESULT
+        del details["error_class"]
     return "\n".join(
         f"{name}: {printable(value, _SHOWN_LENGTH)}"
-        for name, value in row.items()
+        for name, value in details.items()
         if name != "location" or value
     )
+
+
+def _lacks_result(row: Row) -> bool:
+    """Return whether an attempt has begun, and the row has nothing on how it ended."""
+    return row["error"] is None and row["reason"] not in (MISMATCH, WAITING)

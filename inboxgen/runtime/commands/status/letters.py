@@ -9,7 +9,13 @@ from ...decoding.delivery import Delivery
 from ...letters.headers import stored_headers
 from ...letters.letter import Row, has_body
 from ...letters.shared_bodies import read_shared_body
-from ...letters.status import IN_FLIGHT, WORKER_CRASHED
+from ...letters.status import (
+    IN_FLIGHT,
+    NOT_APPLIED_ERROR,
+    OLD_RECORD_ERROR,
+    UNDECODABLE_ERROR,
+    WORKER_CRASHED,
+)
 from ...letters.store import DeadLetters
 from ...queries import read, skip_uncommitted
 from .state import LetterRow
@@ -84,6 +90,7 @@ class Letters:
     def _interpret(self, row: Row) -> LetterRow:
         key = self.store.keys.stored_key(row)
         comparing = self._fingerprints.consumers if self._fingerprints else ()
+        error_class = row["error_class"] or ""
         return LetterRow(
             key=key.columns() if key else None,
             id=row["id"],
@@ -101,4 +108,7 @@ class Letters:
             compares_content=row["consumer"] in comparing,
             may_have_crashed=row["reason"] in (IN_FLIGHT, WORKER_CRASHED),
             keeps_retrying=(row["retries"] or 0) >= self._max_failures,
+            was_undecodable=error_class.endswith(UNDECODABLE_ERROR),
+            was_too_old=error_class.endswith(OLD_RECORD_ERROR),
+            was_not_applied=error_class.endswith(NOT_APPLIED_ERROR),
         )

@@ -11,9 +11,6 @@ KeyValues = Mapping[str, object]
 # A message that is unfinished for this long may never be redelivered.
 OVERDUE_AFTER = timedelta(hours=1)
 
-# The ends of a stored `error_class`.
-UNDECODABLE_ERROR = ".decoding.Undecodable"
-OLD_RECORD_ERROR = ".old_records.OlderThanRetention"
 # The stored `reason` of a claim that was closed without its effect.
 DROPPED_WITHOUT_EFFECT = "its dead letter was dropped, and the effect did not happen"
 
@@ -88,16 +85,9 @@ class LetterRow(NamedTuple):
     compares_content: bool = False  # Its consumer has a `fingerprint`.
     may_have_crashed: bool = False  # Its last attempt never finished.
     keeps_retrying: bool = False  # Its retries have reached `max_failures`.
-
-    @property
-    def was_undecodable(self) -> bool:
-        """Whether its body could not be decoded at the last attempt."""
-        return (self.error_class or "").endswith(UNDECODABLE_ERROR)
-
-    @property
-    def was_too_old(self) -> bool:
-        """Whether a worker held it back as older than the retention period."""
-        return (self.error_class or "").endswith(OLD_RECORD_ERROR)
+    was_undecodable: bool = False  # Its body could not be decoded at the last attempt.
+    was_too_old: bool = False  # A worker held it back as older than the retention.
+    was_not_applied: bool = False  # Its error is NotApplied.
 
     @property
     def lacks_fingerprint(self) -> bool:
@@ -123,6 +113,17 @@ class Status(NamedTuple):
         if self.state in FINISHED_STATES:
             return False  # Its own marker stops the handler.
         return any(not marker.is_released for marker in self.former_markers)
+
+    @property
+    def has_outdated_error(self) -> bool:
+        """Whether its error is NotApplied, but another attempt may have had an effect.
+
+        NotApplied clears the lease, and each attempt sets it. That includes the
+        attempts that do not erase the error, such as another copy's first delivery.
+        """
+        if self.letter is None or self.marker is None:
+            return False
+        return self.letter.was_not_applied and self.marker.leased_until is not None
 
     @property
     def alerts(self) -> bool:

@@ -1,5 +1,5 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
-"""Deletes the row of a redelivered message once the message is processed."""
+"""Keeps the row of a redelivered message up to date, and deletes it after success."""
 
 from collections.abc import Callable
 from functools import partial
@@ -10,11 +10,11 @@ from sqlalchemy.orm import Session
 
 from ...definition import Key
 from ...letters.failure import AmbiguousLetter, MismatchLetter, Noted
-from ...letters.status import ATOMICITY_ERRORS, MISMATCH
+from ...letters.status import ATOMICITY_ERRORS, MISMATCH, STATE_ERRORS
 from ...letters.store import DeadLetters
 from ...outcomes import Report
 from ..maintenance import in_transaction
-from ..sessions import Factory
+from ..sessions import Factory, unscoped
 from .writes import write_with_retries
 
 _K = TypeVar("_K", bound=Key)
@@ -60,6 +60,27 @@ class PastFailures(Generic[_K]):
             return handler(session, message)
 
         return delete_and_handle
+
+    def forget_error(self) -> None:
+        """Erase the row's error, because an attempt at an external effect begins.
+
+        If that attempt never reports back, an operator must not mistake an earlier
+        "connection refused" for its result. In the claim's transaction, this could
+        deadlock with `drop`, which locks the row before the claim.
+        """
+        if self._noted is None:
+            return
+        column = self._letters.column
+        is_state = sa.or_(*map(column.error_class.endswith, STATE_ERRORS))
+        update = self._letters.update(self._noted.letter).where(
+            column.error.is_not(None), column.error_class.is_(None) | ~is_state
+        )
+        erase = update.values({column.error_class: None, column.error: None})
+        write_with_retries(
+            self._letters.inbox,
+            unscoped(self._sessions),  # like the claim
+            lambda connection: connection.execute(erase),
+        )
 
     def delete_if_done(self, report: Report[_R]) -> Report[_R]:
         """Delete the row if another delivery processed the message."""

@@ -66,7 +66,11 @@ def consume_email(
     past = PastFailures(LETTERS, sessions, "email", noted)
     claim = Claim(sessions, "email", key)
     report = claim_and_work(
-        claim, message, handler.handle, complete_with=past.delete_with
+        claim,
+        message,
+        handler.handle,
+        before_work=past.forget_error,
+        complete_with=past.delete_with,
     )
     return as_handled(past.delete_if_done(report))
 

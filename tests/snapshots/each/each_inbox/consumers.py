@@ -68,6 +68,10 @@ async def consume_receipts(
     past = PastFailures(LETTERS, sessions, "receipts", noted)
     claim = Claim(sessions, "receipts", key)
     report = await claim_and_work(
-        claim, message, handler.handle, complete_with=past.delete_with
+        claim,
+        message,
+        handler.handle,
+        before_work=past.forget_error,
+        complete_with=past.delete_with,
     )
     return as_handled(await past.delete_if_done(report))

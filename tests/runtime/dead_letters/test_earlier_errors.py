@@ -1,0 +1,160 @@
+"""An attempt at an external effect erases the error of an earlier one, which is not its result."""
+
+from importlib import import_module
+
+import pytest
+import sqlalchemy as sa
+
+from tests.runtime.dead_letters.letter_table import each_database, sqlite_only
+
+
+class Killed(BaseException):
+    """Ends an attempt without a result."""
+
+
+def crash(message, claim):
+    raise Killed
+
+
+def refuse(harness):
+    def handle(message, claim):
+        raise harness.package.NotApplied("connection refused")
+
+    assert harness.deliver("mail", handle) == "again"
+
+
+def error_after_crash(harness):
+    with pytest.raises(Killed):
+        harness.deliver("mail", crash, redelivered=True)
+    (letter,) = harness.letters
+    return letter.error_class, letter.error
+
+
+@each_database
+def test_a_retry_erases_the_error(harness):
+    refuse(harness)
+    assert error_after_crash(harness) == (None, None)
+    assert harness.letters[0].retries == 1
+
+
+@sqlite_only
+@pytest.mark.parametrize("error", [ImportError("no httpx"), sa.exc.TimeoutError("pool")], ids=["counted", "transient"])
+def test_the_first_attempt_erases_an_error_from_before_the_claim(harness, error):
+    harness.note("mail")
+    harness.record(error, "mail")
+    assert harness.letters[0].error
+    assert error_after_crash(harness) == (None, None)
+
+
+@sqlite_only
+def test_a_class_that_is_state_is_kept(harness):
+    harness.record(harness.package.AtomicityError("the handler committed"), "mail")
+    assert error_after_crash(harness)[0].endswith("AtomicityError")
+
+
+@sqlite_only
+def test_a_failed_replay_stores_its_error(letter_table):
+    message, letter = letter_table.park()
+    message.set_handler("mail", lambda message, claim: 1 / 0)
+    assert letter_table.run(f"replay {letter} --not-done").code == 1
+    assert message.letters[0].error_class == "builtins.ZeroDivisionError"
+
+
+@sqlite_only
+def test_a_failure_to_erase_neither_runs_the_handler_nor_parks(harness, monkeypatch):
+    def time_out(*arguments):
+        raise sa.exc.TimeoutError("pool")
+
+    refuse(harness)
+    with monkeypatch.context() as patch:
+        module = import_module(f"{harness.package.__name__}._core.sync.letters.past_failures")
+        patch.setattr(module, "write_with_retries", time_out)
+        assert harness.deliver("mail", crash, redelivered=True) == "again"
+    assert harness.deliver("mail", redelivered=True) == "PROCESSED"
+
+
+@sqlite_only
+@pytest.mark.parametrize(
+    ("consumer", "is_counted", "erasures"), [("mail", True, 1), ("mail", False, 0), ("credit", True, 0)]
+)
+def test_only_a_counted_external_attempt_has_the_statement(harness, consumer, is_counted, erasures):
+    harness.record(KeyError("amount"), consumer)
+    noted = harness.note(consumer) if is_counted else None
+    statements = []
+
+    def record(connection, cursor, statement, *_):
+        statements.append(statement)
+
+    sa.event.listen(harness.engine, "before_cursor_execute", record)
+    try:
+        assert harness.consume(consumer, None, noted).outcome.name == "PROCESSED"
+    finally:
+        sa.event.remove(harness.engine, "before_cursor_execute", record)
+    assert sum(text.startswith("UPDATE") and "dead_letters" in text for text in statements) == erasures
+
+
+def park_after_crash(letter_table, *, is_counted):
+    """Refuse the call, crash during the next attempt, and park the message. Return its dead letter's id."""
+    harness = letter_table.harness
+    refuse(harness)
+    with pytest.raises(Killed):
+        harness.deliver("mail", crash, redelivered=is_counted)
+    marker = harness.package.Marker
+    letter_table.execute(sa.update(marker).filter_by(message_id=harness.id).values(leased_until=marker.received_at))
+    assert harness.deliver("mail", redelivered=True) == "dead"
+    return harness.letters[0].id
+
+
+@each_database
+@pytest.mark.parametrize("is_counted", [True, False], ids=["retry", "second copy"])
+def test_no_result_is_shown_after_a_crash(letter_table, is_counted):
+    letter = park_after_crash(letter_table, is_counted=is_counted)
+    assert "no result was reported" in letter_table.run("list").out
+    shown = letter_table.run(f"show {letter}").out
+    assert "\nerror: no result was reported\n" in shown
+    assert "error_class" not in shown
+    for command in ("list", f"show {letter}"):
+        (row,) = letter_table.run(f"{command} --json").data
+        assert (row["error"], row["error_class"], row["location"]) == (None, None, None)
+
+
+@each_database
+def test_an_outdated_error_does_not_select_a_call_to_repeat(letter_table):
+    letter = park_after_crash(letter_table, is_counted=False)
+    calls = []
+    letter_table.harness.set_handler("mail", lambda message, claim: calls.append(message))
+    skipped = letter_table.run("replay --all --error NotApplied --not-done")
+    assert (skipped.code, calls) == (1, [])
+    assert "replay it by its id, with --not-done" in skipped.out
+    assert letter_table.run(f"replay {letter} --not-done").code == 0
+    assert len(calls) == 1
+
+
+@sqlite_only
+@pytest.mark.parametrize("flag", ["", "--not-done"])
+def test_a_current_error_is_shown_and_selects_its_message(letter_table, flag):
+    harness = letter_table.harness
+    refuse(harness)
+    letter_table.change(harness.letters[0].id, state="dead", reason="expired")
+    assert "NotApplied: connection refused" in letter_table.run("list").out
+    harness.set_handler("mail", harness.apply)
+    assert letter_table.run(f"replay --all --error NotApplied {flag}").code == 0
+    assert harness.letters == []
+
+
+@sqlite_only
+def test_an_interrupted_replay_no_longer_matches_its_filter(letter_table):
+    message, letter = letter_table.park()
+    message.set_handler("mail", crash)
+    assert letter_table.listed("--error LookupError") == [letter]
+    with pytest.raises(Killed):
+        letter_table.run("replay --all --error LookupError --not-done")
+    assert letter_table.listed("--error LookupError") == []
+
+
+@sqlite_only
+@pytest.mark.parametrize("reason", ["mismatch", "waiting"])
+def test_a_row_without_an_unfinished_attempt_lacks_no_result(letter_table, reason):
+    letter = letter_table.add()
+    letter_table.change(letter, reason=reason, error=None, error_class=None)
+    assert "no result" not in letter_table.run("list").out + letter_table.run(f"show {letter}").out
