@@ -1,4 +1,4 @@
-"""The registry of supported databases. All database-specific behavior is reached through it."""
+"""The registry of supported databases."""
 
 from __future__ import annotations
 
