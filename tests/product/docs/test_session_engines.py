@@ -57,6 +57,8 @@ class Application:
         names = {"engine": self.engine, "sessionmaker": self.sessionmaker}
         for block in blocks(section("reference/sessions.md", "Isolation level and tenant schema")):
             exec(block.text, names)
+        (bind,) = re.findall("`bind=(.*?)`", section("tenants.md", "Give each session its tenant"))
+        exec(f"def tenant_sessions(tenant): return sessionmaker({bind})", names)
         return names[name]
 
     def deliver(self, sessions, handler, options_before_claim=None, message_id="m-1"):

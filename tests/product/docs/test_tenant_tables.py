@@ -11,7 +11,9 @@ from tests.support.releases import Tree
 from tests.support.repositories import count, execute
 from tests.support.servers import postgresql_database
 
-GUIDE = section("migration-tools.md", "A schema per tenant")
+GUIDE = section("tenants.md", "Migrate and purge each tenant")
+FACTORY = section("tenants.md", "Give each session its tenant")
+LISTENER = section("tenants.md", "Select the tenant in each transaction")
 SPEC = "dialects: [postgresql]\nkey: {event_id: string(60)}\nconsumers: [credit]\nretention: 30d\n"
 HANDLER = {"orders_inbox/handlers/credit.py": "def handle(session, message):\n    pass\n"}
 IMPORTS = """\
@@ -61,17 +63,18 @@ def test_a_schema_for_each_tenant(tree, postgresql_url):
     env.write_text(env.read_text().replace(configure, indent(lines.text, "    ") + configure))
     (upgrade,) = re.findall("`alembic (-x tenant=.*?)`", GUIDE)
     (purge,) = re.findall(r"`(purge\(.*?)`", GUIDE)
-    listener, consume = (block.text for block in blocks(section("new-code.md", "Tenants")))
+    (consume,) = re.findall(r"`(consume_credit\(.*?)`", FACTORY)
+    setup = "".join(block.text for block in blocks(FACTORY + LISTENER))
 
     for tenant in ("north", "south"):
         execute(url, f"CREATE SCHEMA {tenant}")
         tree.migrate(url, upgrade.replace("NAME", tenant), f"-x tenant={tenant} check")
-        outcomes = [output_of(tree, f"{listener}print({consume}.outcome.name)", url, tenant) for _ in range(2)]
+        outcomes = [output_of(tree, f"{setup}print({consume}.outcome.name)", url, tenant) for _ in range(2)]
         assert outcomes == ["PROCESSED", "DUPLICATE"]
         execute(url, EXPIRED_MARKERS.format(f"{tenant}."))
     assert count(url, "pg_tables", "schemaname = 'public'") == 0
 
-    assert output_of(tree, f"{listener}print({purge}.rows)", url, "north") == "1500"
+    assert output_of(tree, f"{setup}print({purge}.rows)", url, "north") == "1500"
     assert (count(url, "north.inbox"), count(url, "south.inbox")) == (1, 1501)
 
 

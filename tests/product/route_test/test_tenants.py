@@ -6,6 +6,7 @@ drives both APIs.
 
 import asyncio
 import importlib
+import re
 from contextlib import ExitStack
 from inspect import isawaitable
 from itertools import count
@@ -21,9 +22,17 @@ from sqlalchemy.orm import Session, sessionmaker
 from sqlalchemy.util import await_only, greenlet_spawn
 
 from tests.product.route_test.harness import new_id
-from tests.product.route_test.recipe import PRINTED_FLASK_ROUTE, PRINTED_INJECTED_ROUTE, RECIPE, Work, add_credit, load
+from tests.product.route_test.recipe import (
+    INJECTED_ROUTE,
+    PRINTED_FLASK_ROUTE,
+    PRINTED_INJECTED_ROUTE,
+    RECIPE,
+    Work,
+    add_credit,
+    load,
+)
 from tests.support.generated import SYNC, generated
-from tests.support.pages import blocks, section
+from tests.support.pages import blocks, read_page, section
 
 
 def examples(page, heading):
@@ -31,12 +40,16 @@ def examples(page, heading):
 
 
 (PLAIN,) = examples("standalone.md", "A transaction is already begun")
-LISTENER, CONSUME = examples("new-code.md", "Tenants")
+(FACTORY,) = examples("tenants.md", "Give each session its tenant")
+(LISTENER,) = examples("tenants.md", "Select the tenant in each transaction")
+SERVICE, OUTER, CONSUME = re.findall(r"\| `(.*?)`", read_page("tenants.md"))
 PRINTED_SCOPED_ROUTE, SCOPED_CONSUME = examples("new-code.md", "Handlers that use a scoped session")
 REMEDIES = {
     "plain": PLAIN.replace("        ...\n", RECIPE.split("\n", 2)[2]),
     "injected": examples("fastapi.md", "After an earlier query")[0],
     "flask": examples("flask.md", "After an earlier query")[0],
+    "plain factory": 'db.info["tenant"] = tenant\ndb.commit()\n' + re.sub(r"service_session\(.*\)", SERVICE, RECIPE),
+    "injected factory": INJECTED_ROUTE.partition("-> None:\n")[2].replace("Session(engine)", OUTER),
     "consume": CONSUME,
     "flask consume": SCOPED_CONSUME,
 }
@@ -166,6 +179,7 @@ class Application:
             names = {"db": db, "g": g, "user": user, "tenant": tenant, "pay": pay, "order_id": message}
             names |= {"Session": Session, "SessionLocal": self.sessions, "select_tenant": self.select_tenant}
             names |= {"billing": SimpleNamespace(pay=lambda account: self.work(session, account))}
+            exec(FACTORY, names)
             function = f"def route(event, key):\n{indent(code, '    ')}"
             loaded = load(self.shop, function, self.spec, **names)
             finish(loaded.route({"id": message, "account": message}, loaded.MessageKey(message)))
@@ -233,7 +247,7 @@ class Faults:
 @cases(REMEDIES)
 def test_a_remedy_stores_each_row_for_its_tenant_whichever_statement_fails(application, form):
     def test():
-        if application.is_managed:
+        if "select_tenant(" not in REMEDIES[form]:
             application.add_listener()
         faults = Faults(application.engine)
         first, second = application.tenants
