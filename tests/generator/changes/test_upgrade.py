@@ -10,12 +10,12 @@ import pytest
 from inboxgen.model import Dialect
 from inboxgen.repository.lock.file import Lock, parse_lock
 from inboxgen.spec import from_normal_form
-from inboxgen.targets.alembic import init_files
 from tests.generator.changes.case_steps import apply_case, begin_case
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import ROUND, SILENT, assert_fresh, prepare, up
 from tests.support.repositories import ROWS, Repository, count, fill
+from tests.support.schema_hook import add_schema_hook, printed_schema_hook
 
 PAIRS = [(name, engine) for name, case in CASES.items() for engine in case.engines]
 WITH_DDL = [name for name, case in CASES.items() if case.revision or case.settled]
@@ -45,10 +45,8 @@ def test_upgrade_downgrade_and_upgrade_again(
         fill(url, old)
 
     frozen = {path: text for path, text in repository.files().items() if is_frozen(path)}
-    apply_case(repository, case)
-    if case.name == "move_to_schema":  # the user has to enable include_schemas in env.py
-        env = next(file for file in init_files(repository.inbox()) if file.path.endswith("env.py"))
-        (root / env.path).write_text(env.text)
+    if hook := printed_schema_hook(apply_case(repository, case).output):
+        add_schema_hook(root / "migrations/env.py", hook)
     assert repository.new(case.specs[1]).output == "orders.yaml: up to date\n"
     assert repository.inboxgen("check").code == 0
     assert {path: text for path, text in repository.files().items() if path in frozen} == frozen

@@ -90,7 +90,9 @@ def test_a_schema_on_the_search_path(tmp_path, postgresql):
 def test_a_schema_that_autogenerate_ignores_needs_no_edit(tmp_path, postgresql):
     execute(postgresql, "CREATE SCHEMA messaging")
     tree = application(tmp_path, postgresql)
-    assert "env.py" not in tree.generate("--configure", spec=spec("postgresql", "messaging"))
+    before = tree.files()["migrations/env.py"]
+    tree.generate("--configure", spec=spec("postgresql", "messaging"))
+    assert tree.files()["migrations/env.py"] == before
     assert_is_protected(tree, postgresql)
 
 
