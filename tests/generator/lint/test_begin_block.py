@@ -65,6 +65,10 @@ CASES = {
     "rollback of the marker": (PASSES.replace("print(1)", "session.rollback()"), "pay(session)"),
     "alert before a raise": ("if late:\n    httpx.post(URL)\n    raise LookupError", "pay(session)"),
     "alert in a function that raises": ("httpx.post(URL)\nraise LookupError", "if late:\n    pay(session)"),
+    "send in a function that can return before it raises": (
+        "httpx.post(URL)  # W125\nif paid:\n    return\nraise LookupError",
+        "[pay(session) for item in items]",
+    ),
     "send after an early commit": ("session.commit()\nhttpx.post(URL)", "pay(session)"),
 }
 
