@@ -64,7 +64,10 @@ def database_url() -> URL:
                     "Remove one of them, or pass `alembic -x url=...`"
                 )
     except InterpolationError:
-        raise CommandError("In alembic.ini, write each % of the URL as %%") from None
+        raise CommandError(
+            "Invalid % in the ini file's sqlalchemy.url. Write a literal % as %%. "
+            "To use the environment, remove the setting and set DATABASE_URL"
+        ) from None
     if not url:
         raise CommandError(
             "No database URL. Pass `alembic -x url=...`, set DATABASE_URL, "
