@@ -27,7 +27,6 @@ class History:
     def new(self, text, *arguments):
         answer = self.repository.new(text, *arguments)
         assert answer.code == 0, answer.output
-        self.repository.regenerate_handlers()
 
     def up(self):
         return self._move(1)

@@ -23,5 +23,4 @@ def apply_case(repository: Repository, case: Case) -> Answer:
         (repository.root / before).rename(repository.root / after)
     made = repository.new(case.specs[1])
     assert made.code == 0, made.output
-    repository.regenerate_handlers()
     return made

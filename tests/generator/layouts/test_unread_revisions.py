@@ -1,5 +1,7 @@
 """The first run warns if its revision may fork a history whose directories only the application's code lists."""
 
+import os
+
 import pytest
 
 from tests.generator.layouts import histories
@@ -22,9 +24,8 @@ def test_the_printed_fix_leaves_one_head(tree, sqlite_url):
     assert "warning: migrations/versions/spring/coupons.py also follows mine0" in output
 
     ini = tree.root / "alembic.ini"
-    setting = "version_locations = migrations/versions:migrations/versions/spring\n"
-    text = ini.read_text().replace("[alembic]\n", f"[alembic]\n{setting}")
-    ini.write_text(text.replace("path_separator = os", "path_separator = :"))
+    setting = f"version_locations = migrations/versions{os.pathsep}migrations/versions/spring\n"
+    ini.write_text(ini.read_text().replace("[alembic]\n", f"[alembic]\n{setting}"))
     assert "also follows" not in run_printed(output, "inboxgen new", "--amend", cwd=tree.root)
     (head,) = tree.alembic(sqlite_url, "heads").stdout.splitlines()
     assert histories.revisions(tree)[head.split()[0]].parents == ("coupons",)
