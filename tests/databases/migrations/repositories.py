@@ -14,6 +14,7 @@ from inboxgen.cli import run
 from inboxgen.repository.handlers import signatures
 from inboxgen.repository.lock.file import parse_lock
 from tests.databases.migrations.cases import CASES, DEAD_LETTER_CASES, OUTBOX_CASES, Case
+from tests.support.schema_hook import add_schema_hook, printed_schema_hook
 from tests.support.shared_folders import shared_folder
 
 SPEC = "orders.yaml"
@@ -111,10 +112,8 @@ def _write_releases(case: Case, root: Path) -> None:
     for handler, name in case.moves.items():
         (new / handler).rename(new / name)
     (new / SPEC).write_text(case.after, encoding="utf-8")
-    inboxgen(new, "new", SPEC)
-    if "." in case.table(1):
-        # The user has to update env.py so that Alembic inspects the inbox's schema.
-        shutil.copy(release(root / "fresh", case.after).folder / ENVIRONMENT, new / ENVIRONMENT)
+    if hook := printed_schema_hook(inboxgen(new, "new", SPEC)):
+        add_schema_hook(new / ENVIRONMENT, hook)
     _fill_in(new)
     for before, after in pairwise([new, *settled]):
         shutil.copytree(before, after)

@@ -65,7 +65,6 @@ def test_upgrade_downgrade_and_upgrade_again(
         assert settled.code == 0, settled.output
         assert up(repository, url, *ROUND).count(SILENT) == 2
     assert repository.new(case.specs[1], "--settled").code == 0
-    repository.regenerate_handlers()
     assert not record(repository).unsettled
     assert repository.new(case.specs[1]).output == "orders.yaml: up to date\n"
     assert_fresh(repository, url, tmp_path / "fresh.sqlite")
