@@ -57,8 +57,9 @@ class Application:
         names = {"engine": self.engine, "sessionmaker": self.sessionmaker}
         for block in blocks(section("reference/sessions.md", "Isolation level and tenant schema")):
             exec(block.text, names)
-        (bind,) = re.findall("`bind=(.*?)`", section("tenants.md", "Give each session its tenant"))
-        exec(f"def tenant_sessions(tenant): return sessionmaker({bind})", names)
+        advice = section("tenants.md", "Give each session its tenant")
+        (bind,), (factory,) = re.findall("`(bind=.*?)`", advice), blocks(advice)
+        exec(factory.text.replace("info=", f"{bind}, info="), names)
         return names[name]
 
     def deliver(self, sessions, handler, options_before_claim=None, message_id="m-1"):
@@ -180,11 +181,11 @@ def test_the_engines_isolation_level_prevents_a_lost_update(app):
 
 
 def test_the_engines_schema_map_applies_to_the_row_and_the_marker(app):
-    tenant_sessions = app.documented("tenant_sessions")
-    app.deliver(tenant_sessions("north"), pay)
-    app.deliver(tenant_sessions("north"), pay)
+    north, public = (partial(app.documented("tenant_session"), tenant) for tenant in ("north", "public"))
+    app.deliver(north, pay)
+    app.deliver(north, pay)
     assert app.stored() == (0, 0)
-    app.deliver(tenant_sessions("public"), pay)
+    app.deliver(public, pay)
     assert app.stored("north") == app.stored() == (10, 1)
 
 
@@ -192,7 +193,7 @@ def test_the_schema_map_does_not_apply_to_text(app):
     def handle(session):
         session.execute(sa.text("UPDATE account SET paid = 10"))
 
-    app.deliver(app.documented("tenant_sessions")("north"), handle)
+    app.deliver(partial(app.documented("tenant_session"), "north"), handle)
     assert (app.stored("north"), app.stored()) == ((0, 1), (10, 0))
 
 

@@ -1,7 +1,7 @@
 """The guides' examples and remedies store each row for its own tenant, on a pool that another tenant has used.
 
-Each tenant has a schema or database with its own inbox. The async variants run in a greenlet, so that one test body
-drives both APIs.
+Each tenant has a schema or database with its own inbox, or shares a table behind a filter. The async variants run in a
+greenlet, so that one test body drives both APIs.
 """
 
 import asyncio
@@ -10,19 +10,21 @@ import re
 from contextlib import ExitStack
 from inspect import isawaitable
 from itertools import count
-from textwrap import indent
+from textwrap import dedent, indent
 from types import SimpleNamespace
+from typing import NamedTuple
 
 import pytest
 import sqlalchemy as sa
-from flask import Flask, g
+from flask import Flask
 from flask_sqlalchemy import SQLAlchemy
-from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker, create_async_engine
-from sqlalchemy.orm import Session, sessionmaker
+from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session, async_sessionmaker, create_async_engine
+from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, sessionmaker, with_loader_criteria
 from sqlalchemy.util import await_only, greenlet_spawn
 
 from tests.product.route_test.harness import new_id
 from tests.product.route_test.recipe import (
+    FLASK_ROUTE,
     INJECTED_ROUTE,
     PRINTED_FLASK_ROUTE,
     PRINTED_INJECTED_ROUTE,
@@ -31,7 +33,7 @@ from tests.product.route_test.recipe import (
     add_credit,
     load,
 )
-from tests.support.generated import SYNC, generated
+from tests.support.generated import SYNC
 from tests.support.pages import blocks, read_page, section
 
 
@@ -39,19 +41,65 @@ def examples(page, heading):
     return [block.text for block in blocks(section(page, heading))]
 
 
+def quoted(pattern):
+    """Return the inline code of the tenants' page that matches."""
+    (code,) = re.findall(f"`({pattern})`", read_page("tenants.md"))
+    return code
+
+
+def with_service(code):
+    return re.sub(r"service_session\(.*\)", SERVICE, code)
+
+
+def with_scoped_line(code):
+    """Read the tenant before the block of `service_session`, and set it in the block's first line."""
+    return re.sub(r"( *)with service_session.*\n", rf"\1tenant = db.{ENTRY}\n\g<0>\1    {SCOPED_LINE}\n", code)
+
+
 (PLAIN,) = examples("standalone.md", "A transaction is already begun")
 (FACTORY,) = examples("tenants.md", "Give each session its tenant")
 (LISTENER,) = examples("tenants.md", "Select the tenant in each transaction")
 SERVICE, OUTER, CONSUME = re.findall(r"\| `(.*?)`", read_page("tenants.md"))
+ENTRY, SCOPED_LINE = quoted(r"session\.info.*?"), quoted(r"db\.session\.info.*?")
 PRINTED_SCOPED_ROUTE, SCOPED_CONSUME = examples("new-code.md", "Handlers that use a scoped session")
-REMEDIES = {
-    "plain": PLAIN.replace("        ...\n", RECIPE.split("\n", 2)[2]),
-    "injected": examples("fastapi.md", "After an earlier query")[0],
-    "flask": examples("flask.md", "After an earlier query")[0],
-    "plain factory": 'db.info["tenant"] = tenant\ndb.commit()\n' + re.sub(r"service_session\(.*\)", SERVICE, RECIPE),
-    "injected factory": INJECTED_ROUTE.partition("-> None:\n")[2].replace("Session(engine)", OUTER),
-    "consume": CONSUME,
-    "flask consume": SCOPED_CONSUME,
+
+
+class Example(NamedTuple):
+    """The bodies of a route and, for `consume_*`, of its handler. A scoped session's `pay` takes no session."""
+
+    route: str
+    handler: str = ""
+
+
+WRITE, SCOPED_WRITE = 'pay(session, message["id"])\n', 'pay(message["id"])\n'
+CALL_SERVICE = 'with service_session(session, SessionLocal) as inner:\n    pay(inner, message["id"])\n'
+CALL_SCOPED_SERVICE = f"with service_session(db.session):\n    {SCOPED_WRITE}"
+# What a reader has before each piece of the page's advice, and after it.
+UNADVISED = {
+    "plain factory": Example(f"db.commit()\n{RECIPE}"),
+    "injected factory": Example(dedent(INJECTED_ROUTE.partition("-> None:\n")[2])),
+    "consume": Example("consume_credit(SessionLocal, key, event)", WRITE),
+    "consume service": Example(CONSUME, CALL_SERVICE),
+    "scoped": Example(dedent(FLASK_ROUTE.partition("request.get_json()\n")[2])),
+    "scoped consume service": Example(SCOPED_CONSUME, CALL_SCOPED_SERVICE),
+}
+ADVISED = {
+    "plain factory": Example(with_service(UNADVISED["plain factory"].route)),
+    "injected factory": Example(UNADVISED["injected factory"].route.replace("Session(engine)", OUTER)),
+    "consume": Example(CONSUME, WRITE),
+    "consume service": Example(
+        CONSUME, f"tenant = {ENTRY}\n" + with_service(CALL_SERVICE).replace("(db,", "(session,")
+    ),
+    "scoped": Example(with_scoped_line(UNADVISED["scoped"].route)),
+    "scoped consume service": Example(SCOPED_CONSUME, with_scoped_line(CALL_SCOPED_SERVICE)),
+}
+FACTORY_FORMS = [form for form in ADVISED if "scoped" not in form]
+HANDLER_SERVICES = [form for form in ADVISED if "service" in form]
+REMEDIES = ADVISED | {
+    "plain": Example(PLAIN.replace("        ...\n", RECIPE.split("\n", 2)[2])),
+    "injected": Example(examples("fastapi.md", "After an earlier query")[0]),
+    "flask": Example(examples("flask.md", "After an earlier query")[0]),
+    "flask consume": Example(SCOPED_CONSUME, SCOPED_WRITE),
 }
 # Each is the end of an example, from the first line that uses a session.
 PRINTED = {
@@ -71,25 +119,31 @@ SELECTIONS = {
     "SET LOCAL": lambda connection, tenant: connection.exec_driver_sql(f"SET LOCAL search_path = {tenant}"),
     "USE": lambda connection, tenant: connection.exec_driver_sql(f"USE {tenant}"),
     "map": lambda connection, tenant: connection.execution_options(schema_translate_map={None: tenant}),
+    "SET ROLE": lambda connection, _: connection.exec_driver_sql("SET ROLE NONE"),
+    "none": lambda *_: None,
 }
 DRIVERS = {
-    "psycopg": ("SET", "SET LOCAL", "map"),
-    "asyncpg": ("SET", "SET LOCAL", "map"),
-    "pymysql-on-mysql": ("USE", "map"),
-    "asyncmy": ("USE", "map"),
+    "psycopg": ("SET", "SET LOCAL", "map", "SET ROLE", "none"),
+    "asyncpg": ("SET", "SET LOCAL", "map", "SET ROLE", "none"),
+    "pymysql-on-mysql": ("USE", "map", "none"),
+    "asyncmy": ("USE", "map", "none"),
 }
+LASTING = ("SET", "USE")
+SHOPS = ["north", "south"]
 ROWS_PER_MESSAGE = 2
+DONE, NOTHING = (ROWS_PER_MESSAGE, 1), (0, 0)
 
 
-def cases(forms):
+def cases(forms, selections=(*LASTING, "SET LOCAL", "map"), runtimes=("none", "copy"), *, with_rejected=False):
     """Run a test for each driver, way to select a tenant, form and kind of package. Flask has only sync sessions."""
     rows = [
         (driver, selection, form, runtime)
-        for driver, selections in DRIVERS.items()
+        for driver, supported in DRIVERS.items()
         for selection in selections
         for form in forms
-        for runtime in ("none", "copy")
-        if not ("flask" in form and "async" in driver)
+        for runtime in runtimes
+        if selection in supported and not ("flask" in form and "async" in driver)
+        if with_rejected or not (form in HANDLER_SERVICES and runtime == "copy" and selection in LASTING)
     ]
     return pytest.mark.parametrize(("shop", "selection", "form", "runtime"), rows, indirect=["shop"])
 
@@ -98,16 +152,27 @@ def finish(result):
     return await_only(result) if isawaitable(result) else result
 
 
+def add_credits(session, message):
+    for _ in range(ROWS_PER_MESSAGE):
+        add_credit(session, message)
+
+
 class Application:
     """Serves requests whose authentication selects a tenant and reads a row."""
 
     def __init__(self, shop, tenants, selection, form, runtime, monkeypatch):
         self.shop, self.tenants, self.form, self.select = shop, tenants, form, SELECTIONS[selection]
-        self.is_managed = "consume" in form
-        self.spec = f"{SYNC}runtime: {runtime}\n" + ("" if self.is_managed else "transaction: caller\n")
-        self.work = Work()
+        self.monkeypatch = monkeypatch
+        self.is_scoped = "flask" in form or "scoped" in form
+        self.has_service = "consume" not in form or form in HANDLER_SERVICES
+        self.spec = f"{SYNC}runtime: {runtime}\n" + ("" if "consume" in form else "transaction: caller\n")
+        if runtime == "copy" and tenants != SHOPS:
+            self.spec = self.spec.replace(" sqlite,", "") + quoted("table: {schema: per-.*?") + "\n"
+        self.work = Work() if self.has_service else add_credits
+        self.factory = FACTORY
+        self.prepare = lambda session, _tenant: session
         self.cleanup = ExitStack()
-        if "flask" in form:
+        if self.is_scoped and not shop.is_async:
             self.flask = Flask(__name__)
             self.flask.config["SQLALCHEMY_DATABASE_URI"] = shop.url
             self.db = SQLAlchemy(self.flask)
@@ -116,28 +181,19 @@ class Application:
         elif shop.is_async:
             engine = create_async_engine(shop.url)
             self.engine, self.sessions = engine.sync_engine, async_sessionmaker(engine)
+            self.db = SimpleNamespace(session=async_scoped_session(self.sessions, asyncio.current_task))
         else:
             self.engine = sa.create_engine(shop.url)
             self.sessions = sessionmaker(self.engine)
         self.cleanup.callback(self.engine.dispose)
-        if self.is_managed:
-            self.install_handler(monkeypatch)
 
-    def install_handler(self, monkeypatch):
-        def handle(session, message):
-            for _ in range(ROWS_PER_MESSAGE):
-                finish(add_credit(session, message["id"]))
+    def listen(self, name, listener):
+        sa.event.listen(Session, name, listener)
+        self.cleanup.callback(sa.event.remove, Session, name, listener)
 
-        async def handle_async(session, message):
-            await session.run_sync(handle, message)
-
-        package = generated(self.spec + ("api: async\n" if self.shop.is_async else ""))
-        handlers = importlib.import_module(f"{package.__name__}.handlers.credit")
-        monkeypatch.setattr(handlers, "handle", handle_async if self.shop.is_async else handle)
-
-    def add_listener(self):
+    def add_listener(self, entry="tenant"):
         scope = {"sqlalchemy": sa, "select_tenant": self.select}
-        exec(LISTENER, scope)
+        exec(LISTENER.replace('"tenant"', repr(entry)), scope)
         self.cleanup.callback(sa.event.remove, Session, "after_begin", scope["select_tenant_again"])
 
     def run(self, test):
@@ -158,30 +214,50 @@ class Application:
             self.select(first, tenant)
             self.select(second, tenant)
 
-    def deliver(self, code, tenant, message, after_authentication=lambda: None):
+    def pay(self, session, message):
+        if isinstance(session, AsyncSession):
+            return session.run_sync(self.work, message)
+        return self.work(session, message)
+
+    def tenant_session(self, tenant):
+        names = {"SessionLocal": self.sessions, "engine": self.sessions.kw["bind"]}
+        exec(self.factory, names)
+        return self.prepare(names["tenant_session"](tenant), tenant)
+
+    def load(self, signature, body, names):
+        if self.shop.is_async:
+            body = body.replace("db.session.commit()", "await db.session.commit()")
+        return load(self.shop, f"def {signature}:\n{indent(body, '    ')}", self.spec, **names)
+
+    def deliver(self, example, tenant, message, after_authentication=lambda: None, previous_tenant=None):
         (other,) = set(self.tenants) - {tenant}
-        self.use_pool_for(other)
+        self.use_pool_for(previous_tenant or other)
         user = SimpleNamespace(tenant=tenant)
         with ExitStack() as request:
-            if "flask" in self.form:
-                request.enter_context(self.flask.app_context())
-                g.user = user
-                db, session = self.db, self.db.session
-                pay = lambda account: self.work(session, account)  # noqa: E731
+            if self.is_scoped:
+                if not self.shop.is_async:
+                    request.enter_context(self.flask.app_context())
+                db, session = self.db, self.db.session()
+                pay = lambda account: self.pay(db.session(), account)  # noqa: E731
+                if "consume" not in self.form:  # Those examples set the entry themselves.
+                    session.info["tenant"] = tenant
             else:
-                db = session = self.sessions()
-                request.callback(lambda: finish(session.close()))
-                pay = self.work
+                db = session = self.tenant_session(tenant)
+                pay = self.pay
+            request.callback(lambda: finish(session.close()))
             finish(self.select_tenant(session, tenant))
             finish(session.execute(sa.select(1)))
             after_authentication()
 
-            names = {"db": db, "g": g, "user": user, "tenant": tenant, "pay": pay, "order_id": message}
-            names |= {"Session": Session, "SessionLocal": self.sessions, "select_tenant": self.select_tenant}
-            names |= {"billing": SimpleNamespace(pay=lambda account: self.work(session, account))}
-            exec(FACTORY, names)
-            function = f"def route(event, key):\n{indent(code, '    ')}"
-            loaded = load(self.shop, function, self.spec, **names)
+            names = {"db": db, "pay": pay, "SessionLocal": self.sessions, "tenant_session": self.tenant_session}
+            if example.handler:
+                loaded = self.load("handle(session, message)", example.handler, names)
+                handlers = importlib.import_module(f"{loaded.__name__}.handlers.credit")
+                self.monkeypatch.setattr(handlers, "handle", loaded.handle)
+            names |= {"g": SimpleNamespace(user=user), "user": user, "tenant": tenant, "order_id": message}
+            names |= {"Session": Session, "select_tenant": self.select_tenant}
+            names |= {"billing": SimpleNamespace(pay=lambda account: self.pay(session, account))}
+            loaded = self.load("route(event, key)", example.route, names)
             finish(loaded.route({"id": message, "account": message}, loaded.MessageKey(message)))
 
     def stored(self, message):
@@ -244,14 +320,16 @@ class Faults:
             raise InjectedFault
 
 
+# SET LOCAL is the page's remedy for a handler's service with the runtime.
+@pytest.mark.reduced_matrix("*-plain*", "*-injected*", "*-flask*", "*-consume-*", "*-SET LOCAL-*", "*-USE-scoped-*")
 @cases(REMEDIES)
 def test_a_remedy_stores_each_row_for_its_tenant_whichever_statement_fails(application, form):
     def test():
-        if "select_tenant(" not in REMEDIES[form]:
+        if "select_tenant(" not in REMEDIES[form].route:
             application.add_listener()
         faults = Faults(application.engine)
         first, second = application.tenants
-        code, done, nothing = REMEDIES[form], (ROWS_PER_MESSAGE, 1), (0, 0)
+        code, done, nothing = REMEDIES[form], DONE, NOTHING
         for position in count():
             message = new_id()
             try:
@@ -277,7 +355,7 @@ def test_a_remedy_stores_each_row_for_its_tenant_whichever_statement_fails(appli
 
 @cases(REMEDIES)
 def test_a_remedy_needs_its_selection_of_the_tenant(application, form):
-    code = "".join(line for line in REMEDIES[form].splitlines(keepends=True) if "select_tenant(" not in line)
+    code = REMEDIES[form]._replace(route=re.sub(r".*select_tenant\(.*\n", "", REMEDIES[form].route))
 
     def test():
         message = new_id()
@@ -293,7 +371,171 @@ def test_a_copied_example_raises_after_a_query_and_stores_nothing(application, f
     def test():
         message = new_id()
         with pytest.raises(Exception, match=ERRORS[form]):
-            application.deliver(PRINTED[form], application.tenants[0], message)
+            application.deliver(REMEDIES[form]._replace(route=PRINTED[form]), application.tenants[0], message)
         assert application.stored(message) == [(0, 0)] * 3
 
     application.run(test)
+
+
+@cases(["injected factory"], LASTING)
+@pytest.mark.parametrize("is_advised", [True, False])
+def test_an_injected_route_needs_the_factory_to_claim_in_its_tenants_inbox(application, form, is_advised):
+    def test():
+        application.add_listener()
+        message, (own, other) = new_id(), application.tenants
+        for previous in (other, own):
+            application.deliver((ADVISED if is_advised else UNADVISED)[form], own, message, previous_tenant=previous)
+        credited_twice = [(2 * ROWS_PER_MESSAGE, 1), (0, 1), NOTHING]
+        assert application.stored(message) == ([DONE, NOTHING, NOTHING] if is_advised else credited_twice)
+
+    application.run(test)
+
+
+@cases(HANDLER_SERVICES, (*LASTING, "SET ROLE"), ["copy"], with_rejected=True)
+def test_the_runtime_rejects_a_lasting_selection_in_a_handlers_service(application, form):
+    def test():
+        application.add_listener()
+        message = new_id()
+        with pytest.raises(Exception, match=r"the handler executed (SET search_path|SET ROLE|USE),") as error:
+            application.deliver(ADVISED[form], application.tenants[0], message)
+        assert error.typename == "AtomicityError"
+        assert application.stored(message) == [NOTHING] * 3
+
+    application.run(test)
+
+
+def assert_applied_once_for_each_tenant(application, example):
+    message, (first, second) = new_id(), application.tenants
+    for tenant, expected in [(first, NOTHING), (first, NOTHING), (second, DONE)]:
+        application.deliver(example, tenant, message)
+        assert application.stored(message) == [DONE, expected, NOTHING]
+
+
+# The test of failing statements covers the other remedy, SET LOCAL.
+@cases(HANDLER_SERVICES, LASTING, ["copy"], with_rejected=True)
+def test_a_handlers_service_without_the_entry_shares_the_handlers_selection(application, form):
+    def test():
+        application.add_listener()
+        assert_applied_once_for_each_tenant(application, UNADVISED[form])
+
+    application.run(test)
+
+
+@cases(["consume service"], LASTING, ["copy"], with_rejected=True)
+def test_a_handlers_service_keeps_the_tenant_if_the_listener_has_its_own_entry(application, form):
+    route = CONSUME.replace(OUTER, 'SessionLocal(info={"tenant": tenant, "schema": tenant})')
+    seen = []
+
+    def work(session, message):
+        seen.append(session.info["tenant"])
+        Work()(session, message)
+
+    def test():
+        application.add_listener("schema")
+        application.work = work
+        assert_applied_once_for_each_tenant(application, ADVISED[form]._replace(route=route))
+        assert seen == application.tenants
+
+    application.run(test)
+
+
+@cases(["consume"])
+def test_the_listener_allows_a_savepoint_in_a_handler(application, form):
+    def work(session, message):
+        with session.begin_nested() as savepoint:
+            add_credits(session, message)
+            savepoint.rollback()
+        with session.begin_nested():
+            add_credits(session, message)
+
+    def test():
+        application.add_listener()
+        application.work = work
+        assert_applied_once_for_each_tenant(application, ADVISED[form])
+
+    application.run(test)
+
+
+@cases(FACTORY_FORMS, ["none"])
+def test_a_factory_with_a_schema_map_needs_no_listener(application, form):
+    application.factory = FACTORY.replace("info=", quoted("bind=.*?") + ", info=")
+    application.run(lambda: assert_applied_once_for_each_tenant(application, ADVISED[form]))
+
+
+class Base(DeclarativeBase):
+    pass
+
+
+class Order(Base):
+    __tablename__ = "shared_orders"
+    id: Mapped[int] = mapped_column(primary_key=True)
+    shop: Mapped[str] = mapped_column(sa.String(10))
+    number: Mapped[int] = mapped_column(default=1001)
+    payments: Mapped[int] = mapped_column(default=0)
+    paid_by: Mapped[str | None] = mapped_column(sa.String(10))
+
+
+def limit_to_shop(state, shop):
+    if shop and state.is_select:
+        state.statement = state.statement.options(with_loader_criteria(Order, Order.shop == shop))
+
+
+@pytest.fixture
+def shops(shop, selection, form, runtime, monkeypatch):
+    """Return an application whose shops share a table, in which each has an order 1001."""
+
+    def pay(session, _message):
+        order = session.scalars(sa.select(Order).filter_by(number=1001).order_by(Order.id)).first()
+        order.payments += 1
+        order.paid_by = session.info.get("user")
+        if application.has_service:
+            session.commit()
+
+    application = Application(shop, SHOPS, selection, form, runtime, monkeypatch)
+    application.work = pay
+    with shop.observer.begin() as connection:
+        Base.metadata.create_all(connection)
+        connection.execute(sa.insert(Order), [{"shop": name} for name in SHOPS])
+    yield application
+    Base.metadata.drop_all(shop.observer)
+
+
+def paid_after_two_deliveries_for_south(shops, example):
+    message = new_id()
+    shops.run(lambda: [shops.deliver(example, "south", message) for _ in range(2)])
+    with shops.shop.observer.connect() as connection:
+        return connection.execute(sa.select(Order.shop, Order.payments, Order.paid_by).where(Order.payments > 0)).all()
+
+
+@cases(ADVISED, ["none"])
+@pytest.mark.parametrize("is_advised", [True, False])
+def test_a_filter_that_reads_info_needs_the_pages_advice(shops, form, is_advised):
+    shops.listen("do_orm_execute", lambda state: limit_to_shop(state, state.session.info.get("tenant")))
+    paid = paid_after_two_deliveries_for_south(shops, (ADVISED if is_advised else UNADVISED)[form])
+    # Injected services work in the request's own session.
+    assert paid == [("south" if is_advised or "injected" in form else "north", 1, None)]
+
+
+@pytest.mark.reduced_matrix("*psycopg*")
+@cases(["plain factory", "consume", "consume service"], ["none"])
+@pytest.mark.parametrize("is_advised", [True, False])
+def test_a_factory_can_add_the_user_an_attribute_and_a_listener(shops, form, is_advised):
+    def prepare(session, tenant):
+        sync_session = getattr(session, "sync_session", session)
+        sync_session.shop = tenant
+        sa.event.listen(sync_session, "do_orm_execute", lambda state: limit_to_shop(state, state.session.shop))
+        return session
+
+    shops.factory, shops.prepare = FACTORY.replace("info={", 'info={"user": "ada", '), prepare
+    paid = paid_after_two_deliveries_for_south(shops, (ADVISED if is_advised else UNADVISED)[form])
+    assert paid == [("south", 1, "ada") if is_advised else ("north", 1, None)]
+
+
+@cases(["plain factory"], ["none"])
+@pytest.mark.parametrize(("factory", "sends"), [(OUTER, 1), ("SessionLocal(info=db.info)", 2)], ids=["page", "copy"])
+def test_only_a_copy_of_all_entries_sends_a_queued_event_twice(shops, factory, sends):
+    sent = []
+    shops.listen("after_commit", lambda session: sent.extend(session.info.pop("events", [])))
+    route = 'db.commit()\ndb.info["events"] = ["paid"]\n' + with_service(RECIPE).replace(OUTER, factory)
+    shops.run(lambda: shops.deliver(Example(route), "south", new_id()))
+    assert sent == ["paid"] * sends
