@@ -3,7 +3,6 @@
 import smtplib
 import socket
 import time
-from contextlib import suppress
 
 import pytest
 from mail_server import mail_server
@@ -36,7 +35,7 @@ def set_for_new_connections(setting, engine, monkeypatch):
 def test_a_duplicate_sends_nothing_and_the_mail_follows_its_rows(server, event, amounts_paid):
     seen = []
     server.before_confirming = lambda: seen.append(amounts_paid(event))
-    assert [receive(event), receive(event)] == [True, True]
+    assert [receive(event), receive(event)] == [None, None]
     assert seen == [[10]]
     assert [mail["Message-ID"] for mail in server.mails] == [f"<receipt-{event['event_id']}@example.com>"]
 
@@ -47,15 +46,18 @@ def test_nothing_is_sent_after_a_rollback(server, event):
     assert server.mails == []
 
 
-def test_nothing_is_sent_while_another_copy_is_in_the_first_step(server, event, engine, amounts_paid, monkeypatch):
+@pytest.mark.parametrize(("step", "paid"), [("credit", []), ("receipt", [10])])
+def test_a_lock_timeout_sends_nothing_and_is_not_acknowledged(
+    server, event, engine, amounts_paid, monkeypatch, step, paid
+):
     set_for_new_connections("lock_timeout=100", engine, monkeypatch)
-    marker = {"event_id": event["event_id"], "consumer": "credit", "received_at": func.now()}
+    marker = {"event_id": event["event_id"], "consumer": step, "received_at": func.now()}
     with engine.connect() as other_copy:
         other_copy.execute(insert(Marker).values(marker))
-        with suppress(exc.OperationalError):  # In caller mode, the claim raises.
-            assert not receive(event)
-        assert server.mails == []
-    assert receive(event)
+        with pytest.raises(exc.OperationalError, match="lock timeout"):  # A return would acknowledge the message.
+            receive(event)
+        assert (amounts_paid(event), server.mails) == (paid, [])
+    assert receive(event) is None
     assert (amounts_paid(event), len(server.mails)) == ([10], 1)
 
 
@@ -63,13 +65,13 @@ def test_a_temporary_refusal_retries_only_the_send(server, event, amounts_paid):
     server.refusals.append(451)
     with pytest.raises(smtplib.SMTPRecipientsRefused):
         receive(event)
-    assert receive(event)
+    assert receive(event) is None
     assert (amounts_paid(event), len(server.mails)) == ([10], 1)
 
 
 def test_a_permanent_refusal_is_recorded_and_not_retried(server, event, amounts_paid, caplog):
     server.refusals.append("550 5.1.1 No such user")
-    assert [receive(event), receive(event)] == [True, True]
+    assert [receive(event), receive(event)] == [None, None]
     assert (amounts_paid(event), server.mails) == ([10], [])
     assert caplog.messages == [f"No receipt for {event['event_id']!r}"]
 
@@ -80,7 +82,7 @@ def test_a_silent_receiver_times_out(server, event, amounts_paid, monkeypatch):
         patch.setattr("shop.mail.TIMEOUT_SECONDS", 0.1)
         with pytest.raises(smtplib.SMTPServerDisconnected, match="timed out"):
             receive(event)
-    assert receive(event)
+    assert receive(event) is None
     assert (amounts_paid(event), len(server.mails)) == ([10], 1)
 
 
