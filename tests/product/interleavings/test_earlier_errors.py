@@ -14,7 +14,7 @@ import pytest
 from sqlalchemy.orm import sessionmaker
 
 from tests.product.interleavings.broker import Copy, Message
-from tests.product.interleavings.conftest import on_main_levels
+from tests.product.interleavings.conftest import level_id
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.access import PRIVATE
 from tests.product.interleavings.explorer.run import Race, Violation, in_turn
@@ -25,6 +25,8 @@ from tests.support.releases import recorded, released_tree
 
 MAIL = Message("mail")
 OTHER_BYTES = Message("mail", cents=2)
+# Dead letters are written at one isolation level, whatever the engine's is.
+LEVELS = [("postgresql", "READ COMMITTED"), ("mysql", "REPEATABLE READ"), ("sqlite", "wal")]
 EARLIER_ERROR = "from before the race"
 REFUSED = object()  # The provider refuses the connection, so the handler raises its package's NotApplied.
 
@@ -177,7 +179,7 @@ def scenario_of(start, *names, changes=()):
 
 @pytest.mark.reduced_matrix
 @pytest.mark.parametrize("race", RACES, ids=", ".join)
-@on_main_levels
+@pytest.mark.parametrize("database", LEVELS, ids=level_id, indirect=True)
 def test_no_earlier_error_is_shown(explore, race):
     explore(scenario_of(*race))
 
