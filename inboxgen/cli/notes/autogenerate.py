@@ -61,6 +61,7 @@ def _named_schema_warning(inbox: Inbox, plan: Plan) -> str:
         "again, or drop it if that is the connection's default schema\n"
         "  fix: keep any include_object hook that you have, by writing it in place of your_hook in this argument: "
         f"`include_object=lambda {parameters}: (kind != 'table' or not ({is_inbox})) and your_hook({parameters})`. "
+        "Pass that where you passed your hook, such as to Migrate(). "
         "If you have none, omit `and your_hook(...)`, and pass the rest to the `context.configure` that has "
         "`connection=`. Setting include_schemas instead could drop the tables of other schemas\n"
     )
