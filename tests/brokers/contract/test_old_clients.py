@@ -31,9 +31,10 @@ def downgrade(pytestconfig):
         yield downgrade
 
 
-def startup_error(worker):
+def startup_error(worker, created_queues=0):
     assert worker.wait() == 3
-    (line,) = worker.log().splitlines()
+    *earlier, line = worker.log().splitlines()
+    assert [" INFO created queue " in text for text in earlier] == [True] * created_queues
     return line
 
 
@@ -52,7 +53,7 @@ def test_aio_pika_9_is_rejected_only_on_rabbitmq_4(downgrade, service):
     service.start()
     service.assert_outcome(["retried"])
 
-    error = startup_error(service.start("--declare", broker_url=private_node(4).url))
+    error = startup_error(service.start("--declare", broker_url=private_node(4).url), created_queues=1)
     assert "aio-pika 9.6.2" in error
     assert 'pip install "aio-pika>=10.2"' in error
 
