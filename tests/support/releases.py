@@ -32,6 +32,7 @@ COMMITS = {
     "0.19": "f370a8994",
     "0.20": "4fd31ad56",
     "0.21": "94822441b",
+    "0.22": "c29a848d6",
 }
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 

@@ -34,6 +34,7 @@ RELEASES = {
     "0.19": "f370a8994",
     "0.20": "4fd31ad56",
     "0.21": "94822441b",
+    "0.22": "c29a848d6",
 }
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"

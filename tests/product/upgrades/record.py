@@ -40,6 +40,8 @@ EXAMPLES = [
     "app_sessions",
     "async_api",
     "batch",
+    "batch_claim",
+    "batch_claim_async",
     "caller",
     "caller_async",
     "celery",

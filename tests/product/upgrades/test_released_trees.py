@@ -80,6 +80,7 @@ def upgrade(tree, url):
             (recorded("0.19", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (recorded("0.20", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (recorded("0.21", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
+            (recorded("0.22", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
             (KEY_CHANGE, ["settle_tenant"], "postgresql"),
             (KEY_CHANGE, ["settle_tenant"], "mariadb"),
             (KEY_CHANGE, ["settle_tenant"], "sqlite"),
@@ -106,6 +107,7 @@ def upgrade(tree, url):
             (recorded("0.19", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.20", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.21", "key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.22", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
@@ -123,6 +125,7 @@ def upgrade(tree, url):
             (recorded("0.19", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.20", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.21", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+            (recorded("0.22", "standalone_key_change"), ["settle_tenant"], "postgresql"),
             (TABLE_RENAME, ["drop_old_name"], "mariadb"),
             (recorded("0.10", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.11", "table_rename"), ["drop_old_name"], "mariadb"),
@@ -136,6 +139,7 @@ def upgrade(tree, url):
             (recorded("0.19", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.20", "table_rename"), ["drop_old_name"], "mariadb"),
             (recorded("0.21", "table_rename"), ["drop_old_name"], "mariadb"),
+            (recorded("0.22", "table_rename"), ["drop_old_name"], "mariadb"),
         ]
     ),
     indirect=["url"],
@@ -177,6 +181,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
             (recorded("0.19", "all_tables"), True),
             (recorded("0.20", "all_tables"), True),
             (recorded("0.21", "all_tables"), True),
+            (recorded("0.22", "all_tables"), True),
         ]
     ),
 )
@@ -214,6 +219,7 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
             recorded("0.19", "caller"),
             recorded("0.20", "caller"),
             recorded("0.21", "caller"),
+            recorded("0.22", "caller"),
         ]
     ),
 )
@@ -274,6 +280,9 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
             recorded("0.21", "extra_column_added"),
             recorded("0.21", "standalone_extra_column"),
             recorded("0.21", "standalone_extra_column_added"),
+            recorded("0.22", "extra_column_added"),
+            recorded("0.22", "standalone_extra_column"),
+            recorded("0.22", "standalone_extra_column_added"),
         ]
     ),
 )
@@ -313,6 +322,7 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
             recorded("0.19", "standalone_extra_column_removed"),
             recorded("0.20", "standalone_extra_column_removed"),
             recorded("0.21", "standalone_extra_column_removed"),
+            recorded("0.22", "standalone_extra_column_removed"),
         ]
     ),
 )
@@ -366,6 +376,7 @@ def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, ur
             (recorded("0.19", "webhook_each"), "sqlite"),
             (recorded("0.20", "webhook_each"), "sqlite"),
             (recorded("0.21", "webhook_each"), "sqlite"),
+            (recorded("0.22", "webhook_each"), "sqlite"),
         ]
     ),
     indirect=["url"],
@@ -420,6 +431,7 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
             recorded("0.19", "webhook_own_decoder"),
             recorded("0.20", "webhook_own_decoder"),
             recorded("0.21", "webhook_own_decoder"),
+            recorded("0.22", "webhook_own_decoder"),
         ]
     ),
 )
@@ -463,6 +475,7 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
             recorded("0.19", "outbox"),
             recorded("0.20", "outbox"),
             recorded("0.21", "outbox"),
+            recorded("0.22", "outbox"),
         ]
     ),
 )
@@ -497,6 +510,7 @@ def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path)
                 "0.19",
                 "0.20",
                 "0.21",
+                "0.22",
             )
         ]
     ),
@@ -520,7 +534,7 @@ def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, t
     oldest_and_latest(
         [
             recorded(version, "outbox_model")
-            for version in ("0.13", "0.14", "0.15", "0.16", "0.17", "0.18", "0.19", "0.20", "0.21")
+            for version in ("0.13", "0.14", "0.15", "0.16", "0.17", "0.18", "0.19", "0.20", "0.21", "0.22")
         ]
     ),
 )
@@ -538,7 +552,10 @@ def test_a_waiting_pydantic_model_is_sent_by_either_release(released, url, tmp_p
 @pytest.mark.parametrize(
     "released",
     oldest_and_latest(
-        [recorded(version, "json_mode") for version in ("0.14", "0.15", "0.16", "0.17", "0.18", "0.19", "0.20", "0.21")]
+        [
+            recorded(version, "json_mode")
+            for version in ("0.14", "0.15", "0.16", "0.17", "0.18", "0.19", "0.20", "0.21", "0.22")
+        ]
     ),
 )
 def test_json_mode_keeps_a_float_between_releases(released, sqlite_url, tmp_path):
@@ -559,7 +576,7 @@ def test_json_mode_keeps_a_float_between_releases(released, sqlite_url, tmp_path
     oldest_and_latest(
         [
             recorded(version, "package_rename")
-            for version in ("0.13", "0.14", "0.15", "0.16", "0.17", "0.18", "0.19", "0.20", "0.21")
+            for version in ("0.13", "0.14", "0.15", "0.16", "0.17", "0.18", "0.19", "0.20", "0.21", "0.22")
         ]
     ),
 )
@@ -601,6 +618,7 @@ def test_the_import_of_a_renamed_package_is_changed_after_the_upgrade(released, 
             recorded("0.19", "library"),
             recorded("0.20", "library"),
             recorded("0.21", "library"),
+            recorded("0.22", "library"),
         ]
     ),
     ids=version_of,
@@ -655,6 +673,8 @@ def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
             recorded("0.20", "standalone_spellings"),
             recorded("0.21", "spellings"),
             recorded("0.21", "standalone_spellings"),
+            recorded("0.22", "spellings"),
+            recorded("0.22", "standalone_spellings"),
         ]
     ),
 )
