@@ -10,5 +10,4 @@ messages:
 inbox: orders
 runtime: none
 extras: []
-on_lock_timeout: raise
 extra_columns: {event_type: string(100)}

@@ -3,3 +3,4 @@ inbox: bigint_key
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 key: {producer: string(100), number: bigint}
 consumers: [credit, email]
+runtime: copy

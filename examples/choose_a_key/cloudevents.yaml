@@ -3,3 +3,4 @@ inbox: cloudevents
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 key: cloudevents
 consumers: [credit, email]
+runtime: copy

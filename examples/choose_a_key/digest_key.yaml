@@ -3,3 +3,4 @@ inbox: digest_key
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 key: {message_id: digest}
 consumers: [credit, email]
+runtime: copy

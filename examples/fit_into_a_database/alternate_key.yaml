@@ -3,3 +3,4 @@ inbox: alternate_key
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 uniqueness: alternate-key
 consumers: [credit, email]
+runtime: copy

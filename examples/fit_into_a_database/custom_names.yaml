@@ -13,3 +13,4 @@ names:
   primary_key: the group's key
   dedup_key: once only
 consumers: [credit, email]
+runtime: copy

@@ -3,3 +3,4 @@ inbox: drivers
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 drivers: [psycopg, sqlite3, pymysql, pyodbc]
 consumers: [credit, email]
+runtime: copy

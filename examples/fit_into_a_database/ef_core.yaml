@@ -3,3 +3,4 @@ inbox: ef_core
 dialects: [mssql]
 naming: ef-core
 consumers: [credit, email]
+runtime: copy

@@ -4,3 +4,4 @@ dialects: [mssql]
 naming: ef-core
 uniqueness: alternate-key
 consumers: [credit, email]
+runtime: copy

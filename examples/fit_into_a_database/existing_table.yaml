@@ -5,3 +5,4 @@ key: {message_id: string(100)}
 table: {name: processed_messages, was: processed_messages}
 names: {consumer: handler, received_at: created_at, processed_at: done_at}
 consumers: [credit, email]
+runtime: copy

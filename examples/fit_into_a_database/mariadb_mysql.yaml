@@ -18,3 +18,4 @@ messages:
     maybe: datetime?
 consumers:
   everything: {handles: Everything}
+runtime: copy

@@ -3,3 +3,4 @@ inbox: schema
 dialects: [postgresql, mssql, mysql, mariadb]
 table: {schema: messaging}
 consumers: [credit, email]
+runtime: copy

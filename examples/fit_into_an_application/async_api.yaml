@@ -8,3 +8,4 @@ consumers:
   credit: {handles: CreditRequested}
   email: {}
 retention: 30d
+runtime: copy

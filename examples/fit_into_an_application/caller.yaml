@@ -4,3 +4,4 @@ dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 transaction: caller
 consumers: [credit]
 retention: 30d
+runtime: copy

@@ -4,3 +4,4 @@ dialects: [postgresql, sqlite]
 transaction: caller
 api: async
 consumers: [credit, audit]
+runtime: copy

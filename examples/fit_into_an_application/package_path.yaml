@@ -4,3 +4,4 @@ dialects: [postgresql, sqlite]
 package: src/app/app_inbox
 python: "3.12"
 consumers: [credit, email]
+runtime: copy

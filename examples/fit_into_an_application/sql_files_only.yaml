@@ -3,3 +3,4 @@ inbox: sql_files_only
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 migrations: none
 consumers: [credit, email]
+runtime: copy

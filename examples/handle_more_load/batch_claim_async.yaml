@@ -5,3 +5,4 @@ transaction: caller
 api: async
 consumers:
   credit: {batch: whole}
+runtime: copy

@@ -4,3 +4,4 @@ messages:
   CreditRequested: {account_id: uuid, cents: bigint}
 consumers:
   credit: {handles: CreditRequested}
+runtime: copy

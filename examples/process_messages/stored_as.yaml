@@ -4,3 +4,4 @@ dialects: [postgresql, sqlite]
 consumers:
   billing: {stored_as: invoicing}
   lambda: {}
+runtime: copy

@@ -2,3 +2,4 @@
 inbox: smallest
 dialects: [postgresql, sqlite]
 consumers: [credit, email]
+runtime: copy

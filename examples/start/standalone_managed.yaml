@@ -8,3 +8,4 @@ messages:
 consumers:
   credit: {handles: OrderPlaced}
 retention: 30d
+extras: [service_session, scoped_session, simulate_commits]

@@ -118,7 +118,6 @@ class SpecWriter:
 
     def _start(self, key_types: dict[str, str]) -> Iterator[str]:
         yield f"inbox: {scalar(self.name)}"
-        yield "on_lock_timeout: raise"
         yield f"dialects: [{self.table.dialect}]"
         yield "# Check that this is the id that the producer sends, and that it is the same on redelivery."
         yield "key:"

@@ -39,7 +39,7 @@ def spec_lines(table: Table, roles: Roles, consumers: Sequence[str], used_names:
     yield f"inbox: {scalar(name)}"
     yield "runtime: none"
     yield "transaction: caller"
-    yield "on_lock_timeout: raise"
+    yield "extras: [service_session, scoped_session]"  # The code to migrate commits by itself.
     yield f"dialects: [{table.dialect}]"
     yield from _table(table, _free_table_name(f"{name}_inbox", used_names))
     yield "# Check that this is the id that the producer sends, and that it is the same on redelivery."

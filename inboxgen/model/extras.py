@@ -15,14 +15,19 @@ class Extra(StrEnum):
     SIMULATE_COMMITS = "simulate_commits"
 
 
-def extras_line(inbox: Inbox, added: Extra) -> str:
-    """Return the spec's line that has `added` and the inbox's present extras."""
+def extras_of(inbox: Inbox) -> list[Extra]:
+    """Return the optional parts that the package has."""
     is_present = {
         Extra.SERVICE_SESSION: inbox.service_session,
         Extra.SCOPED_SESSION: inbox.scoped_sessions,
         Extra.SIMULATE_COMMITS: inbox.simulate_commits,
     }
-    return f"extras: [{', '.join(extra for extra in Extra if is_present[extra] or extra is added)}]"
+    return [extra for extra in Extra if is_present[extra]]
+
+
+def extras_line(inbox: Inbox, added: Extra) -> str:
+    """Return the spec's line that has `added` and the inbox's present extras."""
+    return f"extras: [{', '.join(extra for extra in Extra if extra in (*extras_of(inbox), added))}]"
 
 
 def service_session_hint(inbox: Inbox) -> str:

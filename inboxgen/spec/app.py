@@ -19,7 +19,7 @@ def app(spec: Spec, report: Report) -> App | None:
     if "(" in paths.get("flask", ""):
         _check_factory_call(report, paths["flask"])
     has_metadata = bool(paths.pop("metadata", None))
-    if not paths and (has_metadata or "scoped_sessions" in spec.app.model_fields_set):
+    if not paths and (has_metadata or report.has("app", "scoped_sessions")):
         return None
     settings = App(**paths)
     if "." in settings.session_name:

@@ -19,7 +19,6 @@ _REASONS: dict[Loc, str] = {
     ("limits",): _NO_DECODING,
     ("dead_letters",): _NO_WORKER,
     ("max_retry_age",): _NO_WORKER,
-    ("on_lock_timeout",): "a claim in your transaction always raises",
     ("telemetry",): "the outcome of a delivery is known only after your application commits",
     ("broker", "client"): _NO_WORKER,
     ("broker", "connection"): _NO_WORKER,
@@ -38,7 +37,7 @@ _REASONS: dict[Loc, str] = {
     ("consumers", "on_unknown"): _NO_TRANSACTIONS,
     ("consumers", "idempotency_window"): _NO_TRANSACTIONS,
 }
-_ACCEPTED = (("effect", "transaction"), ("on_lock_timeout", "raise"), ("batch", "whole"))
+_ACCEPTED = (("effect", "transaction"), ("batch", "whole"))
 
 
 def reject_managed_options(report: Report) -> None:

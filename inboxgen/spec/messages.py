@@ -15,7 +15,7 @@ from inboxgen.spec.options import required_columns
 from inboxgen.spec.producer import check_path
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.reserved import CLASSES, LETTER_CLASSES, OUTBOX_CLASSES, STANDALONE_CLASSES, TYPES, WORK_CLASSES
-from inboxgen.spec.standalone import will_be_standalone
+from inboxgen.spec.standalone import is_standalone
 from inboxgen.spec.tables import identifier
 
 _MAX_PRECISION = 38
@@ -82,7 +82,7 @@ class _Builder:
         diagnostics = self._report.diagnostics
         reported = len(diagnostics)
         check_source(self._spec, self._report, loc, field)
-        if diagnostics[reported:] and will_be_standalone(self._report):
+        if diagnostics[reported:] and is_standalone(self._report):
             diagnostics[reported:] = [replace(found, fix=_REMOVE_FROM) for found in diagnostics[reported:]]
 
     def _nested(self, name: str, loc: Loc) -> Message | None:
@@ -148,7 +148,7 @@ def _check_message_names(spec: shape.Spec, report: Report) -> None:
         reserved |= LETTER_CLASSES
     if spec.outbox:
         reserved |= OUTBOX_CLASSES
-    if spec.runtime == "none":
+    if is_standalone(report):
         reserved |= STANDALONE_CLASSES
         reserved |= {f"{verb}_{identifier(name)}" for verb in ("claim", "consume") for name in spec.consumers}
         if spec.extra_columns:

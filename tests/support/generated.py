@@ -1,6 +1,7 @@
 """Generate packages from spec text, importable in this process and in subprocesses.
 
-Each spec is generated once per run, under a unique package name.
+Each spec is generated once per run, under a unique package name. Most of these tests are about the runtime, so a spec
+gets `runtime: copy` unless it names another.
 """
 
 from __future__ import annotations
@@ -76,12 +77,13 @@ def package_sources(spec: str, legacy: tuple[str, ...] = ()) -> dict[str, str]:
 @cache
 def _rendered(spec: str, legacy: tuple[str, ...] = ()) -> tuple[tuple[str, str], ...]:
     # Processes without the generator import this module too: see tests/runtime/without_generator/.
-    from inboxgen.spec import load
+    from inboxgen.spec import load, written_keys
     from inboxgen.targets.package import package_files
 
     path = packages_folder() / f"{hashlib.sha256(spec.encode()).hexdigest()[:12]}.yaml"
     path.write_text(spec, encoding="utf-8")
-    inbox = replace(load(path), package=PurePosixPath("package"), legacy_behaviors=legacy)
+    runtime = () if "runtime" in written_keys(path) else ["runtime: copy"]
+    inbox = replace(load(path, appended=runtime), package=PurePosixPath("package"), legacy_behaviors=legacy)
     return tuple((file.path.removeprefix("package/"), file.text) for file in package_files(inbox))
 
 

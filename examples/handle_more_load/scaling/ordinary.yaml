@@ -4,3 +4,4 @@ dialects: [postgresql, sqlite]
 key: {tenant: bigint, message_id: uuid}
 consumers: [credit]
 retention: 30d
+runtime: copy

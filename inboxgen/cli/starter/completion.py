@@ -17,16 +17,9 @@ from inboxgen.spec.first_spec import completion_obstacle, indentation, name_from
 from inboxgen.spec.hints.fixes import for_unwritten_name
 
 _HEADING = "# Added by inboxgen. Except for `inbox`, you may edit these settings."
-_STANDALONE = "none  # `none` needs only SQLAlchemy; for a generated worker, use `library`"
-_NO_EXTRAS = "[]  # the optional parts: service_session, scoped_session and simulate_commits"
-_SCOPED_EXTRA = "[scoped_session]  # pass your scoped session to the inbox; another factory would lose its writes"
-# A spec with `transaction: caller` gets it too, because that line may be removed later.
-_RAISE = "raise  # with `return`, a lock timeout is the outcome IN_PROGRESS, which is easy to miss"
 # The keys of a group depend on each other. `app` is left out: with `app.metadata`, a test's create_all() would need a
 # database that `dialects` may lack.
-_GROUPS = (
-    ("runtime",), ("extras",), ("on_lock_timeout",), ("api",), ("package", "import_name"), ("tests",), ("migrations",),
-)  # fmt: skip
+_GROUPS = (("extras",), ("api",), ("package", "import_name"), ("tests",), ("migrations",))
 
 
 def missing_settings(path: Path) -> tuple[str, ...]:
@@ -63,13 +56,7 @@ def _missing_lines(path: Path, written: frozenset[str]) -> list[str]:
     inbox = load(path, appended=lines)
     # A route runs in the async application. Another client, such as Dramatiq, may be what runs the sync tasks.
     application = detect_application(path.parent, standalone=True, has_generated_receiver=inbox.is_webhook)
-    extras = _SCOPED_EXTRA if application.has_scoped_session else _NO_EXTRAS
-    settings = {
-        "runtime": _STANDALONE,
-        "extras": extras,
-        "on_lock_timeout": _RAISE,
-        **detected_settings(application, name),
-    }
+    settings = detected_settings(application, name)
     for group in filter(written.isdisjoint, _GROUPS):
         proposed = [f"{indent}{key}: {settings[key]}" for key in group if key in settings]
         if not proposed or ("extras" in group and not inbox.standalone):

@@ -10,10 +10,7 @@ dialects: [postgresql, sqlite]
 # A consumer is one job that you do for each message, such as crediting an account.
 consumers: [orders_consumer]
 
-# With `return`, a lock timeout is the outcome IN_PROGRESS, which is easy to miss.
-on_lock_timeout: raise
-
-# extras: []                      # omit service_session, scoped_session and simulate_commits; default: all three
+# extras: [service_session]       # also scoped_session and simulate_commits; default: none of them
 # transaction: caller             # claim messages in your own transaction; default: managed, with handlers
 # key: {event_id: string(255)}    # the id that the producer reuses when it retries; default: {message_id: uuid}
 # uniqueness: alternate-key       # enforce the key with a UNIQUE constraint; default: unique-index

@@ -16,7 +16,6 @@ from inboxgen.repository.application.create_all_revisions import create_all_call
 from inboxgen.repository.application.dialects import detect_dialects
 from inboxgen.repository.application.import_names import dotted_name, top_levels
 from inboxgen.repository.application.metadata import detect_metadata
-from inboxgen.repository.application.scopes import has_only_plain_sessions
 from inboxgen.repository.application.sessions import detect_app
 from inboxgen.repository.project import (
     dependencies,
@@ -74,7 +73,6 @@ class Application:
         app: The `app` settings for the sessions.
         metadata: The value of `app.metadata`.
         create_all_calls: The locations in revisions where `create_all()` would conflict with `app.metadata`.
-        only_plain_sessions: The project has a `sessionmaker`, and no sign of a scoped session.
         has_scoped_session: A module uses a scoped session, or Flask-SQLAlchemy.
     """
 
@@ -92,7 +90,6 @@ class Application:
     metadata: str = ""
     metadata_candidates: tuple[str, ...] = ()
     create_all_calls: tuple[str, ...] = ()
-    only_plain_sessions: bool = False
     has_scoped_session: bool = False
 
 
@@ -138,8 +135,6 @@ def read_application(spec_folder: Path, *, has_generated_receiver: bool = False)
     texts = [*sources.values(), *scripts, *_url_settings(project, environments)]
     test_texts = list(_test_texts(project))
     dialects = detect_dialects(requirements, texts, test_texts)
-    # `sources` does not distinguish an empty module from an unreadable one.
-    modules = (text or read_file(path).text for path, text in sources.items())
     location = _locate_application(root, orm_sources or sources, tops, alembic_folders)
     unnamed = [names[path] for path in orm_sources or sources if path not in tops]
     return Application(
@@ -157,7 +152,6 @@ def read_application(spec_folder: Path, *, has_generated_receiver: bool = False)
         metadata=metadata.settings.get("metadata", ""),
         metadata_candidates=metadata.candidates,
         create_all_calls=calls,
-        only_plain_sessions=has_only_plain_sessions(modules, [*requirements, *test_texts]),
         has_scoped_session=any(map(_SCOPED_NAMES.search, orm_sources.values())),
     )
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from inboxgen.spec.report import Report
-from inboxgen.spec.standalone import will_be_standalone
+from inboxgen.spec.standalone import is_standalone
 from inboxgen.spec.writing import yaml_line
 
 _MAX_PRINTED_LENGTH = 200
@@ -12,7 +12,7 @@ _MAX_PRINTED_LENGTH = 200
 def for_field_name(name: str, rename: str, report: Report) -> str:
     """Complete the advice to `rename` a field, which alone would leave an optional field silently empty."""
     # In `from`, a dot separates the steps of a path.
-    if will_be_standalone(report) or "." in name or not 0 < len(name) <= _MAX_PRINTED_LENGTH:
+    if is_standalone(report) or "." in name or not 0 < len(name) <= _MAX_PRINTED_LENGTH:
         return (
             "if the JSON has this name, use your own Pydantic model, because a renamed field would not get its value: "
             f"see `inboxgen explain docs/typed-messages.md`; otherwise, {rename}"
