@@ -24,7 +24,7 @@ from inboxgen.spec import load
 from tests.support.generated import generated
 from tests.support.servers import POSTGRESQL_DRIVER, autocommit_engine, postgresql_database
 
-ORDINARY = "inbox: orders\ndialects: [postgresql]\nconsumers: [credit]\n"
+ORDINARY = "inbox: orders\nruntime: copy\ndialects: [postgresql]\nconsumers: [credit]\n"
 PARTITIONED = ORDINARY + "table: {partition: {by: message_id, count: 16}}\n"
 SMALL = 10_000
 PAIRS = 2000

@@ -1,7 +1,7 @@
 """Generate packages from spec text, importable in this process and in subprocesses.
 
-Each spec is generated once per run, under a unique package name. Most of these tests are about the runtime, so a spec
-gets `runtime: copy` unless it names another.
+Each spec is generated once per run, under a unique package name. Most tests are about code that the default package
+lacks, so a spec gets the settings in `FULLEST_PACKAGE` unless it has its own.
 """
 
 from __future__ import annotations
@@ -32,6 +32,7 @@ key: {message_id: string(100)}
 consumers: [credit, email]
 """
 ASYNC = SYNC + "api: async\n"
+FULLEST_PACKAGE = {"runtime": "copy", "extras": ["service_session", "scoped_session", "simulate_commits"]}
 
 
 class Change(NamedTuple):
@@ -82,8 +83,9 @@ def _rendered(spec: str, legacy: tuple[str, ...] = ()) -> tuple[tuple[str, str],
 
     path = packages_folder() / f"{hashlib.sha256(spec.encode()).hexdigest()[:12]}.yaml"
     path.write_text(spec, encoding="utf-8")
-    runtime = () if "runtime" in written_keys(path) else ["runtime: copy"]
-    inbox = replace(load(path, appended=runtime), package=PurePosixPath("package"), legacy_behaviors=legacy)
+    written = written_keys(path)
+    omitted = [f"{key}: {value}" for key, value in FULLEST_PACKAGE.items() if key not in written]
+    inbox = replace(load(path, appended=omitted), package=PurePosixPath("package"), legacy_behaviors=legacy)
     return tuple((file.path.removeprefix("package/"), file.text) for file in package_files(inbox))
 
 

@@ -16,7 +16,7 @@ from inboxgen.repository.tree import Repository as Tree
 from tests.support.alembic_projects import write, write_stock_environment
 from tests.support.repositories import Repository
 
-SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
+SPEC = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\n"
 SHOP = """
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
 

@@ -81,7 +81,7 @@ def test_round_trip_in_a_stock_environment(tmp_path: Path, engine_url: URL, temp
 def test_alembic_finds_a_table_whose_name_needs_quotes(name: str, tmp_path: Path, engine_url: URL) -> None:
     repository = Repository(tmp_path)
     dialects = "postgresql, sqlite, mysql, mariadb"
-    spec = f"inbox: orders\ndialects: [{dialects}]\nconsumers: [credit]\ntable: {json.dumps(name)}\n"
+    spec = f"inbox: orders\nruntime: copy\ndialects: [{dialects}]\nconsumers: [credit]\ntable: {json.dumps(name)}\n"
     assert repository.new(spec, "--init-alembic").code == 0
     completed = repository.alembic(engine_url, *ROUND)
     assert completed.status == 0, completed.stderr

@@ -172,7 +172,7 @@ def test_the_other_server_is_refused_until_the_spec_lists_it(
     tmp_path: Path, request: pytest.FixtureRequest, server: str, listed: str, replaces: bool
 ) -> None:
     url = request.getfixturevalue(f"{server}_url").set(drivername="mysql+pymysql")
-    spec = "inbox: orders\ndialects: [{}]\nconsumers: [credit]\n"
+    spec = "inbox: orders\nruntime: copy\ndialects: [{}]\nconsumers: [credit]\n"
     repository = Repository(tmp_path)
     repository.new(spec.format(listed), "--init-alembic")
 

@@ -15,6 +15,7 @@ TABLE = "messages_that_the_order_service_has_processed_already"
 COLUMN = "time_at_which_the_order_service_finished_the_message"
 CREATED = f"""\
 inbox: orders
+runtime: copy
 api: async
 dialects: [postgresql, sqlite, mysql, mariadb]
 key: {{message_id: string(100)}}

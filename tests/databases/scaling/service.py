@@ -54,7 +54,7 @@ CHANGES = {
 
 
 def spec(table="", key=KEY, rest=ALL_OPTIONS):
-    return f"inbox: orders\ndialects: [postgresql]\nkey: {{{key}}}\ntable: {{{table or 'name: inbox'}}}\n{rest}"
+    return f"inbox: orders\nruntime: copy\ndialects: [postgresql]\nkey: {{{key}}}\ntable: {{{table or 'name: inbox'}}}\n{rest}"
 
 
 @cache

@@ -14,7 +14,7 @@ FIXED = "{type: bytes(16), fixed_length: true}"
 
 
 def spec(column):
-    return f"inbox: orders\ndialects: [mssql]\nkey: {{message_id: {column}}}\nconsumers: [credit]\n"
+    return f"inbox: orders\nruntime: copy\ndialects: [mssql]\nkey: {{message_id: {column}}}\nconsumers: [credit]\n"
 
 
 def test_the_fix_in_the_warning_needs_no_migration(tmp_path):

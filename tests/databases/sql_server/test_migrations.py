@@ -25,6 +25,7 @@ BUILD = "WITH (ONLINE = ON)"
 RECORD_VERSION = "UPDATE alembic_version SET version_num = 'new'"
 ADOPTED = """\
 inbox: orders
+runtime: copy
 dialects: [mssql]
 key: {message_id: string(100)}
 table: {name: 受信, was: 受信, schema: 通信}

@@ -45,7 +45,7 @@ def test_raced_deliveries_are_applied_once(pooler, workload):
 
 def test_the_generated_test_leaves_no_lock_timeout_behind(server, pooler, tmp_path):
     repository = Repository(tmp_path)
-    spec = "inbox: trial\ndialects: [postgresql]\ntable: trial\nconsumers: [credit]\nmigrations: none\n"
+    spec = "inbox: trial\nruntime: copy\ndialects: [postgresql]\ntable: trial\nconsumers: [credit]\nmigrations: none\n"
     assert repository.new(spec).code == 0
     server.sql((tmp_path / "golden/trial/postgresql/schema.sql").read_text())
     completed = run_concurrency_test(repository.inbox(), tmp_path, pooler.url(), only="second")
@@ -63,7 +63,7 @@ def test_probe_warns_only_behind_the_pooler(server, pooler, probe, driver):
 
 
 def test_revisions_leave_the_pooled_connections_unchanged(server, pooler, tmp_path):
-    spec = "inbox: shop\ndialects: [postgresql]\ntable: shop\nconsumers: [credit]\n"
+    spec = "inbox: shop\nruntime: copy\ndialects: [postgresql]\ntable: shop\nconsumers: [credit]\n"
     with_source = spec + "key: {message_id: uuid, source: {type: ascii(40), backfill: shop}}\n"
     keys = "SELECT indexrelid::regclass::text FROM pg_index WHERE indrelid = 'shop'::regclass AND NOT indisprimary"
     repository = Repository(tmp_path)

@@ -12,6 +12,7 @@ from tests.support.repositories import Repository, execute
 
 SPEC = """\
 inbox: orders
+runtime: copy
 dialects: [postgresql, sqlite, mysql, mariadb]
 key: {message_id: string(100)}
 table: {name: processed_messages, was: processed_messages}

@@ -328,6 +328,7 @@ def test_alembic_check_ignores_how_ids_are_generated(
 
 UNUSUAL_SPEC = """\
 inbox: orders
+runtime: copy
 dialects: [postgresql, sqlite, mysql, mariadb]
 key: {type: uuid, name: bigint, problem: ascii(9), value: digest}
 table: {name: "受信 {x} $$", was: "受信 {x} $$"}

@@ -38,7 +38,7 @@ EDITS = ("widen", "swap", "dead_letters", "dialect", "partition")
 
 def spec(*edits: str, width: int = 200, more: str = "") -> str:
     return (
-        "inbox: orders\nconsumers: [credit]\n"
+        "inbox: orders\nruntime: copy\nconsumers: [credit]\n"
         f"dialects: [postgresql, sqlite{', mysql' if 'dialect' in edits else ''}]\n"
         f"key: {{message_id: string({width if 'widen' in edits else 100}){more}}}\n"
         f"uniqueness: {'alternate-key' if 'swap' in edits else 'unique-index'}\n"

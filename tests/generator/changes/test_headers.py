@@ -42,7 +42,7 @@ def test_each_grant_is_a_statement_on_its_own_line(change):
 
 def test_replacing_an_option_names_the_contract_migration(tmp_path):
     repository = Repository(tmp_path)
-    spec = "inbox: orders\ndialects: [sqlite]\nmigrations: none\nmessages: {Credit: {amount: int}}\n"
+    spec = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nmigrations: none\nmessages: {Credit: {amount: int}}\n"
     repository.new(spec + "consumers: {credit: {handles: Credit, fingerprint: all}}")
 
     answer = repository.new(spec + "consumers: {credit: {handles: Credit}}\ndead_letters: {max_failures: 3}")

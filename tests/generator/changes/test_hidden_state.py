@@ -9,7 +9,7 @@ from tests.generator.changes.databases import url_of
 from tests.support.releases import Tree
 from tests.support.repositories import count, execute, value
 
-SPEC = "inbox: orders\ndialects: [{}]\nconsumers: [credit]\nretention: 30d\n"
+SPEC = "inbox: orders\nruntime: copy\ndialects: [{}]\nconsumers: [credit]\nretention: 30d\n"
 KEY = "key: {message_id: ascii(40)}\n"
 WIDER_KEY = "key: {message_id: ascii(40), source: {type: string(40), backfill: münchen}}\n"
 MARKER = "INSERT INTO inbox (message_id, consumer, received_at) VALUES ('m1', 'credit', now())"

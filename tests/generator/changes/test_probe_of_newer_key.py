@@ -9,6 +9,7 @@ from tests.support.repositories import Repository
 
 WIDE = """\
 inbox: orders
+runtime: copy
 dialects: [postgresql, sqlite, mysql, mariadb]
 key: {message_id: string(100), source: {type: ascii(40), backfill: shop}}
 retention: 30d

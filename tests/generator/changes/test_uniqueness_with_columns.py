@@ -5,7 +5,7 @@ import pytest
 from tests.generator.changes.databases import except_on
 from tests.support.releases import Tree
 
-SPEC = "inbox: orders\ndialects: [postgresql, sqlite, mysql, mariadb]\nconsumers: [credit]\n"
+SPEC = "inbox: orders\nruntime: copy\ndialects: [postgresql, sqlite, mysql, mariadb]\nconsumers: [credit]\n"
 ONE_COLUMN = "key: {message_id: uuid}\n"
 TWO_COLUMNS = "key: {message_id: uuid, source: {type: ascii(40), backfill: shop}}\n"
 CONSTRAINT = "uniqueness: alternate-key\n"

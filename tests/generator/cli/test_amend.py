@@ -15,7 +15,7 @@ from inboxgen.repository.revisions.graph import AlembicEnvironment
 from tests.support.printed import run_printed, step_before
 from tests.support.repositories import Repository
 
-FIRST = "inbox: orders\ndialects: [postgresql, sqlite]\nconsumers: [credit, email]\nkey: {message_id: string(100)}\n"
+FIRST = "inbox: orders\nruntime: copy\ndialects: [postgresql, sqlite]\nconsumers: [credit, email]\nkey: {message_id: string(100)}\n"
 WIDER = FIRST.replace("100", "200")
 WIDEST = FIRST.replace("100", "300")
 LONGER = FIRST.replace("}", ", tenant: {type: bigint, backfill: '0'}}")
@@ -189,7 +189,7 @@ def test_amend_killed_at_any_write_is_completed_by_the_next_run(
     tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     apply_step, write_lock = writer._apply_step, writer._write_lock
-    small = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nkey: {message_id: string(100)}\n"
+    small = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\nkey: {message_id: string(100)}\n"
     begun = Repository(tmp_path_factory.mktemp("begun"))
     begun.new(small, "--init-alembic")
     begun.new(small.replace("100", "200"))

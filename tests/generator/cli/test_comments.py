@@ -9,7 +9,7 @@ import pytest
 from inboxgen import targets
 from tests.support.releases import COLUMN_RENAME, TABLE_RENAME, Tree
 
-SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
+SPEC = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\n"
 CHANGED = SPEC + "api: async\n"
 RUNTIME = "orders_inbox/runtime.py"
 COMMENT = "# Reviewed for the audit."

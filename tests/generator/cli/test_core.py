@@ -11,7 +11,7 @@ from tests.generator.cli.git import git
 from tests.support.generated import ROOT
 from tests.support.trees import text_files
 
-SPEC = "inbox: orders\ndialects: [postgresql]\nconsumers: [credit]\nmigrations: none\n"
+SPEC = "inbox: orders\nruntime: copy\ndialects: [postgresql]\nconsumers: [credit]\nmigrations: none\n"
 CORE = Path("orders_inbox/_core")
 
 

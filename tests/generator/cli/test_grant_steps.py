@@ -7,7 +7,7 @@ import pytest
 
 from tests.support.repositories import Repository
 
-HEAD = "inbox: orders\ndialects: [postgresql, mysql, mssql]\n"
+HEAD = "inbox: orders\nruntime: copy\ndialects: [postgresql, mysql, mssql]\n"
 SPEC = HEAD + "consumers: [credit]\n"
 EXTERNAL = HEAD + "consumers: {credit: {effect: external, lease: 30s}}\nbroker: {kind: rabbitmq, lock_duration: 5m}\n"
 DEAD_LETTERS = "dead_letters: {max_failures: 2}\n"

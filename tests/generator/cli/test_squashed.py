@@ -12,7 +12,7 @@ from inboxgen.repository.plan import apply as writer
 from tests.support.printed import commit_all, run_command, run_printed, step_before
 from tests.support.repositories import Repository
 
-SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nkey: {message_id: string(100)}\n"
+SPEC = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\nkey: {message_id: string(100)}\n"
 WIDER = SPEC.replace("100", "200")
 WIDEST = SPEC.replace("100", "300")
 OTHER = "uniqueness: alternate-key\n"

@@ -34,7 +34,7 @@ def hidden_after(tree, spec):
 
 def test_the_hook_is_printed_whenever_there_is_a_new_table(tmp_path, sqlite_url):
     tree = application(tmp_path, sqlite_url)
-    spec = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
+    spec = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\n"
     assert printed_hooks(tree.generate(spec=spec)) == []
     spec += NONE
     assert hidden_after(tree, spec) == ["'inbox'"]

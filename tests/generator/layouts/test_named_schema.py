@@ -16,7 +16,7 @@ from tests.support.servers import POSTGRESQL_DRIVER
 SPEC = STANDALONE.replace("sqlite", "postgresql")
 IN_SHOP = SPEC + "table: {schema: shop}\n"
 MOVED = SPEC + "table: {schema: shop, name: inbox, was: inbox}\n"
-WITH_RUNTIME = "inbox: orders\ndialects: [postgresql]\nconsumers: [credit]\ntable: {schema: shop}\n"
+WITH_RUNTIME = "inbox: orders\nruntime: copy\ndialects: [postgresql]\nconsumers: [credit]\ntable: {schema: shop}\n"
 PARTITIONED = WITH_RUNTIME.replace("shop}", "shop, partition: {by: message_id, count: 2}}")
 DEAD_LETTERS = "dead_letters: {max_failures: 3}\n"
 MODELS = "import sqlalchemy as sa\n\nmetadata = sa.MetaData()\n"

@@ -86,7 +86,7 @@ def test_missing_and_outdated_dependencies(tmp_path, requirements, expected):
 
 def test_a_spec_whose_only_driver_is_mssql_python_needs_sqlalchemy_2_1(tmp_path):
     tree = repository(tmp_path, {"requirements.txt": "SQLAlchemy==2.0.40", "db/env.py": ENV})
-    output = tree.generate(spec="inbox: orders\ndialects: [mssql]\ndrivers: [mssql-python]\nconsumers: [credit]\n")
+    output = tree.generate(spec="inbox: orders\nruntime: copy\ndialects: [mssql]\ndrivers: [mssql-python]\nconsumers: [credit]\n")
     assert "upgrade SQLAlchemy from 2.0.40 to 2.1 or later" in output
 
 

@@ -13,11 +13,11 @@
 - {steps: [{extra_columns: {kind: string(50)}, broker: {kind: rabbitmq, client: pika}, messages: {Paid: 'shop.events:Paid'},
         consumers: {credit: {handles: Paid}}}]}
 - {steps: [{app: {metadata: 'shop.db:Base.metadata'}}]}
-- {steps: [{runtime: none, dialects: [postgresql], table: {schema: shop}, app: {scoped_sessions: false}}]}
+- {steps: [{runtime: none, dialects: [postgresql], table: {schema: shop}, extras: [service_session, simulate_commits]}]}
 - {steps: [{dialects: [sqlite], producer: cloudevents, broker: {kind: rabbitmq, client: pika}, messages: {Paid: {amount: int},
           Refunded: {amount: int, reason: 'string?'}}, consumers: {ledger: {handles: {paid: Paid, refunded: Refunded}, ignore: [
               customer.*], batch: whole}}}]}
-- {steps: [{on_lock_timeout: raise, consumers: {mail: {effect: external, lease: 1m}}, broker: {kind: webhook, client: fastapi},
+- {steps: [{consumers: {mail: {effect: external, lease: 1m}}, broker: {kind: webhook, client: fastapi},
         dead_letters: true, retention: 30d}]}
 - {steps: [{dialects: [mariadb, postgresql, sqlite], runtime: none, table: Eingänge, key: cloudevents}, {extra_columns: {
           event_type: string(50)}}]}
@@ -34,7 +34,7 @@
               carries: state}}}}]}
 - {steps: [{dialects: [mssql], runtime: none, drivers: [mssql-python], extra_columns: {event_type: string(50)}, retention: 30d,
         table: Our inbox, key: {message_id: {type: bytes(16), fixed_length: true}, b: digest, c: ascii(9)}}]}
-- {steps: [{on_lock_timeout: raise, dialects: [postgresql], table: {partition: {by: message_id}}}]}
+- {steps: [{dialects: [postgresql], table: {partition: {by: message_id}}}]}
 - {steps: [{dialects: [sqlite], api: async, key: cloudevents, broker: {kind: azure-service-bus, client: azure-servicebus,
           connection: own}}]}
 - {steps: [{dialects: [sqlite], runtime: library, migrations: none, dead_letters: {max_failures: 5}, decoder: own, messages: {
@@ -94,7 +94,7 @@
           state: status}}, {transaction: caller, consumers: [credit], broker: null, names: null}]}
 - {steps: [{dialects: [postgresql], transaction: caller, naming: ef-core}], legacy: true}
 - {steps: [{runtime: none, dialects: [sqlite, postgresql, mssql], api: sync, transaction: managed, uniqueness: alternate-key,
-        naming: ef-core, on_lock_timeout: raise, drivers: [mssql-python, pg8000, sqlite3], key: kafka, extra_columns: {
+        naming: ef-core, drivers: [mssql-python, pg8000, sqlite3], key: kafka, extra_columns: {
           event_type: string(100)}, extras: []}, {names: {consumer: handler, received_at: Created}}]}
 - {steps: [{dialects: [sqlite], producer: stripe, broker: {kind: webhook, client: flask}, dead_letters: true, consumers: {
           billing: {stored_as: credit}}, app: {sessions: 'shop.models:Sessions', context: 'shop.models:context', session_class: 'shop.models:MySession'}}]}
@@ -175,8 +175,7 @@
           billing: {stored_as: credit}}}]}
 - {steps: [{dialects: [postgresql, mssql, sqlite, mysql, mariadb], key: {message_id: string(100)}, consumers: [credit, email]},
       {names: {dedup_key: once_only}}]}
-- {steps: [{runtime: none, dialects: [mysql], api: sync, transaction: managed, uniqueness: alternate-key, naming: ef-core,
-        on_lock_timeout: raise, drivers: [mysqlclient], key: {message_id: bytes(16)}, extra_columns: {event_type: string(100),
+- {steps: [{runtime: none, dialects: [mysql], api: sync, transaction: managed, uniqueness: alternate-key, naming: ef-core, drivers: [mysqlclient], key: {message_id: bytes(16)}, extra_columns: {event_type: string(100),
           note: string(20)}, app: {metadata: 'shop.models:Base.metadata'}, migrations: {branch: inbox}, consumers: {credit: {
             handles: [Paid, Refunded]}, mail: {handles: Paid}}, messages: {Paid: {id: uuid, amount: decimal, at: 'datetime?',
             tags: [string]}, Refunded: {paid: Paid, raw: json}}}, {table: {schema: schema_t, name: Inbox, was: Inbox}}]}
@@ -184,7 +183,7 @@
             Credited: {to: credits, key: account}}}}]}
 - {steps: [{dialects: [sqlite], api: async, key: cloudevents, retention: 30d, broker: {kind: nats, client: faststream, connection: own,
           lock_duration: 30s}}], legacy: true}
-- {steps: [{runtime: none, api: async, transaction: managed, uniqueness: unique-index, naming: ef-core, on_lock_timeout: raise,
+- {steps: [{runtime: none, api: async, transaction: managed, uniqueness: unique-index, naming: ef-core,
         key: {message_id: bigint}, names: {consumer: group, id: MarkerId, dedup_key: One_Per_Message}, extra_columns: {
           event_type: string(100)}, extras: [scoped_session], app: {metadata: 'shop.models:Base.metadata'}, migrations: none,
         flags: []}, {extra_columns: {event_type: string(200)}}]}

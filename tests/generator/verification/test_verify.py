@@ -17,7 +17,7 @@ from tests.support.repositories import Repository
 from tests.support.servers import autocommit_engine
 from tests.support.trees import SPEC_PATHS
 
-SMALLEST = "inbox: orders\ndialects: [postgresql, sqlite, mysql, mariadb]\nconsumers: [credit]\n"
+SMALLEST = "inbox: orders\nruntime: copy\ndialects: [postgresql, sqlite, mysql, mariadb]\nconsumers: [credit]\n"
 FULL = """
 inbox: orders
 dialects: [postgresql, sqlite, mysql, mariadb]
@@ -161,7 +161,7 @@ def test_all_drift_is_reported_in_one_run(deployment, drift):
 
 @pytest.mark.parametrize("on", ["postgresql"])
 def test_an_unsettled_key_change_is_not_drift(deployment):
-    spec = "inbox: orders\ndialects: [postgresql]\nconsumers: [credit]\n"
+    spec = "inbox: orders\nruntime: copy\ndialects: [postgresql]\nconsumers: [credit]\n"
     deployment.repository.new(spec, "--init-alembic")
     deployment.repository.new(spec + "key: {message_id: uuid, source: {type: ascii(40), backfill: shop}}\n")
     deployment.repository.alembic(deployment.url, "upgrade head")

@@ -15,6 +15,7 @@ pytestmark = pytest.mark.usefixtures("sample_upgrade")
 ROLES = ["claim", "letter", "marker", "version"]
 MARKERS_ONLY = """\
 inbox: orders
+runtime: copy
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 key: {message_id: string(100)}
 consumers: [credit]

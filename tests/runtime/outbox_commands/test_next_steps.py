@@ -4,6 +4,7 @@ from tests.generator.layouts.applications import repository
 
 SPEC = """\
 inbox: orders
+runtime: copy
 dialects: [postgresql]
 transaction: caller
 consumers: [credit]

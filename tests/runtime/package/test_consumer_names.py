@@ -47,7 +47,7 @@ def test_consumer_may_be_named_like_a_package_module(tmp_path: Path, monkeypatch
     monkeypatch.syspath_prepend(tmp_path)
     monkeypatch.setattr(sys, "dont_write_bytecode", True)
     spec = tmp_path / "orders.yaml"
-    spec.write_text(f"inbox: orders\ndialects: [sqlite]\nconsumers: [{', '.join(OURS)}]\n")
+    spec.write_text(f"inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [{', '.join(OURS)}]\n")
     with temporary_listeners():
         package = made(load(spec), "called_like_modules", tmp_path)
         engine = create_engine(f"sqlite:///{tmp_path}/inbox.db")
