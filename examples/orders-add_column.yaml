@@ -8,6 +8,4 @@ messages:
   OrderPaid: {account_id: int, cents: int}
 
 inbox: orders
-runtime: none
-extras: []
 extra_columns: {event_type: string(100)}

@@ -4,4 +4,3 @@ messages:
   CreditRequested: {account_id: uuid, cents: bigint}
 consumers:
   credit: {handles: CreditRequested}
-runtime: copy

@@ -1,4 +1,4 @@
-# The required keys. Every other setting has a default.
+# The smallest package with a copy of the runtime. Every other setting has its default.
 inbox: smallest
 dialects: [postgresql, sqlite]
 consumers: [credit, email]

@@ -3,6 +3,6 @@ inbox: standalone
 dialects: [postgresql]
 runtime: none
 transaction: caller
-extras: [service_session]  # for services that commit; omits the support for a scoped session
+extras: [service_session]  # for services that commit
 consumers: [credit]
 retention: 30d

@@ -7,8 +7,5 @@ consumers:  # each one is a job that you do once per message
 messages:
   OrderPaid: {account_id: int, cents: int}
 
-# The first `inboxgen new` adds these settings. In your own project, leave them out.
+# The first `inboxgen new` adds this setting. In your own project, leave it out.
 inbox: orders
-runtime: none
-extras: []
-on_lock_timeout: raise

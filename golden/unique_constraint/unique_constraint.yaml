@@ -1,7 +1,5 @@
 # Two consumers and a two-column key on all five databases, with an alternate key, which is a UNIQUE constraint.
 inbox: unique_constraint
-runtime: none
-extras: []
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 uniqueness: alternate-key
 key:

@@ -1,7 +1,5 @@
 # Two consumers and a two-column key on all five databases, with a unique index.
 inbox: unique_index
-runtime: none
-extras: []
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 uniqueness: unique-index  # the default
 key:

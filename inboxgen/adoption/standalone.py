@@ -39,7 +39,7 @@ def spec_lines(table: Table, roles: Roles, consumers: Sequence[str], used_names:
     yield f"inbox: {scalar(name)}"
     yield "runtime: none"
     yield "transaction: caller"
-    yield "extras: [service_session, scoped_session]"  # The code to migrate commits by itself.
+    yield "extras: [service_session, scoped_session]  # for old code that commits"
     yield f"dialects: [{table.dialect}]"
     yield from _table(table, _free_table_name(f"{name}_inbox", used_names))
     yield "# Check that this is the id that the producer sends, and that it is the same on redelivery."
@@ -53,7 +53,6 @@ def spec_lines(table: Table, roles: Roles, consumers: Sequence[str], used_names:
         yield from _extra_column(event_type, list(fields))
     yield from _consumers(roles.consumer, consumers)
     yield ""
-    yield "# extras: [service_session]       # omit the support for a scoped session in services; default: all extras"
     yield "# api: async                      # for an AsyncSession; default: sync"
     yield "# retention: 30d                  # longer than the sender's longest resend time; default: forever"
     yield f"# package: shop/inbox             # default: {name}_inbox next to this file"

@@ -22,8 +22,9 @@ def check_extra_paths(spec: shape.Spec, report: Report, inbox: Inbox) -> None:
         loc: Loc = ("extra_columns", name, "from")
         pass_it = f"remove `from`, and pass the value as `MessageKey(..., {identifier(name)}=...)`"
         why = "only a generated worker or webhook reads deliveries"
-        if inbox.standalone or inbox.caller_transaction:
-            setting = "runtime: none" if inbox.standalone else "transaction: caller"
+        has_runtime_none = inbox.standalone and report.has("runtime")
+        if has_runtime_none or inbox.caller_transaction:
+            setting = "runtime: none" if has_runtime_none else "transaction: caller"
             report.key(loc, "E326", f"`from` cannot be combined with `{setting}`", why, pass_it)
         elif not (spec.broker and spec.broker.client):
             if not report.is_invalid("broker"):

@@ -20,7 +20,7 @@ from inboxgen.spec.tables import identifier
 
 _MAX_PRECISION = 38
 _REMOVE_FROM = (
-    "remove `from`, which `runtime: none` ignores; name the field exactly as the JSON does, "
+    "remove `from`, which a standalone package ignores; name the field exactly as the JSON does, "
     "or use your own Pydantic model"
 )
 

@@ -29,7 +29,7 @@ _FENCE = re.compile(r"\s*(```|~~~)")
 # A key with its colon, or the dash of a list item, without the space that must follow it.
 _LACKS_SPACE = re.compile(r"(?:(?:^|[{,]) *[A-Za-z0-9_.-]+:|^ *-(?!-))(?=\S)")
 _QUOTES = ("'", '"')
-# `new` adds the name once it can read the spec. An author who wrote it instead would not get `runtime: none`.
+# `new` adds the name once it can read the spec. An author who wrote it instead would not get the detected settings.
 _MISSING_NAME = "required key `inbox` is missing"
 
 

@@ -23,7 +23,9 @@ WAYS = (
 def write_spec(folder: Path, consumers: int) -> None:
     """Write a spec with this many consumers and all five dialects."""
     names = ", ".join(f"consumer-{number}" for number in range(consumers))
-    text = f"inbox: orders\nruntime: copy\ndialects: [postgresql, mssql, sqlite, mysql, mariadb]\nconsumers: [{names}]\n"
+    text = (
+        f"inbox: orders\nruntime: copy\ndialects: [postgresql, mssql, sqlite, mysql, mariadb]\nconsumers: [{names}]\n"
+    )
     (folder / "orders.yaml").write_text(text, encoding="utf-8")
 
 

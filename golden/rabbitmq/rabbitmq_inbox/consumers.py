@@ -3,6 +3,7 @@
 
 from collections.abc import Mapping
 
+from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from . import messages
@@ -11,10 +12,10 @@ from ._core.sync.consume import Marking
 from ._core.sync.letters.past_failures import PastFailures
 from .dead_letters import LETTERS
 from .key import MessageKey
-from .runtime import INBOX, Handled, Sessions, as_handled
+from .runtime import INBOX, Handled, Outcome, Sessions, as_handled
 
 
-def consume_credit(
+def attempt_credit(
     sessions: Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
@@ -34,7 +35,26 @@ def consume_credit(
     return as_handled(past.delete_if_done(report))
 
 
-def consume_email(
+def consume_credit(
+    sessions: Sessions,
+    key: MessageKey,
+    message: messages.CreditRequested,
+    noted: Noted | None = None,
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    Acknowledge the message if this returns.
+    """
+    handled = attempt_credit(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
+
+
+def attempt_email(
     sessions: Sessions,
     key: MessageKey,
     message: Mapping[str, object],
@@ -52,3 +72,22 @@ def consume_email(
     marking: Marking[Session, object] = Marking(INBOX, sessions, "email", key)
     report = marking.consume(message, past.delete_with(handler.handle))
     return as_handled(past.delete_if_done(report))
+
+
+def consume_email(
+    sessions: Sessions,
+    key: MessageKey,
+    message: Mapping[str, object],
+    noted: Noted | None = None,
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    Acknowledge the message if this returns.
+    """
+    handled = attempt_email(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled

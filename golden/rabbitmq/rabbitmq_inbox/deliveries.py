@@ -7,7 +7,7 @@ from ._core.deliveries.settings import DeliverySettings
 from ._core.letters.failure import Noted
 from ._core.sync.deliveries.pipeline import Pipeline
 from ._core.sync.deliveries.table_attempts import TableAttempts
-from .consumers import consume_credit, consume_email
+from .consumers import attempt_credit, attempt_email
 from .decoding import DECODER, read_credit_requested, read_mapping
 from .failures import FAILURES
 from .key import MessageKey
@@ -17,13 +17,13 @@ from .runtime import INBOX, Sessions
 def _deliver_to_credit(
     sessions: Sessions, key: MessageKey, item: Item, noted: Noted | None
 ) -> Handled:
-    return consume_credit(sessions, key, read_credit_requested(item), noted)
+    return attempt_credit(sessions, key, read_credit_requested(item), noted)
 
 
 def _deliver_to_email(
     sessions: Sessions, key: MessageKey, item: Item, noted: Noted | None
 ) -> Handled:
-    return consume_email(sessions, key, read_mapping(item), noted)
+    return attempt_email(sessions, key, read_mapping(item), noted)
 
 
 CONSUMERS = {

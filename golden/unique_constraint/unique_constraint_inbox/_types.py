@@ -24,7 +24,7 @@ class Outcome(Enum):
 
     PROCESSED = "processed"  # Acknowledge it.
     DUPLICATE = "duplicate"  # Acknowledge it.
-    IN_PROGRESS = "in progress"  # The claim timed out on a lock. Redeliver it.
+    IN_PROGRESS = "in progress"  # Never returned: a lock timeout raises.
 
 
 class Handled(NamedTuple):

@@ -48,8 +48,7 @@ def consume_credit(
 ) -> Handled:
     """Run the credit handler and commit, unless the message is a duplicate.
 
-    Acknowledge the message on PROCESSED or DUPLICATE. IN_PROGRESS or an exception means
-    that you must ask for a redelivery.
+    Acknowledge the message if this returns. If it raises, ask for a redelivery.
     """
     # A late import lets the handler import this package.
     from .handlers import credit as handler
@@ -64,8 +63,7 @@ def consume_email(
 ) -> Handled:
     """Run the email handler and commit, unless the message is a duplicate.
 
-    Acknowledge the message on PROCESSED or DUPLICATE. IN_PROGRESS or an exception means
-    that you must ask for a redelivery.
+    Acknowledge the message if this returns. If it raises, ask for a redelivery.
     """
     # A late import lets the handler import this package.
     from .handlers import email as handler

@@ -17,7 +17,7 @@ def json_names_warning(inbox: Inbox, plan: Plan) -> str:
     if not listed:
         return ""
     return (
-        "warning: with `runtime: none`, Pydantic reads these fields only by their Python names, "
+        "warning: in a standalone package, Pydantic reads these fields only by their Python names, "
         f"so an optional one can be None although it was sent:\n{listed}"
         "  fix: name the field exactly as the JSON does, as in `couponCode`. For a keyword or a path, "
         "use your own Pydantic model: see `inboxgen explain docs/typed-messages.md`\n"

@@ -54,7 +54,7 @@ producer: {producer}
 # Store the messages that cannot be processed, so that you can replay them.
 dead_letters: true
 
-# Install the runtime as a dependency. The default, `copy`, puts it in the package's _core/.
+# Install the runtime as a dependency. By default, it is copied into the package's _core/.
 # runtime: library
 
 # An example. List the fields that your handler needs from `{preset.content}`.

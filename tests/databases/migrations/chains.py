@@ -44,7 +44,8 @@ class Spec:
         )
         was = f", was: {self.was}" if self.was else ""
         return (
-            f"inbox: orders\nruntime: copy\ndialects: [postgresql, sqlite]\nuniqueness: {self.uniqueness}\nkey: {{{key}}}\n"
+            "inbox: orders\nruntime: copy\ndialects: [postgresql, sqlite]\n"
+            f"uniqueness: {self.uniqueness}\nkey: {{{key}}}\n"
             f"table: {{name: {self.table}{was}}}\nconsumers: [{', '.join(self.consumers)}]\n"
         )
 

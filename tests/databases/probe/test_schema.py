@@ -31,7 +31,9 @@ def test_the_printed_migration_runs_on_a_branch(tmp_path):
         return run_command(command, cwd=tmp_path, env={"DATABASE_URL": url})
 
     spec = tmp_path / "orders.yaml"
-    spec.write_text("inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\nmigrations: {branch: orders}\n")
+    spec.write_text(
+        "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\nmigrations: {branch: orders}\n"
+    )
     run_command("inboxgen new orders.yaml --init-alembic", cwd=tmp_path)
     run("alembic upgrade head")
     run("alembic revision --head base --message application")

@@ -54,7 +54,10 @@ CHANGES = {
 
 
 def spec(table="", key=KEY, rest=ALL_OPTIONS):
-    return f"inbox: orders\nruntime: copy\ndialects: [postgresql]\nkey: {{{key}}}\ntable: {{{table or 'name: inbox'}}}\n{rest}"
+    return (
+        "inbox: orders\nruntime: copy\ndialects: [postgresql]\n"
+        f"key: {{{key}}}\ntable: {{{table or 'name: inbox'}}}\n{rest}"
+    )
 
 
 @cache

@@ -42,7 +42,7 @@ def test_settings_are_those_of_init_and_generate(adopt, tree):
         "package": "shop/hooks_inbox",
         "tests": "test",
         "migrations": {"alembic": "db"},
-        "app": {"metadata": "shop.db:Base.metadata", "scoped_sessions": False},
+        "app": {"metadata": "shop.db:Base.metadata"},
     }
     for key, value in expected.items():
         assert adopted.get(key) == starter[key] == value

@@ -17,7 +17,8 @@ from tests.support.pages import blocks, section
 from tests.support.repositories import execute
 
 TABLE = "processed_messages"
-SPECS = {"standalone": SPEC + "retention: 30d\nruntime: none\n", "runtime": SPEC + "retention: 30d\n"}
+RETAINED = SPEC + "retention: 30d\n"
+SPECS = {"standalone": RETAINED.replace("runtime: copy", "runtime: none"), "runtime": RETAINED}
 NOW = "datetime('now')"
 SECONDS = "CAST(strftime('%s', 'now') AS INTEGER)"
 MILLISECONDS = f"{SECONDS} * 1000"

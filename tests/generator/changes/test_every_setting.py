@@ -18,6 +18,7 @@ from inboxgen.spec import json_schema, load
 
 COMMON = yaml.safe_load("""
 inbox: orders
+runtime: copy
 dialects: [postgresql]
 key: {message_id: {type: string(100)}}
 consumers: {credit: {handles: Order}}

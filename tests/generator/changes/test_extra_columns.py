@@ -19,8 +19,10 @@ KIND = "kind: string(8)"
 TENANT_KEY = "message_id: string(100), tenant: {type: string(40), backfill: main}"
 
 
-def spec(extra, more="", *, dialect="sqlite", key="message_id: string(100)"):
-    head = f"inbox: orders\ndialects: [{dialect}]\nconsumers: [credit]\ngolden: false\ntests: false\n"
+def spec(extra, more="", *, runtime="copy", dialect="sqlite", key="message_id: string(100)"):
+    head = (
+        f"inbox: orders\nruntime: {runtime}\ndialects: [{dialect}]\nconsumers: [credit]\ngolden: false\ntests: false\n"
+    )
     return f"{head}key: {{{key}}}\nextra_columns: {{{extra}}}\n{more}\n"
 
 
@@ -49,7 +51,7 @@ def stored(url, column="kind", table="inbox"):
 @on_both_runtimes(copy="sqlite mysql", none="postgresql")
 def test_both_releases_work_while_a_column_is_added_widened_and_removed(tmp_path, url, runtime):
     def with_extra(extra):
-        return spec(extra, f"runtime: {runtime}", dialect=url.get_backend_name())
+        return spec(extra, runtime=runtime, dialect=url.get_backend_name())
 
     def release(name):
         return Replicas(shutil.copytree(repository.root, tmp_path / name), url)

@@ -20,7 +20,7 @@ class StandaloneCase(Case):
     @property
     def specs(self) -> tuple[str, ...]:
         specs = (re.sub(r"broker:\n(  .*\n)+", "retention: 30d\n", spec) for spec in super().specs)
-        return tuple(spec + "runtime: none\n" for spec in specs)
+        return tuple(spec.replace("runtime: copy\n", "") + "runtime: none\n" for spec in specs)
 
 
 def case_with(runtime: str, name: str) -> Case:

@@ -22,8 +22,8 @@ from tests.support.pages import section
 from tests.support.releases import TABLE_RENAME, Tree
 from tests.support.repositories import count, execute, value
 
-SPEC = "inbox: orders\ndialects: [postgresql]\nconsumers: [credit]\nkey: {message_id: ascii(40)}\n"
-STANDALONE = SPEC + "runtime: none\n"
+SPEC = "inbox: orders\nruntime: copy\ndialects: [postgresql]\nconsumers: [credit]\nkey: {message_id: ascii(40)}\n"
+STANDALONE = SPEC.replace("runtime: copy", "runtime: none")
 MOVE = "table: {schema: messaging, was: inbox}\n"
 EDITS = {
     "table": "table: {name: markers, was: inbox}\n",

@@ -15,7 +15,10 @@ from inboxgen.repository.revisions.graph import AlembicEnvironment
 from tests.support.printed import run_printed, step_before
 from tests.support.repositories import Repository
 
-FIRST = "inbox: orders\nruntime: copy\ndialects: [postgresql, sqlite]\nconsumers: [credit, email]\nkey: {message_id: string(100)}\n"
+FIRST = (
+    "inbox: orders\nruntime: copy\ndialects: [postgresql, sqlite]\n"
+    "consumers: [credit, email]\nkey: {message_id: string(100)}\n"
+)
 WIDER = FIRST.replace("100", "200")
 WIDEST = FIRST.replace("100", "300")
 LONGER = FIRST.replace("}", ", tenant: {type: bigint, backfill: '0'}}")

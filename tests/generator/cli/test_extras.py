@@ -7,7 +7,7 @@ from itertools import combinations
 import pytest
 
 from inboxgen.cli import run
-from inboxgen.model.extras import Extra
+from inboxgen.model.extras import Extra, extras_of
 from tests.generator.spec.specs import findings, load_text
 from tests.runtime.standalone.specs import UNRESERVED
 from tests.support.generated import generated, package_sources
@@ -17,6 +17,7 @@ SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 STANDALONE = SPEC + "runtime: none\n"
 CALLER = "transaction: caller\n"
 COMBINATIONS = [", ".join(chosen) for size in range(4) for chosen in combinations(Extra, size)]
+ALL_EXTRAS = f"extras: [{COMBINATIONS[-1]}]\n"
 ROUTE = """
 from orders_inbox import MessageKey, claim_credit
 
@@ -43,11 +44,6 @@ def receive(session, key, name):
         session.add(Payment(customer=name))
     session.commit()
 """
-EXTRA_MODULES = {"_services.py", "_savepoints.py", "_scopes.py", "testing.py"}
-
-
-def extra_modules(spec):
-    return EXTRA_MODULES & package_sources(spec).keys()
 
 
 def uncomment_extras(spec):
@@ -72,46 +68,30 @@ def test_package_has_only_the_listed_parts(extras, mode):
     assert re.findall(r"\b0\.\d+\b", "".join(sources.values())) == []  # Its owner never had those releases.
 
 
-def test_default_is_all_extras():
-    assert package_sources(f"{STANDALONE}extras: [{COMBINATIONS[-1]}]\n").keys() == package_sources(STANDALONE).keys()
-
-
 @pytest.mark.parametrize("runtime", ["copy", "library"])
 def test_other_runtimes_ignore_the_key(tmp_path, runtime):
     spec = f"{SPEC}runtime: {runtime}\n"
-    assert load_text(tmp_path, spec + "extras: []\napp: {scoped_sessions: true}\n") == load_text(tmp_path, spec)
-
-
-@pytest.mark.parametrize(
-    ("extras", "agrees", "disagrees"), [("", "false", "true"), ("scoped_session", "true", "false")]
-)
-def test_both_keys_must_agree(tmp_path, extras, agrees, disagrees):
-    spec = f"{STANDALONE}extras: [{extras}]\n"
-    assert load_text(tmp_path, f"{spec}app: {{scoped_sessions: {agrees}}}\n") == load_text(tmp_path, spec)
-    assert load_text(tmp_path, f"{spec}app: {{metadata: 'shop:metadata'}}\n").scoped_sessions is bool(extras)
-    (found,) = findings(tmp_path, f"{spec}app: {{scoped_sessions: {disagrees}}}\n")
-    assert found.code == "E326"
-    assert found.fix.startswith("delete `app.scoped_sessions`")
+    assert load_text(tmp_path, spec + "extras: []\n") == load_text(tmp_path, spec)
 
 
 @pytest.mark.parametrize(
     "extras", ["[scoped_sessions]", "[service_session, service_session]", "service_session, scoped_session"]
 )
 def test_a_mistake_is_reported_once(tmp_path, extras):
-    assert len(findings(tmp_path, f"{STANDALONE}extras: {extras}\napp: {{scoped_sessions: false}}\n")) == 1
+    assert len(findings(tmp_path, f"{STANDALONE}extras: {extras}\n")) == 1
 
 
 def test_changing_the_key_changes_only_the_package(tmp_path):
     full, lean = Tree(tmp_path / "full"), Tree(tmp_path / "lean")
     for tree in (full, lean):
         tree.root.mkdir()
-    assert "note: `extras: []`" in full.generate("--init-alembic", spec=STANDALONE)
-    assert "note: `extras" not in lean.generate("--init-alembic", spec=STANDALONE + "extras: []\n")
+    full.generate("--init-alembic", spec=STANDALONE + ALL_EXTRAS)
+    lean.generate("--init-alembic", spec=STANDALONE)
     before = full.files()
     assert "extras" not in full.generate(spec=STANDALONE + "extras: []\n")
     assert full.files().keys() == lean.files().keys()
     assert "orders_inbox/_services.py" in before.keys() - full.files().keys()
-    assert "note: `extras" not in full.generate(spec=STANDALONE)
+    full.generate(spec=STANDALONE + ALL_EXTRAS)
     assert full.files() == before
 
 
@@ -143,22 +123,20 @@ def test_hint_for_a_rollback_keeps_the_present_extras(tmp_path, extras, expected
     assert re.findall(r"write `extras: (.*?)` in the spec", warning) == expected
 
 
-def test_init_offers_to_omit_all_extras(tmp_path):
+def test_init_offers_an_extra(tmp_path):
     tree = Tree(tmp_path)
     assert tree.inboxgen("init", "orders.yaml", "--standalone").code == 0
-    assert extra_modules(tree.spec) == EXTRA_MODULES
-    assert "service_session" in generated(tree.spec).__all__
-    assert extra_modules(uncomment_extras(tree.spec)) == set()
+    assert extras_of(tree.inbox()) == []
+    assert extras_of(load_text(tmp_path, uncomment_extras(tree.spec))) == [Extra.SERVICE_SESSION]
 
 
-def test_adopt_offers_to_keep_only_service_session(tmp_path, monkeypatch, capsys):
+def test_adopt_lists_the_extras_for_old_code_that_commits(tmp_path, monkeypatch, capsys):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "hooks.sql").write_text("CREATE TABLE hooks (event_id varchar(100) NOT NULL UNIQUE)")
     assert run(["adopt", "hooks.sql", "--dialect", "postgresql", "--standalone"]) == 0
     spec = capsys.readouterr().out
-    assert extra_modules(spec) == EXTRA_MODULES - {"testing.py"}  # `transaction: caller` never has that module.
+    assert extras_of(load_text(tmp_path, spec)) == [Extra.SERVICE_SESSION, Extra.SCOPED_SESSION]
     assert "service_session" in generated(spec).__all__
-    assert extra_modules(uncomment_extras(spec)) == {"_services.py", "_savepoints.py"}
 
 
 @pytest.mark.parametrize("api", ["sync", "async"])
@@ -173,7 +151,7 @@ def test_names_stay_reserved_without_extras(tmp_path, api):
 
 @pytest.mark.parametrize("api", ["sync", "async"])
 def test_a_claim_runs_the_same_code_without_extras(api):
-    """The tests of `claim_*` use `extras: []`, and therefore apply to the default package too."""
+    """The tests of `claim_*` use `extras: []`, and therefore apply to a package with extras too."""
     spec = STANDALONE.replace("[sqlite]", "[postgresql, mssql, sqlite, mysql, mariadb]") + f"{CALLER}api: {api}\n"
     full, lean = package_sources(spec), package_sources(spec + "extras: []\n")
     assert {path for path in lean if lean[path] != full[path]} == {"__init__.py"}

@@ -9,8 +9,9 @@ from tests.support.alembic_projects import write
 from tests.support.printed import run_command
 from tests.support.repositories import Repository
 
-RUNTIME = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
-STANDALONE = f"{RUNTIME}runtime: none\ntransaction: caller\n"
+SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
+RUNTIME = f"{SPEC}runtime: copy\n"
+STANDALONE = f"{SPEC}runtime: none\ntransaction: caller\n"
 KEY = "key: {event_id: string(36)}\n"
 LONGER_KEY = "key: {event_id: string(36), tenant: {type: ascii(40), backfill: main}}\n"
 RENAMED_KEY = "key: {message_id: {type: string(36), was: event_id}}\n"

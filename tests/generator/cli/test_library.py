@@ -12,6 +12,7 @@ from tests.support.library import LIBRARY, install_runtime
 from tests.support.releases import Tree, recorded
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
+COPY = "runtime: copy\n"
 USERS_CORE = """
 app: {session_class: "shop._core.db:Session"}
 seed:
@@ -43,7 +44,7 @@ def test_users_imports_and_sql_are_not_rewritten():
 @pytest.mark.parametrize("options", ["", "transaction: caller\npackage: shop/inbox\nimport_name: shop.inbox\n"])
 def test_switching_back_restores_every_file(options, tree):
     spec = SPEC + options
-    tree.generate("--init-alembic", spec=spec)
+    tree.generate("--init-alembic", spec=spec + COPY)
     copied = tree.files()
     stored = sql_and_revisions(tree)
     core = tree.root / tree.inbox().package / "_core"
@@ -54,7 +55,9 @@ def test_switching_back_restores_every_file(options, tree):
     assert [path for path, text in tree.files().items() if "_core" in text] == []
     assert sql_and_revisions(tree) == stored
 
-    tree.generate(spec=spec)
+    tree.generate(spec=spec)  # An omitted `runtime` never means `library`.
+    assert tree.files().keys() == copied.keys()
+    tree.generate(spec=spec + COPY)
     assert tree.files() == copied
 
 
@@ -77,7 +80,7 @@ def test_released_tree_switches_during_a_pending_change(tmp_path):
 
 
 def test_edited_copy_is_not_deleted(tree):
-    tree.generate("--init-alembic", spec=SPEC)
+    tree.generate("--init-alembic", spec=SPEC + COPY)
     (tree.root / "orders_inbox/_core/classifier.py").write_text("EDITED = True\n")
     before = tree.files()
     answer = tree.new(SPEC + LIBRARY)
@@ -87,7 +90,7 @@ def test_edited_copy_is_not_deleted(tree):
 
 
 def test_check_regenerate_lint_and_verify(tree, sqlite_url):
-    tree.generate("--init-alembic", spec=SPEC)
+    tree.generate("--init-alembic", spec=SPEC + COPY)
     (tree.root / "orders.yaml").write_text(SPEC + LIBRARY)
     assert tree.inboxgen("check").code == 1
     assert tree.inboxgen("regenerate").code == 0

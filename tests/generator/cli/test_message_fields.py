@@ -122,7 +122,7 @@ def test_a_workers_renamed_field_keeps_its_json_name(repository, name):
         (FIRST, False),
         (STANDALONE, False),
         (LIBRARY, True),
-        (f"inbox: orders\n{FIRST}", True),
+        (f"inbox: orders\n{FIRST}", False),
         (f"{FIRST}dead_letters: {{max_failures: 5}}\n", True),
     ],
     ids=["first", "standalone", "library", "default", "first with the runtime"],

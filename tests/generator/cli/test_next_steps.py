@@ -59,7 +59,7 @@ def test_more_than_five_handlers_are_counted(count: int, named: bool, tmp_path: 
 
 def test_a_changed_purge_script_has_to_be_reinstalled(tmp_path: Path) -> None:
     repository = Repository(tmp_path)
-    spec = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
+    spec = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\n"
     assert "purge.sql" not in next_steps(repository.new(f"{spec}retention: 7d\n", "--init-alembic"))
     assert "reinstall it" in next_steps(repository.new(f"{spec}retention: 30d\n"))
     assert "remove its job" in next_steps(repository.new(spec))

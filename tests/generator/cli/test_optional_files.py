@@ -31,7 +31,9 @@ def tree(tmp_path):
 
 
 def spec(*settings, width=40):
-    """Return a spec. A greater `width` needs a revision."""
+    """Return a spec, with the runtime unless `settings` choose. A greater `width` needs a revision."""
+    if not any(setting.startswith("runtime:") for setting in settings):
+        settings += ("runtime: copy\n",)
     return "".join((SPEC.replace("sqlite", "postgresql"), f"key: {{message_id: string({width})}}\n", *settings))
 
 

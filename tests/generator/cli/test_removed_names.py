@@ -45,7 +45,7 @@ def losses(output):
 def test_each_removed_extra_is_listed(tmp_path, mode, expected):
     tree = Tree(tmp_path)
     spec = BASE + CREDIT + NONE + mode
-    tree.generate(spec=spec)
+    tree.generate(spec=f"{spec}extras: [service_session, scoped_session, simulate_commits]\n")
     assert {kept: losses(tree.generate("--dry-run", spec=f"{spec}extras: [{kept}]\n")) for kept in expected} == expected
 
 
@@ -97,5 +97,5 @@ def test_names_agree_with_the_manual():
 
 def test_message_that_becomes_an_own_class_is_not_lost(tmp_path):
     tree = Tree(tmp_path)
-    tree.generate(spec=BASE + CREDIT + "messages: {Paid: {amount: int}}\n")
+    tree.generate(spec=BASE + CREDIT + "runtime: copy\nmessages: {Paid: {amount: int}}\n")
     assert losses(tree.generate(spec=BASE + CREDIT + "messages: {Paid: shop:Paid}\n")) == []

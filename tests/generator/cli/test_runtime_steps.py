@@ -7,8 +7,9 @@ import pytest
 from inboxgen.cli.steps import runtime as runtime_steps
 from tests.support.printed import QUOTE, by_system
 
-COPY = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nmigrations: none\n"
-LIBRARY = COPY + "runtime: library\n"
+SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nmigrations: none\n"
+COPY = SPEC + "runtime: copy\n"
+LIBRARY = SPEC + "runtime: library\n"
 GIT = {"vcs_info": {"vcs": "git", "commit_id": "abc123", "requested_revision": "main"}}
 
 
@@ -43,9 +44,7 @@ def page_for(inboxgen, tmp_path, monkeypatch):
 
 
 def test_each_switch_has_its_step(steps_for):
-    _overview, suggestion, steps = steps_for(COPY).split("\n", 2)
-    assert suggestion.startswith("note: with `runtime: none`")
-    assert "runtime" not in steps
+    assert "runtime" not in steps_for(COPY)
     steps = steps_for(LIBRARY)
     assert "In service, run one of these:\n     with pip: " in steps
     assert "previous runtime" not in steps
@@ -91,6 +90,6 @@ def test_other_origins_build_a_wheel(page_for, origin):
 
 def test_adding_the_runtime_names_its_newer_sqlalchemy(steps_for):
     caller = COPY + "transaction: caller\n"
-    steps_for(caller + "runtime: none\n")
+    steps_for(caller.replace("copy", "none"))
     assert "make sure that SQLAlchemy is 2.0.40 or later" in steps_for(caller)
     assert "SQLAlchemy" not in steps_for(caller.replace("[credit]", "[credit, email]"))

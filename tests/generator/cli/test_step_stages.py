@@ -89,8 +89,9 @@ def test_amending_the_dialects_still_precedes_the_migration(tree):
 
 @pytest.mark.parametrize(("options", "migration"), [([], []), (["--amend"], ["Migrate first"])], ids=["edit", "amend"])
 def test_a_later_run_has_one_list_in_which_no_step_moves(tree, options, migration):
-    tree.generate("--configure", spec=SPEC.replace("retention: 30d\n", ""))
-    output = tree.generate(*options, spec=SPEC.replace("[credit]", "[credit, email]"))
+    spec = f"{SPEC}runtime: copy\n"
+    tree.generate("--configure", spec=spec.replace("retention: 30d\n", ""))
+    output = tree.generate(*options, spec=spec.replace("[credit]", "[credit, email]"))
     steps = [*migration, PURGE, "fill in orders_inbox/handlers/email.py", "call consume_email", TEST, LINT]
     assert_lists(output, {"Next": steps})
 

@@ -20,7 +20,6 @@ from tests.generator.golden_files.snapshots import (
     snapshot,
 )
 from tests.generator.golden_files.statements import render_statements
-from tests.support.generated import SYNC, package_sources
 from tests.support.golden import SHOWCASE, SNAPSHOTS, Golden
 from tests.support.repositories import Repository
 from tests.support.trees import SPEC_PATHS, tree
@@ -48,13 +47,6 @@ def test_the_index_lists_exactly_the_repeated_sql(golden):
 
 def test_statements(golden):
     check_statements(golden)
-
-
-def test_error_for_a_scoped_session_without_extras(golden):
-    """No example has `app.scoped_sessions`, because `extras` is preferred."""
-    delivery = package_sources(SYNC + "runtime: none\napp: {scoped_sessions: false}\n")["_delivery.py"]
-    (function,) = (part for part in delivery.rstrip().split("\n\n\n") if part.startswith("def reject_scoped"))
-    golden.check_file("reject_scoped.txt", function + "\n")
 
 
 def test_statement_is_stored_once_for_each_dialect_with_its_trees():

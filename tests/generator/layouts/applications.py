@@ -10,6 +10,7 @@ from tests.support.printed import by_system
 from tests.support.releases import Tree
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
+WITH_RUNTIME = f"{SPEC}runtime: copy\n"
 NEVER_IMPORTED = "raise SystemExit('imported')\n"
 ENV = f"from alembic import context\n{NEVER_IMPORTED}"
 REVISION = "revision = 'first'\ndown_revision = None\n"

@@ -8,7 +8,7 @@ import pytest
 from ruff.__main__ import find_ruff_bin
 
 from inboxgen.repository.configure.edits import add_metadata
-from tests.generator.layouts.applications import ENV, SPEC, repository
+from tests.generator.layouts.applications import ENV, WITH_RUNTIME, repository
 
 CONFIGURE = "context.configure(tag='é', target_metadata=Base.metadata)\n"
 
@@ -21,10 +21,10 @@ def test_edits_are_made_once_and_leave_only_the_handlers_to_lint(tmp_path):
     def contents():
         return {name: (tmp_path / name).read_text(encoding="utf-8") for name in files}
 
-    tree.generate(spec=SPEC)
-    assert "update db/env.py\nupdate pyproject.toml\n" in tree.generate("--configure", "--dry-run", spec=SPEC)
+    tree.generate(spec=WITH_RUNTIME)
+    assert "update db/env.py\nupdate pyproject.toml\n" in tree.generate("--configure", "--dry-run", spec=WITH_RUNTIME)
     assert contents() == files
-    assert "Next" not in tree.generate("--configure", spec=SPEC)
+    assert "Next" not in tree.generate("--configure", spec=WITH_RUNTIME)
     edited = contents()
     assert "(tag='é', target_metadata=with_orders_inbox(Base.metadata))" in edited["db/env.py"]
     assert "# Keep this." in edited["pyproject.toml"]
@@ -32,7 +32,7 @@ def test_edits_are_made_once_and_leave_only_the_handlers_to_lint(tmp_path):
     checked = subprocess.check_output([find_ruff_bin(), "check", "--show-files"], cwd=tmp_path, text=True)
     expected = [tmp_path / "pyproject.toml", *tmp_path.glob("orders_inbox/handlers/*.py")]
     assert set(checked.splitlines()) == set(map(str, expected))
-    tree.generate("--configure", spec=SPEC)
+    tree.generate("--configure", spec=WITH_RUNTIME)
     assert contents() == edited
     assert tree.inboxgen("check").code == 0
 
@@ -47,7 +47,7 @@ def test_environment_still_passes_the_projects_ruff(tmp_path):
 
     ruff("check", "--fix")
     ruff("format")
-    assert "update db/env.py" in tree.generate("--configure", spec=SPEC)
+    assert "update db/env.py" in tree.generate("--configure", spec=WITH_RUNTIME)
     ruff("check")
     ruff("format", "--check")
 
@@ -66,9 +66,9 @@ def test_project_still_passes_its_black(tmp_path, setting):
         )
 
     black()
-    assert "pyproject.toml [tool.black]: " in tree.generate(spec=SPEC)
+    assert "pyproject.toml [tool.black]: " in tree.generate(spec=WITH_RUNTIME)
     tree.generate("--configure")
-    assert "pyproject.toml" not in tree.generate("--configure", spec=SPEC + "uniqueness: alternate-key\n")
+    assert "pyproject.toml" not in tree.generate("--configure", spec=WITH_RUNTIME + "uniqueness: alternate-key\n")
     checked = black("--diff", "--check")
     assert checked.returncode == 0, checked.stdout
     (tmp_path / "orders_inbox/handlers/credit.py").write_text("unformatted=1")
@@ -79,7 +79,7 @@ def test_project_still_passes_its_black(tmp_path, setting):
 def test_isort_skips_the_generated_files_only(tmp_path):
     isort = pytest.importorskip("isort")
     repository(tmp_path, {"pyproject.toml": "[tool.isort]\nprofile = 'google'\n", "db/env.py": ENV}).generate(
-        "--configure", spec=SPEC
+        "--configure", spec=WITH_RUNTIME
     )
     settings = isort.Config(settings_path=str(tmp_path))
     checked = {path for path in tmp_path.rglob("*.py") if not settings.is_skipped(path)}
@@ -90,7 +90,7 @@ def test_isort_skips_the_generated_files_only(tmp_path):
 @pytest.mark.parametrize("setting", ["", "extend-exclude = []\n", 'extend-exclude = [\n{indent}"old",\n]\n'])
 def test_toml_arrays_follow_the_files_indentation(tmp_path, indent, setting):
     text = f'[project]\ndependencies = [\n{indent}"sqlalchemy",\n]\n\n[tool.ruff]\n{setting.format(indent=indent)}'
-    repository(tmp_path, {"pyproject.toml": text, "db/env.py": ENV}).generate("--configure", spec=SPEC)
+    repository(tmp_path, {"pyproject.toml": text, "db/env.py": ENV}).generate("--configure", spec=WITH_RUNTIME)
     edited = (tmp_path / "pyproject.toml").read_text()
     items = tomllib.loads(edited)["tool"]["ruff"]["extend-exclude"]
     assert "tests/test_orders_inbox.py" in items
@@ -116,7 +116,7 @@ def test_unusual_environment_is_not_edited(rest):
     ],
 )
 def test_an_edit_changes_only_the_exclusion_or_is_left_to_the_user(tmp_path, text, section):
-    output = repository(tmp_path, {"pyproject.toml": text, "db/env.py": ENV}).generate("--configure", spec=SPEC)
+    output = repository(tmp_path, {"pyproject.toml": text, "db/env.py": ENV}).generate("--configure", spec=WITH_RUNTIME)
     before, after = (
         tomllib.loads(version, parse_float=str)["tool"] for version in (text, (tmp_path / "pyproject.toml").read_text())
     )
@@ -128,7 +128,7 @@ def test_an_edit_changes_only_the_exclusion_or_is_left_to_the_user(tmp_path, tex
 
 def test_a_regular_expression_of_several_lines_gains_one_line(tmp_path):
     text = "[tool.black]\nforce-exclude = '''\n^/legacy/  # old code\n'''\n"
-    repository(tmp_path, {"pyproject.toml": text, "db/env.py": ENV}).generate("--configure", spec=SPEC)
+    repository(tmp_path, {"pyproject.toml": text, "db/env.py": ENV}).generate("--configure", spec=WITH_RUNTIME)
     lines = (tmp_path / "pyproject.toml").read_text().splitlines()
     assert lines.pop(3).startswith("|^/(orders_inbox/")
     assert lines == text.splitlines()

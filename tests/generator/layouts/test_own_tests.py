@@ -64,7 +64,7 @@ def test_a_later_run_does_not_offer_to_amend_a_revision_that_may_be_deployed(tre
 
 def test_adding_the_runtime_names_the_fixtures_that_its_test_needs(tree):
     tree.generate(spec=SPEC)
-    output = tree.generate(spec=tree.spec.replace("runtime: none", "runtime: copy"))
+    output = tree.generate(spec=f"{tree.spec}runtime: copy\n")
     assert "returns a message for each handler: credit_message" in output
 
 

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from inboxgen.spec import load
-from tests.generator.layouts.applications import SPEC, repository
+from tests.generator.layouts.applications import WITH_RUNTIME, repository
 
 
 @pytest.mark.parametrize(
@@ -21,7 +21,9 @@ from tests.generator.layouts.applications import SPEC, repository
     ],
 )
 def test_import_name(tmp_path, packages, settings, module, import_root):
-    repository(tmp_path, {f"{folder}/__init__.py": "" for folder in packages} | {"orders.yaml": SPEC + settings})
+    repository(
+        tmp_path, {f"{folder}/__init__.py": "" for folder in packages} | {"orders.yaml": WITH_RUNTIME + settings}
+    )
     inbox = load(tmp_path / "orders.yaml")
     assert (inbox.module, str(inbox.import_root), inbox.test_variable) == (module, import_root, "INBOX_TEST_URL")
 
@@ -30,14 +32,14 @@ def test_import_name(tmp_path, packages, settings, module, import_root):
     "setting", ["tests: ../tests", "golden: /sql", "golden: it's", "import_name: shop.orders_inbox"]
 )
 def test_invalid_location_is_rejected(tmp_path, setting):
-    answer = repository(tmp_path, {}).new(SPEC + setting)
+    answer = repository(tmp_path, {}).new(WITH_RUNTIME + setting)
     assert answer.code == 2
     assert f"error[E324]: `{setting}`" in answer.output
 
 
 def test_nested_package_migrates_and_runs(tmp_path, sqlite_url):
     tree = repository(tmp_path, {"shop/__init__.py": ""})
-    tree.generate("--init-alembic", spec=f"{SPEC}package: shop/orders_inbox\ngolden: db/sql/\nretention: 30d\n")
+    tree.generate("--init-alembic", spec=f"{WITH_RUNTIME}package: shop/orders_inbox\ngolden: db/sql/\nretention: 30d\n")
     tree.migrate(sqlite_url)
     usage = subprocess.check_output([sys.executable, "-m", "shop.orders_inbox", "--help"], cwd=tmp_path, text=True)
     assert "python -m shop.orders_inbox" in usage
@@ -54,7 +56,9 @@ def test_nested_package_migrates_and_runs(tmp_path, sqlite_url):
     ],
 )
 def test_generated_test_imports_the_package_by_its_dotted_name(tmp_path, spec_path, settings):
-    tree = repository(tmp_path, {"src/shop/__init__.py": "", spec_path: f"{SPEC}migrations: none\n{settings}\n"})
+    tree = repository(
+        tmp_path, {"src/shop/__init__.py": "", spec_path: f"{WITH_RUNTIME}migrations: none\n{settings}\n"}
+    )
     assert "run pytest checks/db/test_orders_inbox.py " in tree.inboxgen("new", spec_path).output
     script = "import test_orders_inbox; print(test_orders_inbox.consumers.__name__)"
     imported = subprocess.check_output([sys.executable, "-c", script], cwd=tmp_path / "checks/db", text=True)
@@ -63,7 +67,7 @@ def test_generated_test_imports_the_package_by_its_dotted_name(tmp_path, spec_pa
 
 def test_layout_changes_need_no_revision_and_keep_the_script_numbers(tmp_path):
     tree = repository(tmp_path, {})
-    tree.generate("--init-alembic", spec=f"{SPEC}package: shop/orders_inbox\n")
+    tree.generate("--init-alembic", spec=f"{WITH_RUNTIME}package: shop/orders_inbox\n")
     (tmp_path / "shop/__init__.py").touch()
     assert tree.inboxgen("check").code == 1
 

@@ -7,10 +7,10 @@ import subprocess
 import pytest
 from ruff.__main__ import find_ruff_bin
 
-from tests.generator.layouts.applications import ENV, REVISION, SPEC, repository
+from tests.generator.layouts.applications import ENV, REVISION, WITH_RUNTIME, repository
 
 MODULES = '"shop/orders_inbox/*.py", "shop/orders_inbox/_core/**"'
-NESTED = f"{SPEC}package: shop/orders_inbox\n"
+NESTED = f"{WITH_RUNTIME}package: shop/orders_inbox\n"
 
 
 def test_printed_ruff_setting_excludes_the_new_files_except_handlers(tmp_path):
@@ -80,20 +80,22 @@ def test_metadata_that_is_passed_as_an_argument(tmp_path):
 )
 def test_missing_and_outdated_dependencies(tmp_path, requirements, expected):
     tree = repository(tmp_path, {"requirements.txt": requirements, "db/env.py": ENV})
-    output = tree.generate(spec=SPEC + "broker: {kind: webhook, client: flask}\n")
+    output = tree.generate(spec=WITH_RUNTIME + "broker: {kind: webhook, client: flask}\n")
     assert re.findall("in your dependencies, (.*)", output) == expected
 
 
 def test_a_spec_whose_only_driver_is_mssql_python_needs_sqlalchemy_2_1(tmp_path):
     tree = repository(tmp_path, {"requirements.txt": "SQLAlchemy==2.0.40", "db/env.py": ENV})
-    output = tree.generate(spec="inbox: orders\nruntime: copy\ndialects: [mssql]\ndrivers: [mssql-python]\nconsumers: [credit]\n")
+    output = tree.generate(
+        spec="inbox: orders\nruntime: copy\ndialects: [mssql]\ndrivers: [mssql-python]\nconsumers: [credit]\n"
+    )
     assert "upgrade SQLAlchemy from 2.0.40 to 2.1 or later" in output
 
 
 def test_formatting_for_python_3_14_is_not_an_edit(tmp_path):
     revision = f"{REVISION}try:\n    pass\nexcept KeyError, OSError:\n    pass\n"
     tree = repository(tmp_path, {"db/env.py": f"{ENV}import orders_inbox\n", "db/versions/first.py": revision})
-    tree.generate(spec=f"{SPEC}dead_letters: {{max_failures: 3}}\n")
+    tree.generate(spec=f"{WITH_RUNTIME}dead_letters: {{max_failures: 3}}\n")
     options = ["--isolated", "--no-cache", "--target-version=py314"]  # --isolated includes _core/
     subprocess.run([find_ruff_bin(), "format", *options], cwd=tmp_path, check=True)
     assert any(re.search(r"except \w+, ", path.read_text()) for path in tmp_path.glob("orders_inbox/**/*.py"))
@@ -124,7 +126,7 @@ INCLUDE = "from orders_inbox.models import include_in_create_all\ninclude_in_cre
     ],
 )
 def test_create_all_without_the_inbox_gets_a_step(tmp_path, files, expected):
-    output = repository(tmp_path, files).generate(spec=f"{SPEC}migrations: none\ntransaction: caller\n")
+    output = repository(tmp_path, files).generate(spec=f"{WITH_RUNTIME}migrations: none\ntransaction: caller\n")
     assert re.findall(r"(\S+) builds a database .* include_in_create_all.*orders_inbox.models", output) == expected
 
 
@@ -136,7 +138,7 @@ def test_every_create_all_is_named_unless_its_file_imports_the_package(tmp_path,
         "routes.py": routes,
         "tests/conftest.py": CREATE_ALL,
     }
-    spec = f'{SPEC}migrations: none\ntransaction: caller\napp: {{metadata: "db:Base.metadata"}}\n'
+    spec = f'{WITH_RUNTIME}migrations: none\ntransaction: caller\napp: {{metadata: "db:Base.metadata"}}\n'
     output = repository(tmp_path, files).generate(spec=spec)
     assert ". db.py:1, db.py:2, tests/conftest.py:1 each build a database without the migrations: import" in output
     assert ("Skip this where one of your other modules already does it first" in output) is bool(routes)
@@ -144,7 +146,7 @@ def test_every_create_all_is_named_unless_its_file_imports_the_package(tmp_path,
 
 @pytest.mark.parametrize(("calls", "rest"), [(3, ""), (4, " and 1 more"), (50, " and 47 more")])
 def test_at_most_three_calls_of_create_all_are_named(tmp_path, calls, rest):
-    output = repository(tmp_path, {"db.py": CREATE_ALL * calls}).generate(spec=f"{SPEC}migrations: none\n")
+    output = repository(tmp_path, {"db.py": CREATE_ALL * calls}).generate(spec=f"{WITH_RUNTIME}migrations: none\n")
     assert f". db.py:1, db.py:2, db.py:3{rest} each build a database" in output
 
 
@@ -152,7 +154,7 @@ def test_functions_of_the_revision_template_can_be_copied_and_accepted(tmp_path)
     added = "def check_data(connection):\n    pass\n"
     template = "<%!\ndef helper(): pass\n%>\ndef upgrade(): pass\ndef upgrade_${name}(): pass\n" + added
     tree = repository(tmp_path, {"db/env.py": ENV, "db/script.py.mako": template})
-    output = tree.generate(spec=SPEC)
+    output = tree.generate(spec=WITH_RUNTIME)
     assert "db/script.py.mako adds (check_data) " in output
     (revision,) = tmp_path.glob("db/versions/*.py")
     revision.write_text(revision.read_text(encoding="utf-8") + added, encoding="utf-8")

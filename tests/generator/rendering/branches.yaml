@@ -209,7 +209,7 @@
         outbox: {max_size: 4KiB, source: /orders, publishes: {Order: {to: orders, key: from}, Document: {to: documents,
               key: id}, Empty: {to: pings}}}}]}
 - {steps: [{runtime: none, dialects: [mariadb], api: sync, transaction: managed, uniqueness: alternate-key, naming: snake-case,
-        on_lock_timeout: return, drivers: [mariadb], key: {message_id: digest}, table: {schema: schema_s}, names: {consumer: group,
+        drivers: [mariadb], key: {message_id: digest}, table: {schema: schema_s}, names: {consumer: group,
           id: MarkerId, dedup_key: One_Per_Message}, extra_columns: {event_type: string(100), note: string(20)}, extras: [
           service_session], consumers: {credit-v2: {stored_as: 'Shop.Crédit''s:v1%'}, mail: {}}}, {names: {consumer: handler,
           id: MarkerId, dedup_key: One_Per_Message, received_at: Created}}]}
@@ -222,7 +222,7 @@
 
         '}}
 - {steps: [{runtime: none, dialects: [sqlite], api: async, transaction: managed, uniqueness: alternate-key, naming: snake-case,
-        on_lock_timeout: return, key: {message_id: ascii(60)}, table: {name: Order}, names: {consumer: group, id: MarkerId,
+        key: {message_id: ascii(60)}, table: {name: Order}, names: {consumer: group, id: MarkerId,
           dedup_key: One_Per_Message}, extra_columns: {event_type: string(100)}, extras: [simulate_commits], retention: 30d,
         app: {metadata: 'shop.models:Base.metadata'}, consumers: {credit: {handles: [Paid, Refunded]}, mail: {handles: Paid}},
         messages: {Paid: {id: uuid, amount: decimal, at: 'datetime?', tags: [string]}, Refunded: {paid: Paid, raw: json}}},

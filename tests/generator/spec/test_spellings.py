@@ -115,8 +115,9 @@ def test_an_error_points_at_what_the_author_wrote(tmp_path, text, code, line, co
 
 
 @pytest.mark.parametrize(
-    ("text", "expected"), [("Decoder: JSON", True), ("Runtime: copy", False), ("Telemetry: true", False)]
+    ("text", "expected"),
+    [("Decoder: JSON", []), ("Telemetry: true\nRuntime: copy", []), ("Telemetry: true", ["`telemetry`"])],
 )
 def test_the_standalone_note_sees_the_translation(tmp_path, text, expected):
     load_text(tmp_path, with_required_keys(text))
-    assert spec.could_be_standalone(tmp_path / "orders.yaml") is expected
+    assert spec.options_adding_runtime(tmp_path / "orders.yaml") == expected

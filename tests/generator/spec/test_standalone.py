@@ -5,8 +5,7 @@ import re
 import pytest
 import yaml
 
-from inboxgen.spec import could_be_standalone
-from tests.generator.spec.specs import EXAMPLES, ROOT, SMALLEST, codes, findings, load_text
+from tests.generator.spec.specs import EXAMPLES, SMALLEST, codes, findings, load_text
 
 MESSAGES = "messages: {Paid: {order: int, version: int}}\n"
 
@@ -50,20 +49,13 @@ def test_misspelled_key_keeps_its_own_error(tmp_path):
     assert codes(tmp_path, runtime="none", retension="30d") == codes(tmp_path, retension="30d") != []
 
 
-def test_option_is_suggested_for_exactly_the_examples_that_accept_it(tmp_path):
-    suggested = set()
+def test_the_default_is_standalone_for_exactly_the_examples_that_accept_it(tmp_path):
+    standalone = set()
     for path in EXAMPLES:
-        text = f"{path.read_text(encoding='utf-8')}runtime: none\n"
-        if could_be_standalone(path):
-            assert load_text(tmp_path, text).standalone
-            suggested.add(path.stem)
-        else:
-            assert findings(tmp_path, text), path.name
-    assert {"smallest", "caller", "existing_table", "alternate_key"} <= suggested
-    assert suggested.isdisjoint({"seeded", "per_tenant", "library", "standalone"})
-
-
-def test_index_lists_exactly_the_examples_that_accept_the_option():
-    index = (ROOT / "examples" / "README.md").read_text(encoding="utf-8")
-    bullets = index.partition("also accept `runtime: none`")[2].split("\n\n")[1]
-    assert set(re.findall(r"`(\w+)`", bullets)) == {path.stem for path in EXAMPLES if could_be_standalone(path)}
+        text = re.sub(r"(?m)^runtime:.*\n", "", path.read_text(encoding="utf-8"))
+        is_accepted = not findings(tmp_path, f"{text}runtime: none\n")
+        assert load_text(tmp_path, text).standalone is is_accepted, path.name
+        if is_accepted:
+            standalone.add(path.stem)
+    assert {"smallest", "caller", "existing_table", "alternate_key"} <= standalone
+    assert standalone.isdisjoint({"seeded", "per_tenant", "rabbitmq"})

@@ -14,7 +14,9 @@ STEP = "a queue of its own"
 
 
 def new(root, consumers, broker=RABBITMQ):
-    spec = f"inbox: orders\nruntime: copy\ndialects: [sqlite]\nkey: {{message_id: string(100)}}\nconsumers: {consumers}\n"
+    spec = (
+        f"inbox: orders\nruntime: copy\ndialects: [sqlite]\nkey: {{message_id: string(100)}}\nconsumers: {consumers}\n"
+    )
     (root / "orders.yaml").write_text(f"{spec}broker: {broker}\n")
     options = [] if (root / "orders.lock").exists() else ["--init-alembic"]
     answer = Repository(root).inboxgen("new", "orders.yaml", *options)

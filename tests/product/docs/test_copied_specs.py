@@ -1,10 +1,9 @@
-"""A reader who copies a spec from the manual can acknowledge whenever their call of `consume_*` returns."""
+"""Every whole spec in the manual is valid as a reader copies it."""
 
 import re
 
 import pytest
 
-from inboxgen.brokers import client_of
 from inboxgen.cli.starter.completion import missing_settings
 from inboxgen.spec import load
 from tests.support.pages import DOCS, ROOT, blocks
@@ -25,9 +24,10 @@ def test_the_specs_are_found():
 
 
 @pytest.mark.parametrize("text", list(whole_specs()))
-def test_a_lock_timeout_raises_in_the_readers_own_code(text, tmp_path):
+def test_the_spec_is_valid_and_has_no_ignored_setting(text, tmp_path):
     (tmp_path / ".git").mkdir()
     path = tmp_path / "orders.yaml"
     path.write_text(text, encoding="utf-8")
     inbox = load(path, appended=missing_settings(path))  # as the first `new` does, if the spec has no `inbox`
-    assert inbox.raises_lock_timeout or inbox.caller_transaction or client_of(inbox)
+    assert inbox.consumers
+    assert not re.search("on_lock_timeout|scoped_sessions", text)

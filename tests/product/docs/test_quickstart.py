@@ -18,8 +18,6 @@ from tests.support.pages import blocks, extras_of_section, read_page, section, s
 # The installation needs a package index, so the steps run in the tests' own environment.
 _, STEPS = split_at("quickstart.md", "1. Generate the inbox")
 MALFORMED_ID = "22222222-2222-4222-8222-222222222222"
-# The route acknowledges whenever `consume_credit` returns, so a guide that replaces the spec must keep this.
-SHORT_RULE_SETTING = "\non_lock_timeout: raise"
 ENGINE_FIXTURE = """\
 # tests/test_credit.py
 import os
@@ -122,7 +120,6 @@ def test_testing_page(postgresql_url, terminal, runtime):
         terminal.write(snippets("runtime.md", "yaml")[0])
         terminal.write(snippets("runtime.md", "python")[-1])
         terminal.run("inboxgen new orders.yaml")
-    assert SHORT_RULE_SETTING in (terminal.directory / "orders.yaml").read_text()
     url = postgresql_url.set(drivername="postgresql+psycopg")
     with create_engine(url, poolclass=NullPool).begin() as connection:
         connection.exec_driver_sql("CREATE TABLE account (id INTEGER PRIMARY KEY, balance INTEGER)")
@@ -198,7 +195,6 @@ def test_migration_guide(terminal):
             spec.write_text(substitute(spec.read_text(), "key: {message_id: string(255)}\n", block.text))
         else:
             terminal.follow(block)
-    assert SHORT_RULE_SETTING in spec.read_text()
     terminal.run("python redeliver.py credit")
     assert terminal.output == "Outcome.DUPLICATE\n"
 

@@ -33,7 +33,6 @@ runtime: copy
 dialects: [postgresql]
 {PER_TENANT}
 key: {{message_id: string(50)}}
-on_lock_timeout: raise
 consumers:
   credit: {{}}
   card: {{effect: external, lease: 1m}}

@@ -35,7 +35,6 @@ def test_the_example_skips_a_failed_payment_and_stores_nothing_for_an_invalid_on
     terminal = Terminal(tmp_path)
     for block in FIRST_EXAMPLE:
         terminal.follow(block)
-    assert "\non_lock_timeout: raise" in (tmp_path / "orders.yaml").read_text(encoding="utf-8")
 
     (script,) = (block.text for block in FIRST_EXAMPLE if block.text.startswith("# deliver.py"))
     second_event = script.replace("evt_1", "evt_2")

@@ -14,13 +14,14 @@ from tests.support.repositories import Repository
 from tests.support.shared_folders import shared_folder
 
 OLDEST_AND_NEWEST = ("py311", "py315")
-# Between them, the two shapes have every database and optional module, and both values of `scoped_sessions`.
+# Between them, the two shapes have every database and optional module, and a package with and without scoped sessions.
 LARGE = """
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 key: {event_id: uuid, text: string(40), code: ascii(8), data: bytes(8), number: bigint, content: digest}
 retention: 30d
+extras: [service_session, scoped_session, simulate_commits]
 """
-SMALL = "dialects: [postgresql]\napp: {scoped_sessions: false}\n"
+SMALL = "dialects: [postgresql]\nextras: [service_session, simulate_commits]\n"
 CONSUMERS = {
     "caller": "consumers: [step2, step10]\n",
     "managed": "messages: {Paid: {amount: int, at: datetime}}\nconsumers: {credit: {handles: Paid}, audit: {}}\n",

@@ -99,7 +99,10 @@ def test_the_next_steps_omit_the_sessions_argument(tmp_path, capsys):
 @pytest.mark.slow
 def test_mypy_finds_no_unreachable_code_with_any_session_factory(tmp_path):
     pytest.importorskip("mypy")
-    spec = "inbox: orders\nruntime: copy\ndialects: [postgresql]\nconsumers: [credit]\napi: async\napp: {}\nmigrations: none\n"
+    spec = (
+        "inbox: orders\nruntime: copy\ndialects: [postgresql]\nconsumers: [credit]\n"
+        "api: async\napp: {}\nmigrations: none\n"
+    )
     assert new(tmp_path, spec) == 0
     command = [sys.executable, "-m", "mypy", "--strict", "--warn-unreachable", "orders_inbox"]
     result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)

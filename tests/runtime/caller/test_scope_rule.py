@@ -18,7 +18,8 @@ from tests.runtime.caller.shared_scope import Overlap, deliver_with, for_another
 from tests.support.generated import package_sources
 
 SCOPE = ContextVar("scope", default=None)
-UNSCOPED = "runtime: none\napp: {scoped_sessions: false}\n"
+ADD_THE_EXTRA = r"Write\s+`extras: \[service_session, scoped_session, simulate_commits\]`"
+UNSCOPED = "runtime: none\nextras: [service_session, simulate_commits]\n"
 with_threads = pytest.mark.parametrize("app", ["psycopg"], indirect=True)
 each_runtime = pytest.mark.parametrize("runtime", ["copy", "none"])
 
@@ -168,11 +169,11 @@ def test_a_package_without_scoped_sessions_rejects_one_before_any_statement(app)
     with app.session() as session:
         scoped = scoped_like(app, session, no_request)
         event.listen(session.bind, "before_cursor_execute", lambda *arguments: statements.append(arguments))
-        with pytest.raises(TypeError, match=r"app\.scoped_sessions"):
+        with pytest.raises(TypeError, match=ADD_THE_EXTRA):
             deliver_with(mode.package, scoped)(app, lambda _: None)
-        with pytest.raises(TypeError, match=r"app\.scoped_sessions"), mode.service_session(session, scoped):
+        with pytest.raises(TypeError, match=ADD_THE_EXTRA), mode.service_session(session, scoped):
             pass
-        with pytest.raises(TypeError, match=r"app\.scoped_sessions"), app.entered(mode.package.service_session(scoped)):
+        with pytest.raises(TypeError, match=ADD_THE_EXTRA), app.entered(mode.package.service_session(scoped)):
             pass
     assert statements == []
 

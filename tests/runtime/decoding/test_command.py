@@ -73,7 +73,10 @@ def test_usage_errors(decode, body, flags, expected):
     ],
 )
 def test_a_key_without_a_path(decode, broker, body, flags):
-    spec = "inbox: orders\nruntime: copy\ndialects: [sqlite]\napi: async\nkey: {message_id: string(9)}\nconsumers: [credit]\n"
+    spec = (
+        "inbox: orders\nruntime: copy\ndialects: [sqlite]\n"
+        "api: async\nkey: {message_id: string(9)}\nconsumers: [credit]\n"
+    )
     (report,) = decode(body, "--json", *flags, spec=f"{spec}broker: {broker}\n").data
     assert (report["key"], report["fields"]) == ({"message_id": "m"}, body)
 

@@ -3,7 +3,7 @@
 
 from .._core.sync.commands.dead_letters import DeadLettersCommand
 from .._core.sync.commands.replay import Replayer
-from ..consumers import consume_credit, consume_email
+from ..consumers import attempt_credit, attempt_email
 from ..dead_letters import LETTERS
 from ..decoding import DECODER, read_credit_requested, read_mapping
 from ..key import MessageKey
@@ -16,10 +16,10 @@ _REPLAYER: Replayer[Sessions, MessageKey] = Replayer(
     messages=MESSAGES,
     decoder=DECODER,
     consumers={
-        "credit": lambda sessions, key, item, noted: consume_credit(
+        "credit": lambda sessions, key, item, noted: attempt_credit(
             sessions, key, read_credit_requested(item), noted
         ),
-        "email": lambda sessions, key, item, noted: consume_email(
+        "email": lambda sessions, key, item, noted: attempt_email(
             sessions, key, read_mapping(item), noted
         ),
     },

@@ -4,6 +4,7 @@
 from collections.abc import Callable, Mapping
 from typing import Any
 
+from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from . import messages
@@ -15,7 +16,7 @@ from ._core.sync.letters.past_failures import PastFailures
 from .dead_letters import LETTERS
 from .external import Claim
 from .key import MessageKey
-from .runtime import INBOX, Handled, Sessions, as_handled
+from .runtime import INBOX, Handled, Outcome, Sessions, as_handled
 
 # Computes a message's fingerprint for its dead letter, by stored consumer name.
 FINGERPRINTS: dict[str, Callable[[Any], str]] = {
@@ -25,7 +26,7 @@ FINGERPRINTS: dict[str, Callable[[Any], str]] = {
 }
 
 
-def consume_credit(
+def attempt_credit(
     sessions: Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
@@ -48,7 +49,26 @@ def consume_credit(
     return as_handled(past.delete_if_done(report))
 
 
-def consume_email(
+def consume_credit(
+    sessions: Sessions,
+    key: MessageKey,
+    message: messages.CreditRequested,
+    noted: Noted | None = None,
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    You must still act on the outcome, as that function describes.
+    """
+    handled = attempt_credit(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS and handled.retry_after is None:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
+
+
+def attempt_email(
     sessions: Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
@@ -75,7 +95,26 @@ def consume_email(
     return as_handled(past.delete_if_done(report))
 
 
-def consume_search(
+def consume_email(
+    sessions: Sessions,
+    key: MessageKey,
+    message: messages.CreditRequested,
+    noted: Noted | None = None,
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    You must still act on the outcome, as that function describes.
+    """
+    handled = attempt_email(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS and handled.retry_after is None:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
+
+
+def attempt_search(
     sessions: Sessions,
     key: MessageKey,
     message: Mapping[str, object],
@@ -93,3 +132,22 @@ def consume_search(
     marking: Marking[Session, object] = Marking(INBOX, sessions, "", key)
     report = marking.consume(message, past.delete_with(handler.handle))
     return as_handled(past.delete_if_done(report))
+
+
+def consume_search(
+    sessions: Sessions,
+    key: MessageKey,
+    message: Mapping[str, object],
+    noted: Noted | None = None,
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    You must still act on the outcome, as that function describes.
+    """
+    handled = attempt_search(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS and handled.retry_after is None:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled

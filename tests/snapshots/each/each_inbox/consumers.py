@@ -4,6 +4,7 @@
 from collections.abc import Callable
 from typing import Any
 
+from sqlalchemy import exc
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from . import messages
@@ -16,7 +17,7 @@ from ._core.letters.failure import Noted
 from .dead_letters import LETTERS
 from .external import Claim
 from .key import MessageKey
-from .runtime import INBOX, Handled, Sessions, as_handled
+from .runtime import INBOX, Handled, Outcome, Sessions, as_handled
 from .telemetry import TELEMETRY
 
 # Computes a message's fingerprint for its dead letter, by stored consumer name.
@@ -26,7 +27,7 @@ FINGERPRINTS: dict[str, Callable[[Any], str]] = {
 
 
 @Observed(TELEMETRY.observer("ledger"))
-async def consume_ledger(
+async def attempt_ledger(
     sessions: Sessions,
     key: MessageKey,
     message: messages.Paid | messages.Refunded,
@@ -49,8 +50,27 @@ async def consume_ledger(
     return as_handled(await past.delete_if_done(report))
 
 
+async def consume_ledger(
+    sessions: Sessions,
+    key: MessageKey,
+    message: messages.Paid | messages.Refunded,
+    noted: Noted | None = None,
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    You must still act on the outcome, as that function describes.
+    """
+    handled = await attempt_ledger(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS and handled.retry_after is None:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
+
+
 @Observed(TELEMETRY.observer("receipts"))
-async def consume_receipts(
+async def attempt_receipts(
     sessions: Sessions,
     key: MessageKey,
     message: messages.Paid,
@@ -75,3 +95,22 @@ async def consume_receipts(
         complete_with=past.delete_with,
     )
     return as_handled(await past.delete_if_done(report))
+
+
+async def consume_receipts(
+    sessions: Sessions,
+    key: MessageKey,
+    message: messages.Paid,
+    noted: Noted | None = None,
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    You must still act on the outcome, as that function describes.
+    """
+    handled = await attempt_receipts(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS and handled.retry_after is None:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled

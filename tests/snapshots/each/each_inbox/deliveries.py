@@ -11,7 +11,7 @@ from ._core.deliveries.rules import Handled, Rules
 from ._core.deliveries.settings import DeliverySettings
 from ._core.letters.failure import Noted
 from .batches import consume_ledger_batch
-from .consumers import consume_ledger, consume_receipts
+from .consumers import attempt_ledger, attempt_receipts
 from .decoding import DECODER, route_ledger, route_receipts
 from .failures import FAILURES
 from .key import MessageKey
@@ -22,13 +22,13 @@ from .telemetry import TELEMETRY
 async def _deliver_to_ledger(
     sessions: Sessions, key: MessageKey, item: Item, noted: Noted | None
 ) -> Handled:
-    return await consume_ledger(sessions, key, route_ledger(item), noted)
+    return await attempt_ledger(sessions, key, route_ledger(item), noted)
 
 
 async def _deliver_to_receipts(
     sessions: Sessions, key: MessageKey, item: Item, noted: Noted | None
 ) -> Handled:
-    return await consume_receipts(sessions, key, route_receipts(item), noted)
+    return await attempt_receipts(sessions, key, route_receipts(item), noted)
 
 
 CONSUMERS = {

@@ -3,13 +3,15 @@
 
 from collections.abc import Mapping
 
+from sqlalchemy import exc
+
 from ._core.sync.features.external.work import claim_and_work
 from .external import Claim
 from .key import MessageKey
-from .runtime import Handled, Sessions, as_handled, consume
+from .runtime import Handled, Outcome, Sessions, as_handled, consume
 
 
-def consume_credit(
+def attempt_credit(
     sessions: Sessions,
     key: MessageKey,
     message: Mapping[str, object],
@@ -28,7 +30,23 @@ def consume_credit(
     return consume(sessions, "credit", key, message, handler.handle)
 
 
-def consume_email(
+def consume_credit(
+    sessions: Sessions, key: MessageKey, message: Mapping[str, object]
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    You must still act on the outcome, as that function describes.
+    """
+    handled = attempt_credit(sessions, key, message)
+    if handled.outcome is Outcome.IN_PROGRESS and handled.retry_after is None:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
+
+
+def attempt_email(
     sessions: Sessions,
     key: MessageKey,
     message: Mapping[str, object],
@@ -50,7 +68,23 @@ def consume_email(
     return as_handled(report)
 
 
-def consume_letter(
+def consume_email(
+    sessions: Sessions, key: MessageKey, message: Mapping[str, object]
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    You must still act on the outcome, as that function describes.
+    """
+    handled = attempt_email(sessions, key, message)
+    if handled.outcome is Outcome.IN_PROGRESS and handled.retry_after is None:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
+
+
+def attempt_letter(
     sessions: Sessions,
     key: MessageKey,
     message: Mapping[str, object],
@@ -70,3 +104,19 @@ def consume_letter(
     claim = Claim(sessions, "letter", key)
     report = claim_and_work(claim, message, handler.handle)
     return as_handled(report)
+
+
+def consume_letter(
+    sessions: Sessions, key: MessageKey, message: Mapping[str, object]
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    You must still act on the outcome, as that function describes.
+    """
+    handled = attempt_letter(sessions, key, message)
+    if handled.outcome is Outcome.IN_PROGRESS and handled.retry_after is None:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled

@@ -11,7 +11,7 @@ from ._core.sync.deliveries.old_records import OldRecords
 from ._core.sync.deliveries.pipeline import Pipeline
 from .batches import consume_credit_batch
 from .classifier import CLASSIFIER
-from .consumers import consume_credit
+from .consumers import attempt_credit
 from .decoding import DECODER, EXTRA_VALUES, read_credit_requested
 from .key import MessageKey
 from .runtime import INBOX, PermanentFailure, Sessions
@@ -20,7 +20,7 @@ from .runtime import INBOX, PermanentFailure, Sessions
 def _deliver_to_credit(sessions: Sessions, key: MessageKey, item: Item) -> Handled:
     message = read_credit_requested(item)
     key = EXTRA_VALUES.add_to(key, item)
-    return consume_credit(sessions, key, message)
+    return attempt_credit(sessions, key, message)
 
 
 CONSUMERS = {

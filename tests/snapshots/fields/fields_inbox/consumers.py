@@ -4,6 +4,7 @@
 from collections.abc import Callable
 from typing import Any
 
+from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from . import messages, results
@@ -14,7 +15,7 @@ from ._core.sync.features.ignore_older import IfNewer
 from ._core.sync.letters.past_failures import PastFailures
 from .dead_letters import LETTERS
 from .key import MessageKey
-from .runtime import INBOX, Handled, Sessions, as_handled
+from .runtime import INBOX, Handled, Outcome, Sessions, as_handled
 from .versions import RULES, VERSIONS
 
 # Computes a message's fingerprint for its dead letter, by stored consumer name.
@@ -23,7 +24,7 @@ FINGERPRINTS: dict[str, Callable[[Any], str]] = {
 }
 
 
-def consume_ledger(
+def attempt_ledger(
     sessions: Sessions,
     key: MessageKey,
     message: messages.InvoicePaid,
@@ -46,7 +47,26 @@ def consume_ledger(
     return as_handled(past.delete_if_done(report))
 
 
-def consume_search(
+def consume_ledger(
+    sessions: Sessions,
+    key: MessageKey,
+    message: messages.InvoicePaid,
+    noted: Noted | None = None,
+) -> Handled[messages.Receipt]:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    You must still act on the outcome, as that function describes.
+    """
+    handled = attempt_ledger(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
+
+
+def attempt_search(
     sessions: Sessions,
     key: MessageKey,
     message: messages.InvoicePaid,
@@ -70,3 +90,22 @@ def consume_search(
     )
     report = newer.adjust(marking.consume(message, past.delete_with(newer.handle)))
     return as_handled(past.delete_if_done(report))
+
+
+def consume_search(
+    sessions: Sessions,
+    key: MessageKey,
+    message: messages.InvoicePaid,
+    noted: Noted | None = None,
+) -> Handled[object]:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    Acknowledge the message if this returns.
+    """
+    handled = attempt_search(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled

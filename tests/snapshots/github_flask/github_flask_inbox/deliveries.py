@@ -8,7 +8,7 @@ from ._core.letters.failure import Noted
 from ._core.sync.deliveries.pipeline import Pipeline
 from ._core.sync.webhook.attempts import WebhookAttempts
 from ._core.webhook.resends import Resends
-from .consumers import consume_builds
+from .consumers import attempt_builds
 from .decoding import DECODER, route_builds
 from .failures import FAILURES
 from .key import MessageKey
@@ -19,7 +19,7 @@ from .runtime import INBOX, Sessions
 def _deliver_to_builds(
     sessions: Sessions, key: MessageKey, item: Item, noted: Noted | None
 ) -> Handled:
-    return consume_builds(sessions, key, route_builds(item), noted)
+    return attempt_builds(sessions, key, route_builds(item), noted)
 
 
 CONSUMERS = {

@@ -9,7 +9,7 @@ from ._core.sync.deliveries.pipeline import Pipeline
 from ._core.sync.deliveries.store_first import StoreFirstSplitter
 from ._core.sync.webhook.attempts import WebhookAttempts
 from ._core.webhook.resends import Resends
-from .consumers import consume_chat
+from .consumers import attempt_chat
 from .decoding import DECODER, read_received
 from .failures import FAILURES
 from .key import MessageKey
@@ -20,7 +20,7 @@ from .runtime import INBOX, Sessions
 def _deliver_to_chat(
     sessions: Sessions, key: MessageKey, item: Item, noted: Noted | None
 ) -> Handled:
-    return consume_chat(sessions, key, read_received(item), noted)
+    return attempt_chat(sessions, key, read_received(item), noted)
 
 
 CONSUMERS = {

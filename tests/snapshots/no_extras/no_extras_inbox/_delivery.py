@@ -5,14 +5,12 @@ from collections.abc import Callable
 from contextlib import ExitStack
 
 import sqlalchemy as sa
-from sqlalchemy import exc
 from sqlalchemy.orm import Session, scoped_session
 
 from ._claim import BIND, insert_marker
 from ._drivers import check_connection
 from ._guard import Guard
 from ._types import AtomicityError, Handled, MessageKey, Outcome
-from .classifier import is_lock_timeout
 
 
 def consume(
@@ -29,13 +27,7 @@ def consume(
         check_connection(connection)
 
         # 1. Claim the message.
-        try:
-            is_new = insert_marker(connection, consumer, key)
-        except exc.DBAPIError as error:
-            if not is_lock_timeout(error):
-                raise
-            session.rollback()
-            return Handled(Outcome.IN_PROGRESS)
+        is_new = insert_marker(connection, consumer, key)
         if not is_new:
             return Handled(Outcome.DUPLICATE)
 
@@ -84,6 +76,5 @@ def reject_scoped(sessions: object) -> None:
     if isinstance(sessions, scoped_session):
         raise TypeError(
             "this inbox was generated without support for a scoped session. Write "
-            "`extras: [scoped_session]` in the spec, remove any `app.scoped_sessions`, "
-            "and regenerate."
+            "`extras: [scoped_session]` in the spec, and regenerate."
         )

@@ -46,14 +46,6 @@ def _classify_postgresql(error: BaseException) -> Verdict:
     return Verdict.OTHER
 
 
-def is_lock_timeout(error: BaseException) -> bool:
-    """Return whether a statement timed out while it waited for a lock."""
-    for package, cause in _causes(error):
-        if package in ("psycopg", "psycopg2", "pg8000", "psycopg_pool"):
-            return _postgresql_field(cause, "sqlstate") == "55P03"  # lock_not_available
-    return False
-
-
 # Two characters stand for a whole class of codes.
 _POSTGRESQL_TRANSIENT = (
     "40001",  # serialization_failure

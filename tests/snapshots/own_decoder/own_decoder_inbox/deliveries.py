@@ -9,7 +9,7 @@ from ._core.deliveries.decisions import Action
 from ._core.deliveries.rules import Handled, Rules
 from ._core.deliveries.settings import DeliverySettings
 from .classifier import CLASSIFIER
-from .consumers import consume_credit
+from .consumers import attempt_credit
 from .decoding import DECODER, read_credit_requested
 from .key import MessageKey
 from .runtime import INBOX, PermanentFailure, Sessions
@@ -18,7 +18,7 @@ from .runtime import INBOX, PermanentFailure, Sessions
 async def _deliver_to_credit(
     sessions: Sessions, key: MessageKey, item: Item
 ) -> Handled:
-    return await consume_credit(sessions, key, read_credit_requested(item))
+    return await attempt_credit(sessions, key, read_credit_requested(item))
 
 
 CONSUMERS = {

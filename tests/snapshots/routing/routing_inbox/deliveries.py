@@ -10,14 +10,14 @@ from ._core.sync.deliveries.header_attempts import HeaderAttempts, HeaderSplitte
 from ._core.sync.deliveries.pipeline import Pipeline
 from .batches import consume_ledger_batch
 from .classifier import CLASSIFIER
-from .consumers import consume_ledger
+from .consumers import attempt_ledger
 from .decoding import DECODER, route_ledger
 from .key import MessageKey
 from .runtime import INBOX, PermanentFailure, Sessions
 
 
 def _deliver_to_ledger(sessions: Sessions, key: MessageKey, item: Item) -> Handled:
-    return consume_ledger(sessions, key, route_ledger(item))
+    return attempt_ledger(sessions, key, route_ledger(item))
 
 
 CONSUMERS = {

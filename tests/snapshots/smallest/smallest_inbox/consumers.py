@@ -3,11 +3,13 @@
 
 from collections.abc import Mapping
 
+from sqlalchemy import exc
+
 from .key import MessageKey
-from .runtime import Handled, Sessions, consume
+from .runtime import Handled, Outcome, Sessions, consume
 
 
-def consume_credit(
+def attempt_credit(
     sessions: Sessions,
     key: MessageKey,
     message: Mapping[str, object],
@@ -25,7 +27,23 @@ def consume_credit(
     return consume(sessions, "credit", key, message, handler.handle)
 
 
-def consume_email(
+def consume_credit(
+    sessions: Sessions, key: MessageKey, message: Mapping[str, object]
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    Acknowledge the message if this returns.
+    """
+    handled = attempt_credit(sessions, key, message)
+    if handled.outcome is Outcome.IN_PROGRESS:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
+
+
+def attempt_email(
     sessions: Sessions,
     key: MessageKey,
     message: Mapping[str, object],
@@ -41,3 +59,19 @@ def consume_email(
     from .handlers import email as handler
 
     return consume(sessions, "email", key, message, handler.handle)
+
+
+def consume_email(
+    sessions: Sessions, key: MessageKey, message: Mapping[str, object]
+) -> Handled:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    Acknowledge the message if this returns.
+    """
+    handled = attempt_email(sessions, key, message)
+    if handled.outcome is Outcome.IN_PROGRESS:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled

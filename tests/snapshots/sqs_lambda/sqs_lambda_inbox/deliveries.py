@@ -10,7 +10,7 @@ from ._core.sync.deliveries.old_records import OldRecords
 from ._core.sync.deliveries.pipeline import Pipeline
 from ._core.sync.deliveries.table_attempts import TableAttempts
 from .batches import consume_credit_batch
-from .consumers import consume_credit
+from .consumers import attempt_credit
 from .decoding import DECODER, route_credit
 from .failures import FAILURES
 from .key import MessageKey
@@ -20,7 +20,7 @@ from .runtime import INBOX, Sessions
 def _deliver_to_credit(
     sessions: Sessions, key: MessageKey, item: Item, noted: Noted | None
 ) -> Handled:
-    return consume_credit(sessions, key, route_credit(item), noted)
+    return attempt_credit(sessions, key, route_credit(item), noted)
 
 
 CONSUMERS = {

@@ -152,6 +152,5 @@ def reject_scoped(sessions: object) -> None:
     if isinstance(sessions, scoped_session):
         raise TypeError(
             "this inbox was generated without support for a scoped session. Write "
-            "`extras: [service_session, scoped_session]` in the spec, remove any "
-            "`app.scoped_sessions`, and regenerate."
+            "`extras: [service_session, scoped_session]` in the spec, and regenerate."
         )

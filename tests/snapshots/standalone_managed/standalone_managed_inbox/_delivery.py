@@ -5,7 +5,6 @@ from collections.abc import Awaitable, Callable
 from contextlib import AsyncExitStack
 
 import sqlalchemy as sa
-from sqlalchemy import exc
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ._claim import BIND, insert_marker
@@ -13,7 +12,6 @@ from ._drivers import check_connection
 from ._guard import Guard
 from ._scopes import delivery_scope
 from ._types import AtomicityError, Handled, MessageKey, Outcome
-from .classifier import is_lock_timeout
 
 
 async def consume(
@@ -35,13 +33,7 @@ async def consume(
         await connection.run_sync(check_connection)
 
         # 1. Claim the message.
-        try:
-            is_new = await connection.run_sync(insert_marker, consumer, key)
-        except exc.DBAPIError as error:
-            if not is_lock_timeout(error):
-                raise
-            await session.rollback()
-            return Handled(Outcome.IN_PROGRESS)
+        is_new = await connection.run_sync(insert_marker, consumer, key)
         if not is_new:
             return Handled(Outcome.DUPLICATE)
 

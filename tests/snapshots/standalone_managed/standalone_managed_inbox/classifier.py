@@ -89,24 +89,6 @@ def _classify_mysql(error: BaseException) -> Verdict:
     return Verdict.TRANSIENT if _is_transient_on_mysql(number, text) else Verdict.OTHER
 
 
-def is_lock_timeout(error: BaseException) -> bool:
-    """Return whether a statement timed out while it waited for a lock."""
-    for package, cause in _causes(error):
-        if package in ("psycopg", "asyncpg", "psycopg_pool"):
-            return _postgresql_field(cause, "sqlstate") == "55P03"  # lock_not_available
-        if package == "sqlite3":
-            code = getattr(cause, "sqlite_errorcode", 0)
-            # SQLITE_BUSY or SQLITE_LOCKED, but not SQLITE_BUSY_SNAPSHOT
-            return code & 0xFF in (5, 6) and code != 517
-        if package == "pyodbc":
-            number, _ = _parse_mssql(cause)
-            return number == 1222
-        if package in ("pymysql", "asyncmy"):
-            number, _ = _parse_mysql(cause)
-            return number in (1205, 3572)
-    return False
-
-
 # Two characters stand for a whole class of codes.
 _POSTGRESQL_TRANSIENT = (
     "40001",  # serialization_failure

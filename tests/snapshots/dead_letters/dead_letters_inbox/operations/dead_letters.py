@@ -4,7 +4,7 @@
 from .._core.commands.letters.claims import LetterClaims
 from .._core.sync.commands.dead_letters import DeadLettersCommand
 from .._core.sync.commands.replay import Replayer
-from ..consumers import FINGERPRINTS, consume_credit, consume_email, consume_search
+from ..consumers import FINGERPRINTS, attempt_credit, attempt_email, attempt_search
 from ..dead_letters import LETTERS
 from ..decoding import DECODER, read_credit_requested, read_mapping
 from ..failures import read_fingerprint
@@ -18,13 +18,13 @@ _REPLAYER: Replayer[Sessions, MessageKey] = Replayer(
     messages=MESSAGES,
     decoder=DECODER,
     consumers={
-        "credit": lambda sessions, key, item, noted: consume_credit(
+        "credit": lambda sessions, key, item, noted: attempt_credit(
             sessions, key, read_credit_requested(item), noted
         ),
-        "email": lambda sessions, key, item, noted: consume_email(
+        "email": lambda sessions, key, item, noted: attempt_email(
             sessions, key, read_credit_requested(item), noted
         ),
-        "search": lambda sessions, key, item, noted: consume_search(
+        "search": lambda sessions, key, item, noted: attempt_search(
             sessions, key, read_mapping(item), noted
         ),
     },

@@ -3,7 +3,7 @@
 
 from .._core.sync.commands.dead_letters import DeadLettersCommand
 from .._core.sync.commands.replay import Replayer
-from ..consumers import consume_customers
+from ..consumers import attempt_customers
 from ..dead_letters import LETTERS
 from ..decoding import DECODER, route_customers
 from ..key import MessageKey
@@ -17,7 +17,7 @@ _REPLAYER: Replayer[Sessions, MessageKey] = Replayer(
     messages=MESSAGES,
     decoder=DECODER,
     consumers={
-        "customers": lambda sessions, key, item, noted: consume_customers(
+        "customers": lambda sessions, key, item, noted: attempt_customers(
             sessions, key, route_customers(item), noted
         ),
     },

@@ -4,7 +4,7 @@
 from .._core.aio.commands.dead_letters import DeadLettersCommand
 from .._core.aio.commands.replay import Replayer
 from .._core.commands.letters.claims import LetterClaims
-from ..consumers import FINGERPRINTS, consume_ledger, consume_receipts
+from ..consumers import FINGERPRINTS, attempt_ledger, attempt_receipts
 from ..dead_letters import LETTERS
 from ..decoding import DECODER, route_ledger, route_receipts
 from ..failures import read_fingerprint
@@ -19,10 +19,10 @@ _REPLAYER: Replayer[Sessions, MessageKey] = Replayer(
     messages=MESSAGES,
     decoder=DECODER,
     consumers={
-        "ledger": lambda sessions, key, item, noted: consume_ledger(
+        "ledger": lambda sessions, key, item, noted: attempt_ledger(
             sessions, key, route_ledger(item), noted
         ),
-        "receipts": lambda sessions, key, item, noted: consume_receipts(
+        "receipts": lambda sessions, key, item, noted: attempt_receipts(
             sessions, key, route_receipts(item), noted
         ),
     },

@@ -3,7 +3,7 @@
 
 from .._core.sync.commands.dead_letters import DeadLettersCommand
 from .._core.sync.commands.replay import Replayer
-from ..consumers import consume_chat
+from ..consumers import attempt_chat
 from ..dead_letters import LETTERS
 from ..decoding import DECODER, read_received
 from ..key import MessageKey
@@ -16,7 +16,7 @@ _REPLAYER: Replayer[Sessions, MessageKey] = Replayer(
     messages=MESSAGES,
     decoder=DECODER,
     consumers={
-        "chat": lambda sessions, key, item, noted: consume_chat(
+        "chat": lambda sessions, key, item, noted: attempt_chat(
             sessions, key, read_received(item), noted
         ),
     },

@@ -4,6 +4,7 @@
 from collections.abc import Callable
 from typing import Any
 
+from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from . import messages, results
@@ -14,7 +15,7 @@ from ._core.sync.features.ignore_older import IfNewer
 from ._core.sync.letters.past_failures import PastFailures
 from .dead_letters import LETTERS
 from .key import MessageKey
-from .runtime import INBOX, Handled, Sessions, as_handled
+from .runtime import INBOX, Handled, Outcome, Sessions, as_handled
 from .versions import RULES, VERSIONS
 
 # Computes a message's fingerprint for its dead letter, by stored consumer name.
@@ -25,7 +26,7 @@ FINGERPRINTS: dict[str, Callable[[Any], str]] = {
 }
 
 
-def consume_billing(
+def attempt_billing(
     sessions: Sessions,
     key: MessageKey,
     message: messages.Credit,
@@ -47,7 +48,26 @@ def consume_billing(
     return as_handled(past.delete_if_done(report))
 
 
-def consume_credit(
+def consume_billing(
+    sessions: Sessions,
+    key: MessageKey,
+    message: messages.Credit,
+    noted: Noted | None = None,
+) -> Handled[messages.Receipt]:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    Acknowledge the message if this returns.
+    """
+    handled = attempt_billing(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
+
+
+def attempt_credit(
     sessions: Sessions,
     key: MessageKey,
     message: messages.Credit,
@@ -72,7 +92,26 @@ def consume_credit(
     return as_handled(past.delete_if_done(report))
 
 
-def consume_email(
+def consume_credit(
+    sessions: Sessions,
+    key: MessageKey,
+    message: messages.Credit,
+    noted: Noted | None = None,
+) -> Handled[None]:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    You must still act on the outcome, as that function describes.
+    """
+    handled = attempt_credit(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
+
+
+def attempt_email(
     sessions: Sessions,
     key: MessageKey,
     message: messages.Credit,
@@ -96,3 +135,22 @@ def consume_email(
     )
     report = newer.adjust(marking.consume(message, past.delete_with(newer.handle)))
     return as_handled(past.delete_if_done(report))
+
+
+def consume_email(
+    sessions: Sessions,
+    key: MessageKey,
+    message: messages.Credit,
+    noted: Noted | None = None,
+) -> Handled[object]:
+    """Deliver the message as the function above does, but raise after a lock timeout.
+
+    Acknowledge the message if this returns.
+    """
+    handled = attempt_email(sessions, key, message, noted)
+    if handled.outcome is Outcome.IN_PROGRESS:
+        # Drivers raise this type, which callers may catch. `orig` makes it TRANSIENT.
+        raise exc.OperationalError(
+            None, None, exc.TimeoutError("the claim timed out on a lock")
+        )
+    return handled
