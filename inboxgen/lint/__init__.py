@@ -3,10 +3,8 @@
 `targets` finds the handlers, `tracer` lists the calls that each one can make, and `rules` checks those calls.
 A `claim_*` call has no block, so `flow` orders the calls, `paths` follows them to the commit, and `claims` checks them.
 `batches` checks a `claim_*_batch` block in the same way, with what `batch_items` finds out about its items.
-`begin_block` needs no path: it lists the calls that follow a claim in `with session.begin():`, and warns of an
-acknowledgement among them.
-`rechecks` repeats the checks on those calls and on longer paths, and reports what is new as a warning. `caught_errors`
-finds the `except` clauses that only the paths can decide.
+`begin_block` needs no path: it checks the calls that follow a claim in `with session.begin():`, and only warns.
+`caught_errors` finds the `except` clauses that only the paths can decide, and the rollbacks that repair a failure.
 `awaits`, `connection_options`, `early_ends`, `keys`, `late_use`, `responses`, `scope_changes` and `updates` find likely
 mistakes, which are warnings.
 `late_use` traces the functions that `service_files` finds, and follows their variables with `bindings`.

@@ -30,9 +30,8 @@ _SKIPPING_FIXES = ("L112", "W117", "W124")
 def check_block(claim: Claim) -> Iterator[Violation]:
     """Check that only the new items are written, and that all of them are written before the commit."""
     items = BatchItems(claim)
-    work = claim.transaction.with_services(claim.tracer.calls)
-    yield from (replace(found, fix=_WRITE_NEW) for found in _check_result(claim, items, work))
-    yield from (replace(found, fix=_COMMIT_AFTER_BLOCK) for found in _check_commits(claim, items, work))
+    yield from (replace(found, fix=_WRITE_NEW) for found in _check_result(claim, items, claim.work))
+    yield from (replace(found, fix=_COMMIT_AFTER_BLOCK) for found in _check_commits(claim, items, claim.work))
 
 
 def adapted(claim: Claim, violations: Iterable[Violation]) -> Iterator[Violation]:
@@ -57,7 +56,7 @@ def _check_result(claim: Claim, items: BatchItems, work: Transaction) -> Iterato
         if any(database.is_write(call, work.operation(call.target) or "") for call in with_batch):
             yield at_call("L109", claim.call, f"{summarized} is written")
         elif any(_may_write(call, work) for call in with_batch):
-            yield replace(at_call("L109", claim.call, f"{summarized} may be written"), warning="W125")
+            yield replace(at_call("L109", claim.call, f"{summarized} may be written"), is_doubtful=True)
 
 
 def _check_commits(claim: Claim, items: BatchItems, work: Transaction) -> Iterator[Violation]:
@@ -70,11 +69,11 @@ def _check_commits(claim: Claim, items: BatchItems, work: Transaction) -> Iterat
             continue
         loops = set(filter(items.is_loop_over_new, commit.context))
         in_loop = [call for call in claim.tracer.calls if not loops.isdisjoint(call.context)]
-        early = at_call("L102", commit, "commits the markers of items that are not written yet")
         if any(database.is_write(call, work.operation(call.target) or "") for call in in_loop):
-            yield early
+            yield at_call("L102", commit, "commits the markers of items that are not written yet")
         elif any(_may_write(call, work) for call in in_loop):
-            yield replace(early, warning="W125")
+            early = at_call("L102", commit, "commits the markers of items that may not be written yet")
+            yield replace(early, is_doubtful=True)
 
 
 def _calls_in_block(claim: Claim) -> list[Call]:

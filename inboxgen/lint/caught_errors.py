@@ -1,13 +1,41 @@
-"""Decide from the syntax alone whether later code could learn of a caught error, and raise."""
+"""Decide without a path whether later code could learn of a caught error, or a rollback repairs the failure."""
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache
 from itertools import takewhile
 
-from inboxgen.lint.values import Caller, Scope, Site
+from inboxgen.lint import database
+from inboxgen.lint.database import Transaction
+from inboxgen.lint.rules import Violation
+from inboxgen.lint.values import Call, Caller, Scope, Site
+
+# The rules that report a caught error.
+CODES = ("L104", "L112")
+
+
+def unrepaired(violations: Iterable[Violation], calls: Sequence[Call], transaction: Transaction) -> Iterator[Violation]:
+    """Leave out the doubtful violations for which a rollback among the `calls` does what a savepoint would do."""
+    work = transaction.with_services(calls)
+    undoing = [call for call in calls if database.ends_transaction(call, work.operation(call.target) or "")]
+    return (violation for violation in violations if not (violation.is_doubtful and _is_repaired(violation, undoing)))
+
+
+def _is_repaired(violation: Violation, undoing: Sequence[Call]) -> bool:
+    node = violation.site.node
+    if violation.code == "L103":  # A retry is reported at its decorator, its loop or that loop's iterable.
+        return any(node in (site.node, getattr(site.node, "iter", None)) for call in undoing for site in call.context)
+    if isinstance(node, ast.ExceptHandler) and _catches_only_conflicts(node, violation.site):
+        clause = set(ast.walk(node))
+        return any(site.node in clause for call in undoing for site in (call.site, *call.context))
+    return False
+
+
+def _catches_only_conflicts(clause: ast.ExceptHandler, site: Site) -> bool:
+    """Return whether a clause is the usual way to insert a row unless it exists."""
+    return clause.type is not None and site.scope.value_of(clause.type).name.endswith(".IntegrityError")
 
 
 def may_be_tested(clause: Site, context: Iterable[Site]) -> bool:

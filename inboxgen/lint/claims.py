@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import replace
 from itertools import takewhile
 
-from inboxgen.lint import recovery, responses, rules
+from inboxgen.lint import caught_errors, recovery, responses, rules
 from inboxgen.lint.paths import Claim, root_scope
 from inboxgen.lint.results import TEST_RESULT
 from inboxgen.lint.rules import Violation, at_call
@@ -26,15 +26,20 @@ def check_until_commit(claim: Claim, tables: Collection[str]) -> Iterator[Violat
     # A retry around the claim repeats the claim too.
     inside = [replace(call, context=_inner_context(call, claim.call)) for call in calls]
     # Unlike in a block, the application may catch an error here, provided that it then does not commit.
-    yield from (found for found in rules.check_calls(inside, claim.work, tables) if found.code != "L104")
+    found = rules.check_calls(inside, claim.transaction, tables)
+    yield from (violation for violation in found if violation.code not in caught_errors.CODES)
     for call in (claim.call, *calls):
+        is_service_work = claim.transaction.is_service_work(call)
         for catcher, is_certain in claim.if_new.committing_catchers(call):
-            if is_certain:
+            if not is_certain:  # A flag may end the loop, or an unknown call may replace the session.
+                what = "a caught error can reach the next message's commit"
+                yield Violation("W124", what, catcher, call.context, is_doubtful=is_service_work)
+            elif is_service_work:
+                yield rules.caught_in_service(catcher, call)
+            else:
                 what = "a caught error reaches the commit without a rollback"
                 fix = _LOOP_FIX if _skips_one_message(catcher, claim.call) else ""
                 yield Violation("L112", what, catcher, call.context, fix)
-            else:  # A flag may end the loop, or an unknown call may replace the session.
-                yield Violation("W124", "a caught error can reach the next message's commit", catcher, call.context)
     if claim.if_duplicate.commits_untested_write():
         untested = at_call("L109", claim.call, "is followed by a write before its result is tested")
         yield replace(untested, fix=TEST_RESULT)

@@ -10,5 +10,5 @@ INCREMENT = "def handle(session, message):\n    account = session.get(Account, 1
 def check(project, code, settings=INBOX, dialect="postgresql"):
     project.write("orders.yaml", f"inbox: orders\ndialects: [{dialect}]\n{settings}")
     project.write("orders_inbox/__init__.py", "")
-    project.write("shop/routes.py" if CALLER in settings else HANDLER, code)
+    project.write("shop/routes.py" if "transaction: caller" in settings else HANDLER, code)
     project.assert_marked_lines_are_reported("orders.yaml")

@@ -29,7 +29,8 @@ raise SystemExit("this module must not be imported")
 class Project:
     """An application whose lines end with `# L101` where that diagnostic is expected.
 
-    `# unread` marks a call that is expected in the note about code that was not followed.
+    `# L101?` expects it as a warning. `# unread` marks a call that is expected in the note about code that
+    was not followed.
     """
 
     def __init__(self, root, capsys):
@@ -57,13 +58,18 @@ class Project:
         ]
 
     def assert_marked_lines_are_reported(self, *arguments):
-        expected = self.marks(r"# ([LW]\d+)")
+        expected = self.marks(r"# (L\d+\??|W\d+)")
         status, out, err = self.run("lint", *arguments, "--all-calls", "--format", "json")
         listed = [(path, int(line), "unread") for path, line in re.findall(r"^  (\S+):(\d+):\d+: `", err, re.M)]
         assert sorted(listed) == sorted(self.marks(r"# (unread)"))
         assert len(err.splitlines()) == (len(listed) + 2 if listed else 0)
-        assert sorted((entry["path"], entry["line"], entry["code"]) for entry in json.loads(out)) == sorted(expected)
-        assert status == (1 if any(code.startswith("L") for _, _, code in expected) else 0)
+        assert sorted((entry["path"], entry["line"], _mark_of(entry)) for entry in json.loads(out)) == sorted(expected)
+        assert status == (1 if any(re.fullmatch(r"L\d+", mark) for _, _, mark in expected) else 0)
+
+
+def _mark_of(entry):
+    is_lowered = entry["code"].startswith("L") and entry["severity"] == "warning"
+    return entry["code"] + "?" * is_lowered
 
 
 @pytest.fixture

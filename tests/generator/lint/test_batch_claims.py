@@ -187,12 +187,12 @@ WHOLE_BATCH = """
                     store(inner, events)
 
     def in_unknown_code(session, events):
-        with session.begin(), claim_credit_batch(session, pairs(events)) as new:  # W125
+        with session.begin(), claim_credit_batch(session, pairs(events)) as new:  # L109?
             if new:
                 save(session, events)
 
     def in_an_unknown_statement(session, events):
-        with session.begin(), claim_credit_batch(session, pairs(events)) as new:  # W125
+        with session.begin(), claim_credit_batch(session, pairs(events)) as new:  # L109?
             if new:
                 session.execute(UNKNOWN, events)
 """
@@ -227,7 +227,7 @@ EARLY_COMMITS = """
         chunks = itertools.batched(claimed(session, batch), 100)
         for chunk in chunks:
             save(session, chunk)
-            session.commit()  # W125
+            session.commit()  # L102?
 """
 SKIPPED_ITEMS = """
     def catches(session, batch):
@@ -253,7 +253,7 @@ SKIPPED_ITEMS = """
                 try:
                     inner.add(item)
                     inner.commit()
-                except Exception:  # W125
+                except Exception:  # L112?
                     inner.rollback()
 
     def catches_after_a_single_claim(session, key, batch):

@@ -1,5 +1,6 @@
 """In `with session.begin():`, code that ends a path in the flow hides no mistake."""
 
+import re
 from textwrap import dedent, indent
 
 import pytest
@@ -34,14 +35,14 @@ HIDING_CODE = {
     "method named like a commit": "repository.get_commit()\npay(session)",
     "method named like Celery's retry": "pay(session)\nclient.retry()",
 }
-SWALLOWS = "try:\n    session.execute(insert(Payment))\nexcept Exception:  # W125\n    print(1)"
+SWALLOWS = "try:\n    session.execute(insert(Payment))\nexcept Exception:  # L112?\n    print(1)"
 MISTAKES = {
-    "L101": "with factory() as other:\n    other.execute(insert(Payment))  # W125",
-    "L105": "httpx.post(URL)  # W125",
+    "L101": "with factory() as other:\n    other.execute(insert(Payment))  # L101?",
+    "L105": "httpx.post(URL)  # L105?",
     "L112": SWALLOWS,
     "W114": "account = session.get(Account, 1)\naccount.paid += 1  # W114",
 }
-PASSES = SWALLOWS.replace("  # W125", "")
+PASSES = SWALLOWS.replace("  # L112?", "")
 RETURNS = "\n    return False\nreturn True"
 # The body of `pay`, and the work that calls it.
 CASES = {
@@ -49,7 +50,7 @@ CASES = {
     "discarded result": (SWALLOWS + RETURNS, "pay(session)\nif late:\n    raise LookupError"),
     "result that is only returned": (SWALLOWS + RETURNS, "repository.get_commit()\nreturn pay(session)"),
     "send after a rollback that raises": (
-        "if late:\n    session.rollback()\n    raise LookupError\nhttpx.post(URL)  # W125",
+        "if late:\n    session.rollback()\n    raise LookupError\nhttpx.post(URL)  # L105?",
         "[pay(session) for item in items]",
     ),
     "error, and no warning for a second call": (
@@ -66,7 +67,7 @@ CASES = {
     "alert before a raise": ("if late:\n    httpx.post(URL)\n    raise LookupError", "pay(session)"),
     "alert in a function that raises": ("httpx.post(URL)\nraise LookupError", "if late:\n    pay(session)"),
     "send in a function that can return before it raises": (
-        "httpx.post(URL)  # W125\nif paid:\n    return\nraise LookupError",
+        "httpx.post(URL)  # L105?\nif paid:\n    return\nraise LookupError",
         "[pay(session) for item in items]",
     ),
     "send after an early commit": ("session.commit()\nhttpx.post(URL)", "pay(session)"),
@@ -119,10 +120,10 @@ def test_a_send_that_is_not_a_new_messages_work_passes(project, block):
 
 @pytest.mark.parametrize("form", ["inner", "flask"])
 def test_an_unrelated_raise_does_not_hide_a_services_rollback(project, form):
-    pay = "try:\n    session.add(Payment())\n    session.commit()\nexcept Exception:  # W125\n    session.rollback()"
+    pay = "try:\n    session.add(Payment())\n    session.commit()\nexcept Exception:  # L112?\n    session.rollback()"
     route = route_of(form, "pay(session)\nif late:\n    raise LookupError")
     lint(project, pay, route)
-    lint(project, pay.replace("  # W125", "") + "\n    raise", route)
+    lint(project, pay.replace("  # L112?", "") + "\n    raise", route)
 
 
 WRAPPER = """
@@ -141,8 +142,8 @@ def test_a_test_of_the_result_after_the_block_is_too_late(project):
 @pytest.mark.parametrize("pay", MISTAKES.values(), ids=MISTAKES)
 def test_a_comment_at_the_call_that_leads_to_the_block_applies(project, pay):
     lint(project, pay, "once(session, key, pay)", helpers=WRAPPER)
-    unmarked = pay.replace("# W125", "").replace("# W114", "")
-    lint(project, unmarked, "once(session, key, pay)  # inboxgen: ignore[W114, W125]", helpers=WRAPPER)
+    unmarked = re.sub(r"# [LW]\d+\??", "", pay)
+    lint(project, unmarked, "once(session, key, pay)  # inboxgen: ignore[L101, L105, L112, W114]", helpers=WRAPPER)
 
 
 def test_an_await_is_reported_without_a_path_to_the_commit(project):

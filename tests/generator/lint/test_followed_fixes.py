@@ -72,7 +72,7 @@ BLOCKS = {
                     failed.append(name); continue
             session.commit()
     """,
-    "W125": """
+    "L112 in a service": """
         with session.begin(), claim_credit_batch(session, pairs(records)) as new:
             for name, amount in new:
                 with service_session(session) as inner:
@@ -182,10 +182,10 @@ def test_a_savepoint_around_each_claim_keeps_a_loops_earlier_messages(shop):
     assert shop.payments_after_a_failure() == NAMES
 
 
-@pytest.mark.parametrize("code", BLOCKS)
-def test_raising_in_a_block_loses_no_item(shop, code):
-    assert shop.install(BLOCKS[code])[code].startswith("raise the error again")
-    assert shop.install(BLOCKS[code].replace("; continue", "").replace("failed.append(name)", "raise")) == {}
+@pytest.mark.parametrize("case", BLOCKS)
+def test_raising_in_a_block_loses_no_item(shop, case):
+    assert shop.install(BLOCKS[case])[case.split()[0]].startswith("raise the error again")
+    assert shop.install(BLOCKS[case].replace("; continue", "").replace("failed.append(name)", "raise")) == {}
     assert shop.payments_after_a_failure() == NAMES
 
 

@@ -1,5 +1,7 @@
 """The work on a claim grows linearly with its code, and stops at a limit."""
 
+import re
+
 import pytest
 
 from inboxgen.lint import limit
@@ -63,12 +65,12 @@ def test_file_that_is_named_beside_its_spec_is_checked_once(caller, monkeypatch)
 def test_unfinished_claim_is_a_note(caller, monkeypatch):
     caller.write("route.py", long_route(50))
     status, out, err = caller.run("lint", "orders.yaml")
-    assert (status, out.count("warning[W125]"), err) == (0, 50, "")  # Each service swallows its error.
+    assert (status, out.count("warning[L112]"), err) == (0, 50, "")  # Each service swallows its error.
     monkeypatch.setattr(limit, "MAX_STEPS", 1000)
 
     status, out, err = caller.run("lint", "orders.yaml")
 
-    assert (status, out) == (0, "")
+    assert (status, out.count("warning[L112]")) == (0, 50)  # What was found before the limit is kept.
     assert err.splitlines()[:2] == [
         "note: the check of this code stopped after 1,000 steps, so problems may be missing:",
         "  route.py:356:8: `claim_credit`",
@@ -83,7 +85,7 @@ def test_other_claims_are_still_checked(caller, monkeypatch):
     status, out, err = caller.run("lint", "orders.yaml")
 
     assert status == 1
-    assert out.startswith("b.py:5:5: error[L109]")
+    assert re.findall(r"(?m)^\S+ error\S+", out) == ["b.py:5:5: error[L109]:"]
     assert "a.py:" in err
     assert "b.py:" not in err
 

@@ -204,7 +204,7 @@ def unmarked(code):
 def test_reported_only_without_the_runtime(project, case):
     code = IMPORTS + dedent(REPORTED[case])
     check(project, code, STANDALONE)
-    check(project, unmarked(code))
+    check(project, unmarked(code), "runtime: copy\n")
 
 
 @pytest.mark.parametrize("case", ALLOWED)
