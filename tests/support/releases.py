@@ -34,12 +34,24 @@ COMMITS = {
     "0.21": "94822441b",
     "0.22": "c29a848d6",
 }
+# Programs and public names are compared only with this release. Stored data is tested for all of them.
+PREVIOUS = list(COMMITS)[-1]
 BROKER_TREES = Path(__file__).parents[1] / "product/upgrades/broker_trees"
 
 
 def recorded(version, folder):
     """Return the name of a folder in a release's archive, for `released_path`, `released_tree` and `Tree.copy_of`."""
     return f"{COMMITS[version]}/{folder}"
+
+
+def recorded_since(first, folder):
+    """Return `recorded` for each release from `first` on. Some in between have not recorded the folder."""
+    versions = list(COMMITS)
+    names = [recorded(version, folder) for version in versions[versions.index(first) :]]
+    for name in (names[0], names[-1]):
+        if not released_path(name).is_dir():
+            raise LookupError(f"the archive of release {version_of(name)} has no folder {folder!r}")
+    return [name for name in names if released_path(name).is_dir()]
 
 
 def version_of(released):

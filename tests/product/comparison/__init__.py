@@ -1,1 +1,1 @@
-"""Runs the same application code with the packages of earlier releases and of this checkout."""
+"""Runs the same application code with the packages of the previous release and of this checkout."""

@@ -1,6 +1,6 @@
-"""The packages that the programs run with, and each release's route test.
+"""The packages that the programs run with, and the previous release's route test.
 
-To record those of a release: `python -m tests.product.comparison.packages CHECKOUT COMMIT`.
+To replace that release's archive: `python -m tests.product.comparison.packages CHECKOUT COMMIT`.
 """
 
 import argparse
@@ -15,27 +15,9 @@ from functools import partial
 from pathlib import Path
 
 from tests.support.archives import SUFFIX, pack, unpack
+from tests.support.releases import COMMITS, PREVIOUS
 from tests.support.shared_folders import shared_folder
 
-# The oldest first.
-RELEASES = {
-    "0.7": "83791d3d0",
-    "0.8": "93e8f9b8e",
-    "0.9": "916c5d4c4",
-    "0.10": "dbea156fd",
-    "0.11": "eef02c8f8",
-    "0.12": "6551b7354",
-    "0.13": "df448f571",
-    "0.14": "cf14812eb",
-    "0.15": "097c010ac",
-    "0.16": "cc3c4054c",
-    "0.17": "2c3baa075",
-    "0.18": "690e3eba1",
-    "0.19": "f370a8994",
-    "0.20": "4fd31ad56",
-    "0.21": "94822441b",
-    "0.22": "c29a848d6",
-}
 CHECKOUT = "checkout"
 ROUTE_TEST = "testing.py"
 
@@ -61,6 +43,8 @@ migrations: none
 key: {{event_id: string(50)}}
 consumers: [credit]
 """
+# A package with the runtime has all of these.
+EXTRAS = "extras: [service_session, scoped_session, simulate_commits]\n"
 HANDLERS = {
     "sync": "def handle(session, message):\n    message['run'](session)\n",
     "async": "async def handle(session, message):\n    await message['run'](session)\n",
@@ -68,17 +52,17 @@ HANDLERS = {
 
 
 def packages_folder(release, dialect):
-    """Return the folder with the packages of a release, or of the checkout, for one database."""
+    """Return the folder with the packages of the previous release, or of the checkout, for one database."""
     if release == CHECKOUT:
         return shared_folder(f"comparison_packages/{dialect}", partial(_generate_packages, dialect))
-    return _unpacked(release) / dialect
+    return _unpacked() / dialect
 
 
 def import_route_test(release):
-    """Return `inboxgen.testing` of a release or of the checkout. Unlike a package, it adds no listener on import."""
+    """Return `inboxgen.testing` of the previous release or of the checkout. It adds no listener on import."""
     if release == CHECKOUT:
         return importlib.import_module("inboxgen.testing")
-    spec = importlib.util.spec_from_file_location(f"route_test_{RELEASES[release]}", _unpacked(release) / ROUTE_TEST)
+    spec = importlib.util.spec_from_file_location("previous_route_test", _unpacked() / ROUTE_TEST)
     module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)  # A dataclass looks up its module.
     spec.loader.exec_module(module)
     return module
@@ -93,8 +77,8 @@ def _package_name(runtime, transaction, api):
     return f"{runtime}_{transaction}_{api}"
 
 
-def _unpacked(release):
-    commit = RELEASES[release]
+def _unpacked():
+    commit = COMMITS[PREVIOUS]
     return shared_folder(f"comparison_packages/{commit}", partial(unpack, _archive_of(commit)))
 
 
@@ -111,7 +95,7 @@ def _generate_packages(dialect, target):
             package = _package_name(runtime, transaction, api)
             spec = SPEC.format(package=package, runtime=runtime, transaction=transaction, api=api, dialect=dialect)
             with tempfile.TemporaryDirectory() as project, contextlib.chdir(project):
-                Path("orders.yaml").write_text(spec)
+                Path("orders.yaml").write_text(spec + EXTRAS if runtime == "none" else spec)
                 output = io.StringIO()
                 with contextlib.redirect_stdout(output), contextlib.redirect_stderr(output):
                     assert run(["new", "orders.yaml"]) == 0, output.getvalue()
@@ -134,7 +118,10 @@ def main():
         for dialect in DIALECTS:
             _generate_packages(dialect, Path(folder, dialect))
         shutil.copy(imported / ROUTE_TEST, folder)
-        pack(Path(folder), _archive_of(options.commit))
+        archive = _archive_of(options.commit)
+        for older in archive.parent.glob(f"*{SUFFIX}"):
+            older.unlink()
+        pack(Path(folder), archive)
 
 
 if __name__ == "__main__":

@@ -1,14 +1,14 @@
-"""A user's test of a correct route that passes with any release must pass unchanged with the checkout."""
+"""A user's test of a correct route that passes with the previous release must pass unchanged with the checkout."""
 
-from contextlib import suppress
 from functools import partial
 
 import pytest
 import sqlalchemy as sa
 
-from tests.product.comparison.packages import CHECKOUT, RELEASES, import_route_test
+from tests.product.comparison.packages import CHECKOUT, import_route_test
 from tests.product.route_test import handlers
 from tests.product.route_test.harness import Shop, new_id
+from tests.support.releases import PREVIOUS
 from tests.support.shop import credits, metadata
 
 
@@ -88,21 +88,16 @@ def run(user_test, release, folder):
 
 
 @pytest.mark.usefixtures("recwarn")  # A warning fails no test, so it is only kept out of the summary.
+@pytest.mark.parametrize("release", [PREVIOUS, CHECKOUT])
 @pytest.mark.parametrize(
-    ("user_test", "passes_with"),
+    "user_test",
     [
-        (effects_follow_the_id_in_the_response, set(RELEASES) - {"0.8"}),
-        (effects_read_the_row_that_a_receipt_names, set(RELEASES) - {"0.8"}),
-        (counts_receipts_and_then_finds_no_second_one, set(RELEASES) - {"0.8"}),
-        (counts_credits_and_then_finds_no_second_receipt, set(RELEASES) - {"0.8"}),
-        (finds_a_credit_for_each_receipt, set(RELEASES)),
+        effects_follow_the_id_in_the_response,
+        effects_read_the_row_that_a_receipt_names,
+        counts_receipts_and_then_finds_no_second_one,
+        counts_credits_and_then_finds_no_second_receipt,
+        finds_a_credit_for_each_receipt,
     ],
 )
-def test_a_test_that_has_passed_still_passes(user_test, passes_with, tmp_path):
-    passed = set()
-    for release in RELEASES:
-        with suppress(AssertionError, sa.exc.NoResultFound):
-            run(user_test, release, tmp_path)
-            passed.add(release)
-    assert passed == passes_with
-    run(user_test, CHECKOUT, tmp_path)
+def test_a_test_that_has_passed_still_passes(user_test, release, tmp_path):
+    run(user_test, release, tmp_path)

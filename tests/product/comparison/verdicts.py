@@ -1,4 +1,4 @@
-"""Decides whether the checkout does worse than a release. A run has one of three outcomes:
+"""Decides whether the checkout does worse than the previous release. A run has one of three outcomes:
 
 right   The delivery succeeds, and its marker and exactly the expected rows are stored.
 raises  The delivery raises and stores nothing, so the message is redelivered.
@@ -17,24 +17,22 @@ class Result(NamedTuple):
 
 
 class Change(NamedTuple):
-    """A program's outcome with a release, and its worse one with the checkout."""
+    """A program's outcome with the previous release, and its worse one with the checkout."""
 
     program: str
-    release: str
     old: str
     new: str
 
 
 def regressions(released, current):
-    """Return the variants of each change for the worse. `released` has the results of each release."""
+    """Return the variants of each change for the worse."""
     variants = defaultdict(list)
-    for release, results in released.items():
-        for (program, variant), new in current.items():
-            if new.outcome == "right":
-                continue
-            old = results[program, variant]
-            if OUTCOMES.index(new.outcome) > OUTCOMES.index(old.outcome):
-                variants[Change(program, release, old.outcome, new.outcome)].append(variant)
+    for (program, variant), new in current.items():
+        if new.outcome == "right":
+            continue
+        old = released[program, variant]
+        if OUTCOMES.index(new.outcome) > OUTCOMES.index(old.outcome):
+            variants[Change(program, old.outcome, new.outcome)].append(variant)
     return variants
 
 

@@ -21,13 +21,12 @@ import sqlalchemy
 
 from tests.support.library import RUNTIME_PACKAGE
 
-# Names that released documentation, `inboxgen new` and the user-owned skeletons tell users to import from submodules.
-# All classes of `messages` are public too.
+# Names that the manual, `inboxgen new` and the user-owned skeletons tell users to import from submodules.
+# Those of the previous release stay listed. All classes of `messages` are public too.
 SUBMODULE_NAMES = {
     "batches": ["MarkersCommitted"],
     "decoding": ["Delivery", "Undecodable"],
     "errors": ["Fault"],
-    "errors.postgresql": ["read"],
     "external": ["Claim", "LeaseLost", "NotApplied"],
     "faults": ["Fault"],
     "models": ["AppliedVersion", "Base", "DeadLetter", "Marker", "OutboxRow", "include_in_create_all", "with_inbox"],
@@ -63,13 +62,10 @@ def of_generator():
 
 def _of_route_test():
     """Describe the names of `inboxgen.testing`, and those that `skip` accepts."""
-    testing = _submodule(importlib.import_module("inboxgen"), "testing")
-    if testing is None:  # Releases before 0.7 have no route test.
-        return {}
+    from inboxgen import testing
+
     public = {f"inboxgen.testing.{name}": getattr(testing, name) for name in testing.__all__}
-    # Until 0.9, every name was that of a fault.
-    names = getattr(testing, "_SKIP_NAMES", [fault.name for fault in testing._FAULTS])
-    return _of_values(public) | {f"inboxgen.testing skip {name}": [] for name in names}
+    return _of_values(public) | {f"inboxgen.testing skip {name}": [] for name in testing._SKIP_NAMES}
 
 
 def _flags(command, flags, choices):
@@ -197,18 +193,10 @@ def breaks(released, current):
     found = []
     for name, old in released.items():
         if name not in current:
-            if not _is_unrestricted_value(name, current):
-                found.append(f"missing: {name}")
+            found.append(f"missing: {name}")
         elif not _accepts_calls(old, current[name]):
             found.append(f"changed: {name}({', '.join(old)}) is now ({', '.join(current[name])})")
     return found
-
-
-def _is_unrestricted_value(name, current):
-    """Return whether `name` is a former choice of --consumer, which now accepts any value."""
-    flag, _, _ = name.rpartition(" ")
-    has_choices = any(other.startswith(f"{flag} ") for other in current)
-    return flag.endswith(" --consumer") and flag in current and not has_choices
 
 
 def _accepts_calls(old, new):

@@ -10,7 +10,8 @@ An archive contains:
   `released_tree(recorded("0.6", "caller"))`.
 - `runtime/`: The source of `inboxgen-runtime`, for `runtime: library`
 - `skeletons/`: User-owned modules, as they were generated
-- `interface.yaml`: Public names, signatures, commands, flags, spec keys and the names in the route test's `skip`
+- `interface.yaml`: Public names, signatures, commands, flags, spec keys and the names in the route test's `skip`.
+  Only the previous release's is read.
 
 `specs/TREE/` holds numbered specs, which the release generates in turn. If it has a folder `application/`, the tree
 starts with those files, and the first run has `--configure`.
@@ -33,7 +34,7 @@ from tests.support.library import install_runtime
 
 HERE = Path(__file__).parent
 
-# Together, these examples have every public name, subcommand and flag. A release is recorded with those it has.
+# Together, these examples have every public name, subcommand and flag.
 EXAMPLES = [
     "app_async",
     "app_flask",
@@ -108,17 +109,16 @@ def main():
 
 def record_runtime(source, target, installed):
     """Keep the source of `inboxgen-runtime`, and make it importable for packages with `runtime: library`."""
-    if (source / "pyproject.toml").exists():  # Earlier releases have no library.
-        shutil.copytree(source, target)
-        install_runtime(installed, source=target)
-        sys.path.insert(0, str(installed))
+    shutil.copytree(source, target)
+    install_runtime(installed, source=target)
+    sys.path.insert(0, str(installed))
 
 
 def record_release(checkout, trees, target):
     for tree in trees:
         record_tree(HERE / "specs" / tree, target / tree)
     specs = {name: path.read_text() for name, path in spec_paths(checkout / "examples").items()}
-    packages = {name: describe_package(specs[name]) for name in EXAMPLES if name in specs}
+    packages = {name: describe_package(specs[name]) for name in EXAMPLES}
     # `--schema` exists only where a per-tenant inbox has a command line.
     packages["per_tenant"] = describe_package(specs["per_tenant"] + "retention: 30d\n")
     recorded = {"generator": interface.of_generator(), "packages": packages}
@@ -158,9 +158,8 @@ def record_tree(source, target):
 
 def record_skeletons(examples, target):
     """Keep each spec with those of its user-owned modules that have a relative import."""
-    specs = {name: examples[name] for name in SKELETON_EXAMPLES if name in examples}
-    if "github_flask" in examples:  # Earlier releases have no presets.
-        specs |= {preset: f"{WEBHOOK}producer: {preset}\n" for preset in VERIFIED_PRESETS}
+    specs = {name: examples[name] for name in SKELETON_EXAMPLES}
+    specs |= {preset: f"{WEBHOOK}producer: {preset}\n" for preset in VERIFIED_PRESETS}
     for name, spec in specs.items():
         with generated_tree([spec]) as folder:
             (package,) = folder.glob("*_inbox")

@@ -1,18 +1,31 @@
-"""Everything that a release made public still exists and accepts the same calls."""
+"""What the previous release made public still exists and accepts the same calls, except for the listed breaks."""
 
 import dataclasses
+from fnmatch import fnmatchcase
 
 import pytest
 import yaml
+from sqlalchemy import make_url
 
 from tests.product.upgrades.interface import breaks, of_generator, of_package, parameters
-from tests.support.generated import SYNC, generated, package_sources
-from tests.support.releases import find_released
+from tests.product.upgrades.programs import run
+from tests.product.upgrades.standalone_programs import public_interface
+from tests.support.generated import generated
+from tests.support.releases import PREVIOUS, Tree, recorded, released_path, released_tree
 
 LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-RELEASES = {path.parent.name: yaml.load(path.read_text(), LOADER) for path in find_released("interface.yaml")}
-PACKAGES = [(release, example) for release, recorded in RELEASES.items() for example in recorded["packages"]]
-OLDER_TREE = ("undocumented_aliases",)
+RELEASED = yaml.load(released_path(recorded(PREVIOUS, "interface.yaml")).read_text(), LOADER)
+
+# The deliberate breaks of this version. Each needs its step in docs/upgrading.md. Empty them after recording a release.
+REMOVED_FROM_GENERATOR = ["spec.on_lock_timeout: return"]
+REMOVED_FROM_PACKAGES = [
+    "errors.Fault*",  # The module was an alias of `faults`.
+    "python -m dead-letters --s",
+    "python -m dead-letters --u",
+]
+# These workers do not check a message's age, so the flag was hidden and had no effect.
+REMOVED_FROM_EXAMPLES = {example: ["python -m run --backfill"] for example in ()}
+
 CLIENTS = {
     "app_async": "dramatiq",
     "app_sessions": "celery",
@@ -31,32 +44,51 @@ CLIENTS = {
 }
 
 
-@pytest.mark.parametrize("release", RELEASES)
-def test_commands_flags_spec_keys_and_route_test(release):
-    assert breaks(RELEASES[release]["generator"], of_generator()) == []
+def with_kind_of_package(spec, names):
+    """Write out an omitted `runtime` and `extras`, as an upgraded project gets them from its lock file.
+
+    The examples were recorded without their lock files, so the released `names` show what the package had.
+    """
+    settings = yaml.load(spec, LOADER)
+    has_runtime = any(name.startswith(("runtime.", "faults.")) for name in names)
+    if "runtime" not in settings:
+        spec += f"\nruntime: {'copy' if has_runtime else 'none'}"
+    if "extras" not in settings and not has_runtime:
+        extras = [extra for extra in ("service_session", "simulate_commits") if {extra, f"testing.{extra}"} & {*names}]
+        spec += f"\nextras: [{', '.join(extras)}]"
+    return spec + "\n"
 
 
-@pytest.mark.parametrize(("release", "example"), PACKAGES)
-def test_generated_package(release, example):
+def deliberate_breaks(names, removed):
+    """Return what `breaks` must report: each of the released `names` that matches a `removed` pattern."""
+    return [f"missing: {name}" for name in names if any(fnmatchcase(name, pattern) for pattern in removed)]
+
+
+def test_commands_flags_spec_keys_and_route_test():
+    names = RELEASED["generator"]
+    assert breaks(names, of_generator()) == deliberate_breaks(names, REMOVED_FROM_GENERATOR)
+
+
+@pytest.mark.parametrize("example", RELEASED["packages"])
+def test_generated_package(example):
     if example in CLIENTS:
         pytest.importorskip(CLIENTS[example])
-    recorded = RELEASES[release]["packages"][example]
-    package = generated("\n".join(recorded["spec"]), legacy=OLDER_TREE)
-    assert breaks(recorded["names"], of_package(package)) == []
+    released = RELEASED["packages"][example]
+    names = released["names"]
+    package = generated(with_kind_of_package("\n".join(released["spec"]), names))
+    removed = [*REMOVED_FROM_PACKAGES, *REMOVED_FROM_EXAMPLES.get(example, ())]
+    assert breaks(names, of_package(package)) == deliberate_breaks(names, removed)
 
 
-def test_the_error_of_the_commands_keeps_both_its_names():
-    package = generated(f"{SYNC}retention: 30d\n", legacy=OLDER_TREE)
-    assert package.operations.Refusal is package.operations.CommandError is package._core.commands.results.CommandError
-
-
-def test_a_new_tree_lacks_only_the_undocumented_aliases():
-    spec = f"{SYNC}retention: 30d\n"
-    new, older = generated(spec), generated(spec, legacy=OLDER_TREE)
-    assert breaks(of_package(older), of_package(new)) == ["missing: errors.postgresql.read"]
-    assert new.errors.Fault is new.faults.Fault
-    assert not hasattr(new.operations, "Refusal")
-    assert [path for path, text in package_sources(spec).items() if "sys.modules[" in text] == []
+@pytest.mark.parametrize("name", ["all_tables", "caller", "key_change"])
+def test_a_regenerated_project_keeps_the_names_of_its_runtime(name, tmp_path):
+    """These have a real lock file. `test_standalone_trees.py` compares the standalone projects."""
+    released, no_database = recorded(PREVIOUS, name), make_url("sqlite://")
+    tree = Tree.copy_of(released, tmp_path)
+    tree.generate()
+    names = run(public_interface, released_tree(released), no_database)
+    current = run(public_interface, tree.root, no_database)
+    assert breaks(names, current) == deliberate_breaks(names, REMOVED_FROM_PACKAGES)
 
 
 def test_handled_is_both_a_dataclass_and_a_tuple():

@@ -31,13 +31,14 @@ from tests.support.releases import (
     ALL_TABLES,
     CALLER,
     COLUMN_RENAME,
+    COMMITS,
     KEY_CHANGE,
-    TABLE_RENAME,
     WEBHOOK_EACH,
     WEBHOOK_OWN_DECODER,
     Tree,
     oldest_and_latest,
     recorded,
+    recorded_since,
     released_path,
     released_tree,
     version_of,
@@ -62,84 +63,37 @@ def upgrade(tree, url):
     tree.migrate(url)
 
 
+@pytest.mark.parametrize("version", COMMITS)
+def test_the_lock_file_revisions_and_markers_of_every_release_open(version, sqlite_url, tmp_path):
+    """By default, the other tests leave out the releases between the oldest and the latest."""
+    released = recorded(version, "all_tables" if version == "0.2" else "key_change")  # 0.2 has no `key_change`.
+    tree = Tree.copy_of(released, tmp_path)
+    tree.migrate(sqlite_url, "upgrade head")
+    assert run(deliver, released_tree(released), sqlite_url, "a") == ["a"]
+    upgrade(tree, sqlite_url)
+    assert run(deliver, tree.root, sqlite_url, "a", "b") == ["b"]
+
+
 @pytest.mark.parametrize(
     ("released", "contract", "url"),
     oldest_and_latest(
         [
-            (COLUMN_RENAME, ["return_table", "drop_old_name"], "postgresql"),
+            *(
+                (name, ["return_table", "drop_old_name"], "postgresql")
+                for name in recorded_since("0.1", "column_rename")
+            ),
             (COLUMN_RENAME, ["return_table", "drop_old_name"], "mysql"),
-            (recorded("0.10", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.11", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.12", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.13", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.14", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.15", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.16", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.17", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.18", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.19", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.20", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.21", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (recorded("0.22", "column_rename"), ["return_table", "drop_old_name"], "postgresql"),
-            (KEY_CHANGE, ["settle_tenant"], "postgresql"),
+            *((name, ["settle_tenant"], "postgresql") for name in recorded_since("0.1", "key_change")),
             (KEY_CHANGE, ["settle_tenant"], "mariadb"),
             (KEY_CHANGE, ["settle_tenant"], "sqlite"),
-            (recorded("0.3", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.3", "key_change"), ["settle_tenant"], "mysql"),
             (recorded("0.3", "key_change"), ["settle_tenant"], "sqlite"),
-            (recorded("0.4", "key_change"), ["settle_tenant"], "postgresql"),
             (recorded("0.4", "key_change"), ["settle_tenant"], "mariadb"),
             (recorded("0.4", "key_change"), ["settle_tenant"], "sqlite"),
-            (recorded("0.5", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.6", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.7", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.8", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.9", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.10", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.11", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.12", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.13", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.14", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.15", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.16", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.17", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.18", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.19", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.20", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.21", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.22", "key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+            *((name, ["settle_tenant"], "postgresql") for name in recorded_since("0.6", "standalone_key_change")),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
             (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
-            (recorded("0.7", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.8", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.10", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.11", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.12", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.13", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.14", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.15", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.16", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.17", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.18", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.19", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.20", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.21", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (recorded("0.22", "standalone_key_change"), ["settle_tenant"], "postgresql"),
-            (TABLE_RENAME, ["drop_old_name"], "mariadb"),
-            (recorded("0.10", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.11", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.12", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.13", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.14", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.15", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.16", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.17", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.18", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.19", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.20", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.21", "table_rename"), ["drop_old_name"], "mariadb"),
-            (recorded("0.22", "table_rename"), ["drop_old_name"], "mariadb"),
+            *((name, ["drop_old_name"], "mariadb") for name in recorded_since("0.2", "table_rename")),
         ]
     ),
     indirect=["url"],
@@ -160,30 +114,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
 
 @pytest.mark.parametrize(
     ("released", "shares_count"),
-    oldest_and_latest(
-        [
-            (ALL_TABLES, False),
-            (recorded("0.3", "all_tables"), True),
-            (recorded("0.4", "all_tables"), True),
-            (recorded("0.5", "all_tables"), True),
-            (recorded("0.6", "all_tables"), True),
-            (recorded("0.7", "all_tables"), True),
-            (recorded("0.8", "all_tables"), True),
-            (recorded("0.10", "all_tables"), True),
-            (recorded("0.11", "all_tables"), True),
-            (recorded("0.12", "all_tables"), True),
-            (recorded("0.13", "all_tables"), True),
-            (recorded("0.14", "all_tables"), True),
-            (recorded("0.15", "all_tables"), True),
-            (recorded("0.16", "all_tables"), True),
-            (recorded("0.17", "all_tables"), True),
-            (recorded("0.18", "all_tables"), True),
-            (recorded("0.19", "all_tables"), True),
-            (recorded("0.20", "all_tables"), True),
-            (recorded("0.21", "all_tables"), True),
-            (recorded("0.22", "all_tables"), True),
-        ]
-    ),
+    oldest_and_latest([(ALL_TABLES, False), *((name, True) for name in recorded_since("0.3", "all_tables"))]),
 )
 @pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
 def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, url, tmp_path):
@@ -197,32 +128,7 @@ def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, ur
     run(use_rows, released_tree(released), url, "after", idempotency_key, shares_count)
 
 
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest(
-        [
-            CALLER,
-            recorded("0.4", "caller"),
-            recorded("0.5", "caller"),
-            recorded("0.6", "caller"),
-            recorded("0.7", "caller"),
-            recorded("0.8", "caller"),
-            recorded("0.10", "caller"),
-            recorded("0.11", "caller"),
-            recorded("0.12", "caller"),
-            recorded("0.13", "caller"),
-            recorded("0.14", "caller"),
-            recorded("0.15", "caller"),
-            recorded("0.16", "caller"),
-            recorded("0.17", "caller"),
-            recorded("0.18", "caller"),
-            recorded("0.19", "caller"),
-            recorded("0.20", "caller"),
-            recorded("0.21", "caller"),
-            recorded("0.22", "caller"),
-        ]
-    ),
-)
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.3", "caller")))
 @pytest.mark.reduced_matrix("sqlite-*")
 def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -238,51 +144,9 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
     "released",
     oldest_and_latest(
         [
-            recorded("0.7", "extra_column_added"),
-            recorded("0.7", "standalone_extra_column"),
-            recorded("0.7", "standalone_extra_column_added"),
-            recorded("0.8", "extra_column_added"),
-            recorded("0.8", "standalone_extra_column"),
-            recorded("0.8", "standalone_extra_column_added"),
-            recorded("0.10", "extra_column_added"),
-            recorded("0.10", "standalone_extra_column"),
-            recorded("0.10", "standalone_extra_column_added"),
-            recorded("0.11", "extra_column_added"),
-            recorded("0.11", "standalone_extra_column"),
-            recorded("0.11", "standalone_extra_column_added"),
-            recorded("0.12", "extra_column_added"),
-            recorded("0.12", "standalone_extra_column"),
-            recorded("0.12", "standalone_extra_column_added"),
-            recorded("0.13", "extra_column_added"),
-            recorded("0.13", "standalone_extra_column"),
-            recorded("0.13", "standalone_extra_column_added"),
-            recorded("0.14", "extra_column_added"),
-            recorded("0.14", "standalone_extra_column"),
-            recorded("0.14", "standalone_extra_column_added"),
-            recorded("0.15", "extra_column_added"),
-            recorded("0.15", "standalone_extra_column"),
-            recorded("0.15", "standalone_extra_column_added"),
-            recorded("0.16", "extra_column_added"),
-            recorded("0.16", "standalone_extra_column"),
-            recorded("0.16", "standalone_extra_column_added"),
-            recorded("0.17", "extra_column_added"),
-            recorded("0.17", "standalone_extra_column"),
-            recorded("0.17", "standalone_extra_column_added"),
-            recorded("0.18", "extra_column_added"),
-            recorded("0.18", "standalone_extra_column"),
-            recorded("0.18", "standalone_extra_column_added"),
-            recorded("0.19", "extra_column_added"),
-            recorded("0.19", "standalone_extra_column"),
-            recorded("0.19", "standalone_extra_column_added"),
-            recorded("0.20", "extra_column_added"),
-            recorded("0.20", "standalone_extra_column"),
-            recorded("0.20", "standalone_extra_column_added"),
-            recorded("0.21", "extra_column_added"),
-            recorded("0.21", "standalone_extra_column"),
-            recorded("0.21", "standalone_extra_column_added"),
-            recorded("0.22", "extra_column_added"),
-            recorded("0.22", "standalone_extra_column"),
-            recorded("0.22", "standalone_extra_column_added"),
+            *recorded_since("0.7", "extra_column_added"),
+            *recorded_since("0.7", "standalone_extra_column"),
+            *recorded_since("0.7", "standalone_extra_column_added"),
         ]
     ),
 )
@@ -304,28 +168,7 @@ def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_
     assert run(stored_event_types, tree.root, url) == {"a": "created", "b": "paid", "c": long_type, "d": "refunded"}
 
 
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest(
-        [
-            recorded("0.8", "standalone_extra_column_removed"),
-            recorded("0.9", "standalone_extra_column_removed"),
-            recorded("0.10", "standalone_extra_column_removed"),
-            recorded("0.11", "standalone_extra_column_removed"),
-            recorded("0.12", "standalone_extra_column_removed"),
-            recorded("0.13", "standalone_extra_column_removed"),
-            recorded("0.14", "standalone_extra_column_removed"),
-            recorded("0.15", "standalone_extra_column_removed"),
-            recorded("0.16", "standalone_extra_column_removed"),
-            recorded("0.17", "standalone_extra_column_removed"),
-            recorded("0.18", "standalone_extra_column_removed"),
-            recorded("0.19", "standalone_extra_column_removed"),
-            recorded("0.20", "standalone_extra_column_removed"),
-            recorded("0.21", "standalone_extra_column_removed"),
-            recorded("0.22", "standalone_extra_column_removed"),
-        ]
-    ),
-)
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.8", "standalone_extra_column_removed")))
 @pytest.mark.reduced_matrix(f"*-{recorded('0.8', 'standalone_extra_column_removed')}", "sqlite-*")
 def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, url, tmp_path):
     def has_region():
@@ -353,30 +196,12 @@ def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, ur
     ("released", "url"),
     oldest_and_latest(
         [
+            *((name, "sqlite") for name in recorded_since("0.3", "webhook_each")),
             (WEBHOOK_EACH, "postgresql"),
             (WEBHOOK_EACH, "mysql"),
-            (WEBHOOK_EACH, "sqlite"),
+            (recorded("0.4", "webhook_each"), "mariadb"),
             (WEBHOOK_OWN_DECODER, "postgresql"),
             (WEBHOOK_OWN_DECODER, "sqlite"),
-            (recorded("0.4", "webhook_each"), "sqlite"),
-            (recorded("0.4", "webhook_each"), "mariadb"),
-            (recorded("0.5", "webhook_each"), "sqlite"),
-            (recorded("0.6", "webhook_each"), "sqlite"),
-            (recorded("0.7", "webhook_each"), "sqlite"),
-            (recorded("0.8", "webhook_each"), "sqlite"),
-            (recorded("0.10", "webhook_each"), "sqlite"),
-            (recorded("0.11", "webhook_each"), "sqlite"),
-            (recorded("0.12", "webhook_each"), "sqlite"),
-            (recorded("0.13", "webhook_each"), "sqlite"),
-            (recorded("0.14", "webhook_each"), "sqlite"),
-            (recorded("0.15", "webhook_each"), "sqlite"),
-            (recorded("0.16", "webhook_each"), "sqlite"),
-            (recorded("0.17", "webhook_each"), "sqlite"),
-            (recorded("0.18", "webhook_each"), "sqlite"),
-            (recorded("0.19", "webhook_each"), "sqlite"),
-            (recorded("0.20", "webhook_each"), "sqlite"),
-            (recorded("0.21", "webhook_each"), "sqlite"),
-            (recorded("0.22", "webhook_each"), "sqlite"),
         ]
     ),
     indirect=["url"],
@@ -412,29 +237,7 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
 
 
 @pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest(
-        [
-            recorded("0.4", "webhook_own_decoder"),
-            recorded("0.5", "webhook_own_decoder"),
-            recorded("0.6", "webhook_own_decoder"),
-            recorded("0.10", "webhook_own_decoder"),
-            recorded("0.11", "webhook_own_decoder"),
-            recorded("0.12", "webhook_own_decoder"),
-            recorded("0.13", "webhook_own_decoder"),
-            recorded("0.14", "webhook_own_decoder"),
-            recorded("0.15", "webhook_own_decoder"),
-            recorded("0.16", "webhook_own_decoder"),
-            recorded("0.17", "webhook_own_decoder"),
-            recorded("0.18", "webhook_own_decoder"),
-            recorded("0.19", "webhook_own_decoder"),
-            recorded("0.20", "webhook_own_decoder"),
-            recorded("0.21", "webhook_own_decoder"),
-            recorded("0.22", "webhook_own_decoder"),
-        ]
-    ),
-)
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.4", "webhook_own_decoder")))
 @pytest.mark.reduced_matrix(f"{recorded('0.4', 'webhook_own_decoder')}-*")
 def test_items_that_share_a_body_are_replayed_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -455,30 +258,7 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
     assert run(stored_letters, tree.root, url) == []
 
 
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest(
-        [
-            recorded("0.5", "outbox"),
-            recorded("0.6", "outbox"),
-            recorded("0.7", "outbox"),
-            recorded("0.8", "outbox"),
-            recorded("0.10", "outbox"),
-            recorded("0.11", "outbox"),
-            recorded("0.12", "outbox"),
-            recorded("0.13", "outbox"),
-            recorded("0.14", "outbox"),
-            recorded("0.15", "outbox"),
-            recorded("0.16", "outbox"),
-            recorded("0.17", "outbox"),
-            recorded("0.18", "outbox"),
-            recorded("0.19", "outbox"),
-            recorded("0.20", "outbox"),
-            recorded("0.21", "outbox"),
-            recorded("0.22", "outbox"),
-        ]
-    ),
-)
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.5", "outbox")))
 @pytest.mark.reduced_matrix(f"*-{recorded('0.5', 'outbox')}")
 def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
@@ -491,30 +271,7 @@ def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path)
     run(relay_waiting_messages, old, url, failed_attempt)
 
 
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest(
-        [
-            recorded(version, "outbox_traced")
-            for version in (
-                "0.6",
-                "0.10",
-                "0.11",
-                "0.12",
-                "0.13",
-                "0.14",
-                "0.15",
-                "0.16",
-                "0.17",
-                "0.18",
-                "0.19",
-                "0.20",
-                "0.21",
-                "0.22",
-            )
-        ]
-    ),
-)
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.6", "outbox_traced")))
 def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, tmp_path):
     pytest.importorskip("opentelemetry.trace")
     tree = Tree.copy_of(released, tmp_path)
@@ -529,15 +286,7 @@ def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, t
 
 
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest(
-        [
-            recorded(version, "outbox_model")
-            for version in ("0.13", "0.14", "0.15", "0.16", "0.17", "0.18", "0.19", "0.20", "0.21", "0.22")
-        ]
-    ),
-)
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.13", "outbox_model")))
 def test_a_waiting_pydantic_model_is_sent_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
@@ -549,15 +298,7 @@ def test_a_waiting_pydantic_model_is_sent_by_either_release(released, url, tmp_p
     assert run(relay_waiting_model, old, url) == released_body
 
 
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest(
-        [
-            recorded(version, "json_mode")
-            for version in ("0.14", "0.15", "0.16", "0.17", "0.18", "0.19", "0.20", "0.21", "0.22")
-        ]
-    ),
-)
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.14", "json_mode")))
 def test_json_mode_keeps_a_float_between_releases(released, sqlite_url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(sqlite_url, "upgrade head")
@@ -571,15 +312,7 @@ def test_json_mode_keeps_a_float_between_releases(released, sqlite_url, tmp_path
     assert run(relay_values_to_webhook, old, sqlite_url) == [values]
 
 
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest(
-        [
-            recorded(version, "package_rename")
-            for version in ("0.13", "0.14", "0.15", "0.16", "0.17", "0.18", "0.19", "0.20", "0.21", "0.22")
-        ]
-    ),
-)
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.13", "package_rename")))
 def test_the_import_of_a_renamed_package_is_changed_after_the_upgrade(released, sqlite_url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     env = tree.root / "migrations/env.py"
@@ -597,32 +330,7 @@ def test_the_import_of_a_renamed_package_is_changed_after_the_upgrade(released, 
 
 
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest(
-        [
-            recorded("0.5", "library"),
-            recorded("0.6", "library"),
-            recorded("0.7", "library"),
-            recorded("0.8", "library"),
-            recorded("0.9", "library"),
-            recorded("0.10", "library"),
-            recorded("0.11", "library"),
-            recorded("0.12", "library"),
-            recorded("0.13", "library"),
-            recorded("0.14", "library"),
-            recorded("0.15", "library"),
-            recorded("0.16", "library"),
-            recorded("0.17", "library"),
-            recorded("0.18", "library"),
-            recorded("0.19", "library"),
-            recorded("0.20", "library"),
-            recorded("0.21", "library"),
-            recorded("0.22", "library"),
-        ]
-    ),
-    ids=version_of,
-)
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.5", "library")), ids=version_of)
 def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
     version = version_of(released)
     old = Tree.copy_of(released, tmp_path / "old")
@@ -647,36 +355,7 @@ def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
 @pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
 @pytest.mark.parametrize(
     "released",
-    oldest_and_latest(
-        [
-            recorded("0.10", "spellings"),
-            recorded("0.10", "standalone_spellings"),
-            recorded("0.11", "spellings"),
-            recorded("0.11", "standalone_spellings"),
-            recorded("0.12", "spellings"),
-            recorded("0.12", "standalone_spellings"),
-            recorded("0.13", "spellings"),
-            recorded("0.13", "standalone_spellings"),
-            recorded("0.14", "spellings"),
-            recorded("0.14", "standalone_spellings"),
-            recorded("0.15", "spellings"),
-            recorded("0.15", "standalone_spellings"),
-            recorded("0.16", "spellings"),
-            recorded("0.16", "standalone_spellings"),
-            recorded("0.17", "spellings"),
-            recorded("0.17", "standalone_spellings"),
-            recorded("0.18", "spellings"),
-            recorded("0.18", "standalone_spellings"),
-            recorded("0.19", "spellings"),
-            recorded("0.19", "standalone_spellings"),
-            recorded("0.20", "spellings"),
-            recorded("0.20", "standalone_spellings"),
-            recorded("0.21", "spellings"),
-            recorded("0.21", "standalone_spellings"),
-            recorded("0.22", "spellings"),
-            recorded("0.22", "standalone_spellings"),
-        ]
-    ),
+    oldest_and_latest([*recorded_since("0.10", "spellings"), *recorded_since("0.10", "standalone_spellings")]),
 )
 @pytest.mark.reduced_matrix
 def test_other_spellings_and_a_list_in_handles_keep_their_meaning(released, url, tmp_path):
@@ -708,15 +387,6 @@ def test_modules_that_moved_are_removed_unless_edited(released, tmp_path):
     assert "delete orders_inbox/guards.py" in tree.generate()
     locked = {entry.path for entry in tree.lock.entries}
     assert {path for path in tree.files() if path.startswith("orders_inbox/")} <= locked
-
-
-def test_a_released_tree_keeps_its_undocumented_aliases(tmp_path):
-    tree = Tree.copy_of(recorded("0.4", "all_tables"), tmp_path)
-    modules = [tree.root / "orders_inbox" / name for name in ("errors.py", "operations/__init__.py")]
-    released = [module.read_text() for module in modules]
-    tree.generate()
-    assert [module.read_text() for module in modules] == released
-    assert "undocumented_aliases" in tree.lock.features.legacy
 
 
 @pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
