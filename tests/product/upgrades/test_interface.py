@@ -24,7 +24,10 @@ REMOVED_FROM_PACKAGES = [
     "python -m dead-letters --u",
 ]
 # These workers do not check a message's age, so the flag was hidden and had no effect.
-REMOVED_FROM_EXAMPLES = {example: ["python -m run --backfill"] for example in ()}
+REMOVED_FROM_EXAMPLES = {
+    example: ["python -m run --backfill"]
+    for example in ("fields", "kafka_worker", "outbox", "outbox_async", "rabbitmq", "reference", "routing")
+}
 
 CLIENTS = {
     "app_async": "dramatiq",
