@@ -31,7 +31,7 @@ class Diagnostic:
     """A diagnostic: `what` is wrong, `why` it matters, and how to `fix` it.
 
     `code` is stable and documented by `inboxgen explain CODE`. `source` is the line at `location`, without its line
-    ending. Text reports show it with a caret under `location.column`.
+    ending. Text reports show it with a caret under `location.column`. `is_doubtful` lowers an error to a warning.
     """
 
     location: Location
@@ -41,6 +41,14 @@ class Diagnostic:
     fix: str = ""
     source: str = ""
     footer: Footer | None = field(default=None, compare=False)
+    is_doubtful: bool = False
+
+    @property
+    def severity(self) -> str:
+        """The severity for the code's first letter: S is stale, U unknown, W a warning, and the rest are errors."""
+        if self.is_doubtful:
+            return "warning"
+        return {"S": "stale", "U": "unknown", "W": "warning"}.get(self.code[:1], "error")
 
 
 @dataclass(frozen=True, slots=True)
