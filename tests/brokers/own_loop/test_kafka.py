@@ -35,7 +35,7 @@ from sqlalchemy import create_engine, text
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
-from orders_inbox import MessageKey, Outcome, Paid, consume_credit
+from orders_inbox import MessageKey, Paid, consume_credit
 from orders_inbox.handlers import credit as handler
 from settings import DATABASE_URL
 
@@ -47,9 +47,7 @@ async def handle(session, message):
 handler.handle = handle
 
 async def credit(event):
-    handled = await consume_credit(sessions, MessageKey(event_id=event["event_id"]), Paid(amount=event["amount"]))
-    if handled.outcome is Outcome.IN_PROGRESS:
-        raise RuntimeError("in progress")
+    await consume_credit(sessions, MessageKey(event_id=event["event_id"]), Paid(amount=event["amount"]))
 """
 MANAGED_SYNC_PAYMENTS = (
     MANAGED_PAYMENTS.replace("async def", "def")

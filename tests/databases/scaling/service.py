@@ -16,6 +16,7 @@ from inboxgen.model import Dialect
 from inboxgen.spec import load
 from tests.databases.scaling.citus import sql
 from tests.support.generated import generated
+from tests.support.outcomes import outcome_name
 from tests.support.servers import autocommit_engine
 
 POSTGRESQL = Dialect.POSTGRESQL
@@ -128,4 +129,4 @@ class Service:
 
     def deliver(self, consumer, number, **fields):
         consume = getattr(self.package, f"consume_{consumer}")
-        return consume(self.sessions, *self.message(number, **fields)).outcome.name
+        return outcome_name(self.package, lambda: consume(self.sessions, *self.message(number, **fields)))

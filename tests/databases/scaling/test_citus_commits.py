@@ -56,9 +56,7 @@ def test_crashes_and_a_shard_move(citus_url, connect):
         deadline = time.monotonic() + 60
         while time.monotonic() < deadline:
             try:
-                outcome = service.deliver("ledger", number)
-                if outcome != "IN_PROGRESS":
-                    return outcome
+                return service.deliver("ledger", number)
             except DBAPIError as error:
                 errors.append(error)
             time.sleep(0.2)

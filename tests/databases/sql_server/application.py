@@ -4,6 +4,7 @@ from importlib import import_module
 from uuid import UUID
 
 from tests.databases.sql_server.deliveries import apply
+from tests.support.outcomes import outcome_name
 
 EVERY_OPTION = """\
 inbox: orders
@@ -60,7 +61,7 @@ class Application:
         return getattr(self.package, f"consume_{consumer}")(self.sessions, self.key(number), self.order(**fields))
 
     def outcome(self, *arguments, **options):
-        return self.consume(*arguments, **options).outcome.name
+        return outcome_name(self.package, lambda: self.consume(*arguments, **options))
 
     def credits(self):
         return [message for (message,) in self.database.query("SELECT message FROM credits ORDER BY id")]

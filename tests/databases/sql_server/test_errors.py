@@ -2,7 +2,7 @@
 
 import pytest
 import sqlalchemy as sa
-from sqlalchemy.exc import DBAPIError
+from sqlalchemy.exc import DBAPIError, OperationalError
 
 from tests.databases.sql_server.application import FIRST_ID
 
@@ -51,14 +51,16 @@ def test_value_that_quotes_an_outage_is_not_transient(app):
     assert verdict(app) == "OTHER"
 
 
-def test_lock_timeout_on_the_claim_is_in_progress(app):
+def test_lock_timeout_on_the_claim_raises(app):
     app.database.script(r"INSERT INTO \[inbox\]", {"number": 1222, "text": "Lock request time out period exceeded."})
-    assert app.outcome("shipping") == "IN_PROGRESS"
+    with pytest.raises(OperationalError, match="the claim timed out on a lock"):
+        app.consume("shipping")
 
 
 def test_errors_are_recognized_by_their_number(app):
     app.database.script(r"INSERT INTO \[inbox\]", {"number": 1222, "text": "Zeitüberschreitung der Sperranforderung."})
-    assert app.outcome("shipping") == "IN_PROGRESS"
+    with pytest.raises(OperationalError, match="the claim timed out on a lock"):
+        app.consume("shipping")
 
 
 def test_violation_of_the_inbox_key_is_distinguished_from_others(app):

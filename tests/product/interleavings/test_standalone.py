@@ -43,7 +43,8 @@ def deliver(package, engine, fails=False):
     try:
         if hasattr(package, "consume_credit"):
             import_module(f"{package.__name__}.handlers.credit").handle = handle
-            return package.consume_credit(sessionmaker(engine), key, message).outcome.name != "IN_PROGRESS"
+            package.consume_credit(sessionmaker(engine), key, message)
+            return True
         with Session(engine) as session, session.begin():
             if package.claim_credit(session, key):
                 handle(session, message)

@@ -152,6 +152,17 @@ def _fail(inbox, sessions, message_id):
     return inbox.record_failure(sessions, "credit", _key(inbox, message_id), body, {}, ValueError("failed")).dead
 
 
+def _unfinished_outcome(inbox, consume, *arguments):
+    """Return an outcome that must not be acknowledged. Packages before 0.23 return it, and later ones raise it."""
+    if not hasattr(inbox, "Unfinished"):
+        return consume(*arguments).outcome
+    try:
+        handled = consume(*arguments)
+    except inbox.Unfinished as unfinished:
+        return unfinished.outcome
+    raise AssertionError(f"the call returned {handled}")
+
+
 def use_rows(inbox, sessions, name, idempotency_key, shares_count=True):
     """Check that every row from `store_rows` has its effect."""
     outcomes = inbox.Outcome
@@ -159,12 +170,12 @@ def use_rows(inbox, sessions, name, idempotency_key, shares_count=True):
     older, same, newer = (inbox.OrderChanged(order_id=name, version=version) for version in (4, 5, 6))
     outcome, result, _ = inbox.consume_billing(sessions, key, same)
     assert (outcome, result) == (outcomes.DUPLICATE, inbox.Invoice(number=5))
-    assert inbox.consume_billing(sessions, key, newer).outcome is outcomes.MISMATCH
+    assert _unfinished_outcome(inbox, inbox.consume_billing, sessions, key, newer) is outcomes.MISMATCH
 
     assert inbox.consume_shipping(sessions, _key(inbox, f"{name} older"), older).outcome is outcomes.OUTDATED
     assert inbox.consume_shipping(sessions, _key(inbox, f"{name} newer"), newer).outcome is outcomes.PROCESSED
 
-    assert inbox.consume_email(sessions, key, {}).outcome is outcomes.IN_PROGRESS
+    assert _unfinished_outcome(inbox, inbox.consume_email, sessions, key, {}) is outcomes.IN_PROGRESS
     with sessions.begin() as session:
         claim = sa.update(inbox.Marker).filter_by(message_id=name, consumer="email")
         session.execute(claim.values(leased_until=datetime(2020, 1, 1, tzinfo=UTC)))

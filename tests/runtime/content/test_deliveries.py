@@ -44,8 +44,9 @@ def test_redelivery(shop: Shop, consumer: str) -> None:
     assert (first.outcome.name, first.result.text) == ("PROCESSED", "first")
     again = shop.deliver(consumer, shop.message(amount=Decimal("1.00"), trace="another"), shop.note("second"))
     assert (again.outcome.name, again.result) == ("DUPLICATE", first.result)
-    other = shop.deliver(consumer, shop.message(amount=Decimal("1.01")), shop.note("third"))
-    assert (other.outcome.name, other.result) == ("MISMATCH", None)
+    with pytest.raises(shop.package.Unfinished) as other:
+        shop.deliver(consumer, shop.message(amount=Decimal("1.01")), shop.note("third"))
+    assert vars(other.value) == {"outcome": shop.package.Outcome.MISMATCH, "retry_after": None}  # No stored result.
     assert shop.committed_counts == (1, 1)
 
 

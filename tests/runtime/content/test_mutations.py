@@ -11,6 +11,7 @@ import pytest
 from tests.runtime.content.shop import SPEC, Shop
 from tests.support.crash import CRASH, CRASH_EXIT_CODE
 from tests.support.generated import Change, environment, generated
+from tests.support.outcomes import outcome_name
 
 # A delivery whose process is killed as soon as its transaction is committed.
 KILLED = f"""
@@ -38,8 +39,7 @@ def killed_after_the_commit(shop: Shop) -> str:
 def other_content(consumer: str) -> Callable[[Shop], str]:
     def deliver_both(shop: Shop) -> str:
         shop.deliver(consumer, shop.message(), shop.note("first"))
-        outcome: str = shop.deliver(consumer, shop.message(amount=2), shop.note("second")).outcome.name
-        return outcome
+        return outcome_name(shop.package, lambda: shop.deliver(consumer, shop.message(amount=2), shop.note("second")))
 
     return deliver_both
 

@@ -116,12 +116,9 @@ class Harness:
         if noted and noted.dead:
             return "dead"
         try:
-            end = self.consume(consumer, handler, noted).outcome
-            if end.name in ("PROCESSED", "DUPLICATE"):
-                return str(end.name)
+            return str(self.consume(consumer, handler, noted).outcome.name)
         except Exception as error:
-            end = error
-        return "dead" if self.record(end, consumer).dead else "again"
+            return "dead" if self.record(error, consumer).dead else "again"
 
     @property
     def letters(self) -> list[Any]:

@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from inboxgen.runtime.queries import ago
 from tests.runtime.dead_letters.harness import fail
+from tests.support.outcomes import outcome_name
 
 
 @pytest.fixture
@@ -85,4 +86,4 @@ def test_release_leaves_an_attempt_that_ends_while_it_runs(harness, command, arg
         sa.event.remove(sa.Engine, "before_cursor_execute", end_another_attempt)
     assert (result.code, ended) == (1, [True])
     assert "Nothing was changed" in result.out
-    assert harness.consume("mail", None).outcome.name == "PARKED"
+    assert outcome_name(harness.package, lambda: harness.consume("mail", None)) == "PARKED"

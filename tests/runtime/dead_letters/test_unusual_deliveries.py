@@ -5,6 +5,7 @@ import logging
 from contextlib import suppress
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
 
 import pytest
 from sqlalchemy import delete, update
@@ -210,8 +211,14 @@ def test_a_replaced_worker_keeps_the_row_until_its_successor_has_finished(start,
     service.harness.set_handler("retry", work)
     key = package.key.MessageKey(message_id="a")
     noted = service.harness.call(package.failures.note_delivery, "retry", key, delivery.body, {})
-    handled = service.harness.call(package.consumers.consume_retry, key, package.messages.Paid(id="a"), noted)
-    assert (handled.outcome.name, service.letters) == ("LEASE_LOST", letters)
+    consume = partial(service.harness.call, package.consumers.consume_retry, key, package.messages.Paid(id="a"), noted)
+    if has_finished:
+        ending = consume()
+    else:
+        with pytest.raises(package.consumers.Unfinished) as raised:
+            consume()
+        ending = raised.value
+    assert (ending.outcome.name, service.letters) == ("LEASE_LOST", letters)
 
 
 def test_not_done_does_not_release_the_claim_of_other_content(start):

@@ -118,9 +118,10 @@ def test_nested_fields_in_fingerprints_and_results(tmp_path, monkeypatch):
         package.decoding.read_order(order(package, "a", price)) for price in ("1.5", "1.50", "1.500000000000000001")
     ]
     with package.sessions(tmp_path) as sessions:
-        _, same, other = [package.consumers.consume_ledger(sessions, key, message) for message in orders]
+        _, same = [package.consumers.consume_ledger(sessions, key, message) for message in orders[:2]]
+        with pytest.raises(package.consumers.Unfinished, match="MISMATCH"):
+            package.consumers.consume_ledger(sessions, key, orders[2])
     assert (same.outcome.name, same.result) == ("DUPLICATE", orders[0])
-    assert other.outcome.name == "MISMATCH"
 
 
 def test_ignore_older_with_unix_time_and_record_key(tmp_path, monkeypatch):

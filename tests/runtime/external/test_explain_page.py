@@ -14,6 +14,7 @@ from sqlalchemy.orm import sessionmaker
 from tests.support.command_line import caller
 from tests.support.databases import database
 from tests.support.generated import ROOT, generated
+from tests.support.outcomes import outcome_name
 
 PAGE = ROOT / "inboxgen/diagnostics/explanations/external.md"
 
@@ -36,7 +37,7 @@ def test_the_snippets_retry_park_and_release_payments(tmp_path, monkeypatch, cap
         def deliver(payment_id):
             key = package.MessageKey(payment_id=payment_id)
             message = package.CreditRequested(payment_id=payment_id, amount=5)
-            return package.consume_payment(sessionmaker(engine), key, message).outcome.name
+            return outcome_name(package, lambda: package.consume_payment(sessionmaker(engine), key, message))
 
         with pytest.raises(package.NotApplied):
             deliver("payment-1")

@@ -5,9 +5,11 @@ from __future__ import annotations
 import importlib
 import shutil
 from collections.abc import Callable
+from datetime import timedelta
 from pathlib import Path
 from types import ModuleType
 
+import pytest
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.external.harness import ExternalInbox
@@ -59,6 +61,10 @@ def test_intermediate_release_reads_the_claim_state(inbox_on: Callable[..., Exte
     assert outcome_of(between, inbox, "a") == "IN_PROGRESS"
     inbox.age("a")
     assert outcome_of(between, inbox, "a") == "IN_PROGRESS"
+    # This release has no external consumer yet, and the expired lease has no time left.
+    with pytest.raises(between.Unfinished) as raised:
+        between.consume_slow(sessionmaker(inbox.engine), inbox.key("a"), {})
+    assert (raised.value.retry_after, between.classify(raised.value).name) == (timedelta(0), "TRANSIENT")
     assert inbox.outcome_of("slow", "a") == "PROCESSED"
     assert outcome_of(between, inbox, "a") == "DUPLICATE"
     assert (outcome_of(between, inbox, "b"), outcome_of(first, inbox, "c")) == ("PROCESSED", "PROCESSED")

@@ -84,7 +84,8 @@ def test_a_result_that_is_too_long_does_not_repeat_the_effect(shop, caplog):
 
 def test_an_accepted_payload_gets_its_own_claim_which_is_swept(shop):
     send(shop, "a", "misspelled", lambda message, claim: shop.work("a", claim) or message)
-    assert send(shop, "a", "corrected", None).outcome.name == "MISMATCH"
+    with pytest.raises(shop.package.Unfinished, match="MISMATCH"):
+        send(shop, "a", "corrected", None)
     accepted = shop.package.Failure(1, True, bytes(32), accepted=True)
     send_and_fail(shop, "a", "corrected", KeyboardInterrupt, accepted)
     assert len(set(shop.ledger.keys("a"))) == 2

@@ -37,16 +37,14 @@ def test_fast_path_during_another_delivery(
 ) -> None:
     package = generated(FAST)
     monkeypatch.setattr(import_module(f"{package.__name__}.handlers.credit"), "handle", apply)
-    status: list[str] = []
+    key = package.MessageKey(message_id=counter.message)
 
     def handle(session: Session, message: str) -> None:
         apply(session, message)
-        key = package.MessageKey(message_id=counter.message)
-        status.append(package.consume_credit(short_timeout, key, counter.message).outcome.name)
+        with pytest.raises(OperationalError, match="the claim timed out on a lock"):
+            package.consume_credit(short_timeout, key, counter.message)
 
     assert counter.deliver(handle) == PROCESSED
-    assert status == ["IN_PROGRESS"]
-    key = package.MessageKey(message_id=counter.message)
     assert package.consume_credit(short_timeout, key, counter.message).outcome.name == "DUPLICATE"
 
 

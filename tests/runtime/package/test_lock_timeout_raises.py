@@ -1,4 +1,4 @@
-"""With `on_lock_timeout: raise`, a caller cannot mistake a lock timeout for a success. Workers see no difference."""
+"""A caller cannot mistake a lock timeout for a success, because `consume_*` raises."""
 
 import sqlite3
 from concurrent.futures import ThreadPoolExecutor
@@ -17,6 +17,7 @@ RAISE = "on_lock_timeout: raise\n"
 BASE = "inbox: orders\ndialects: [sqlite]\nkey: {message_id: string(100)}\n"
 SPEC = BASE + "consumers: [credit]\n"
 LEASED = BASE + "consumers: {credit: {effect: external, lease: 30s}}\nbroker: {kind: rabbitmq, lock_duration: 5m}\n"
+COMPARED = BASE + "messages: {Paid: {cents: int}}\nconsumers: {credit: {handles: Paid, fingerprint: [cents]}}\n"
 
 
 @contextmanager
@@ -36,11 +37,11 @@ def delivery(package, url, handle, monkeypatch):
 
 @pytest.mark.parametrize(
     "spec",
-    [SPEC + "runtime: none\n", SPEC, SPEC + "runtime: library\n", LEASED],
-    ids=["none", "copy", "library", "lease"],
+    [SPEC + "runtime: none\n", SPEC, SPEC + "runtime: library\n", LEASED, SPEC + RAISE],
+    ids=["none", "copy", "library", "lease", "written setting"],
 )
 def test_a_lock_timeout_raises_a_transient_error(spec, sqlite_url, monkeypatch):
-    package = generated(spec + RAISE)
+    package = generated(spec)
     deliver = delivery(package, sqlite_url, lambda *_: None, monkeypatch)
     with locked(sqlite_url), pytest.raises(exc.OperationalError) as raised:
         deliver()
@@ -53,7 +54,7 @@ def test_a_lock_timeout_raises_a_transient_error(spec, sqlite_url, monkeypatch):
 @pytest.mark.parametrize("runtime", ["none", "copy"])
 @pytest.mark.parametrize("on", ["postgresql", "mysql", "mariadb"])
 def test_a_copy_that_times_out_on_a_server_raises(on, runtime, tmp_path, monkeypatch):
-    package = generated(SPEC.replace("[sqlite]", f"[{on}]") + f"runtime: {runtime}\n" + RAISE)
+    package = generated(SPEC.replace("[sqlite]", f"[{on}]") + f"runtime: {runtime}\n")
     verdicts = []
 
     def deliver():
@@ -75,34 +76,28 @@ def shorten_lock_timeout(connection, on):
     connection.commit()
 
 
-def test_another_workers_lease_is_still_an_outcome(sqlite_url, monkeypatch):
-    second = []
-    deliver = delivery(generated(LEASED + RAISE), sqlite_url, lambda *_: second.append(deliver()), monkeypatch)
-    deliver()
-    assert [(handled.outcome.name, bool(handled.retry_after)) for handled in second] == [("IN_PROGRESS", True)]
+def test_another_workers_lease_is_not_reported_as_a_lock_timeout(sqlite_url, monkeypatch):
+    package = generated(LEASED)
+
+    def deliver_a_copy(*_):
+        with pytest.raises(package.Unfinished) as raised:
+            deliver()
+        assert (raised.value.outcome.name, bool(raised.value.retry_after)) == ("IN_PROGRESS", True)
+
+    deliver = delivery(package, sqlite_url, deliver_a_copy, monkeypatch)
+    assert deliver().outcome.name == "PROCESSED"
 
 
-@pytest.mark.parametrize(
-    ("spec", "may_ignore_outcome"),
-    [
-        (SPEC, True),
-        (LEASED, False),
-        (BASE + "messages: {Paid: {cents: int}}\nconsumers: {credit: {handles: Paid, fingerprint: [cents]}}\n", False),
-    ],
-    ids=["plain", "lease", "fingerprint"],
-)
-def test_the_docstring_gives_the_short_rule_only_where_it_holds(spec, may_ignore_outcome):
-    docstring = generated(spec + RAISE).consume_credit.__doc__
-    assert ("Acknowledge the message if this returns" in docstring) == may_ignore_outcome
+@pytest.mark.parametrize("spec", [SPEC, LEASED, COMPARED], ids=["plain", "lease", "fingerprint"])
+def test_the_docstring_gives_the_one_rule(spec):
+    assert "Acknowledge the message if this returns" in generated(spec).consume_credit.__doc__
 
 
 def test_workers_and_replays_call_the_function_that_does_not_raise():
-    spec = SPEC + "broker: {kind: rabbitmq, client: pika}\ndead_letters: true\ntelemetry: true\n"
-    before, after = package_sources(spec), package_sources(spec + RAISE)
-    changed = {path for path in after if after[path] != before[path]} - {"consumers.py"}
-    assert changed == {"deliveries.py", "operations/dead_letters.py"}
-    for path in changed:
-        assert after[path] == before[path].replace("consume_credit", "attempt_credit")
+    sources = package_sources(SPEC + "broker: {kind: rabbitmq, client: pika}\ndead_letters: true\ntelemetry: true\n")
+    for path in ("deliveries.py", "operations/dead_letters.py"):
+        assert "attempt_credit(" in sources[path]
+        assert "consume_credit" not in sources[path]
 
 
 def test_the_setting_neither_adds_a_revision_nor_changes_its_id(tmp_path):
@@ -116,7 +111,10 @@ def test_the_setting_neither_adds_a_revision_nor_changes_its_id(tmp_path):
     assert revisions("added", SPEC, SPEC + RAISE) == revisions("first", SPEC + RAISE) == revisions("without", SPEC)
 
 
-def test_a_claim_in_the_callers_transaction_cannot_return(tmp_path):
-    caller = SPEC + "transaction: caller\nruntime: none\n"
-    assert package_sources(caller + RAISE) == package_sources(caller)
-    assert "E326" in Repository(tmp_path).new(caller + "on_lock_timeout: return\n").output
+@pytest.mark.parametrize("settings", ["runtime: copy\n", "runtime: none\n", "transaction: caller\nruntime: none\n"])
+def test_the_setting_cannot_make_a_lock_timeout_return(settings, tmp_path):
+    spec = SPEC + settings
+    assert package_sources(spec + RAISE) == package_sources(spec)
+    rejected = Repository(tmp_path).new(spec + "on_lock_timeout: return\n")
+    assert rejected.code != 0
+    assert "delete `on_lock_timeout`" in rejected.output
