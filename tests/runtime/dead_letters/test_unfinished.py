@@ -15,7 +15,13 @@ from tests.runtime.dead_letters.test_documented_loop import deliver as documente
 from tests.support.databases import database
 from tests.support.generated import ROOT, generated, package_sources
 
-BASE = "inbox: orders\ndialects: [sqlite]\nkey: {message_id: string(100)}\nmessages: {Credit: {account: text, amount: int}}\n"
+BASE = """
+inbox: orders
+dialects: [sqlite]
+key: {message_id: string(100)}
+messages: {Credit: {account: text, amount: int}}
+"""
+LETTERS = "dead_letters: {max_failures: 3}\n"
 COMPARED = BASE + "consumers: {credit: {handles: Credit, fingerprint: [amount]}}\n"
 EXTERNAL = BASE + "consumers: {mail: {effect: external, lease: 60s}}\nbroker: {kind: none}\n"
 
@@ -105,8 +111,8 @@ def test_a_natural_consumer_always_returns(harness):
 
 
 def test_an_outdated_message_returns(tmp_path):
-    ordered = "consumers: {credit: {handles: Credit, fingerprint: [amount], ignore_older: {entity: account, version: amount}}}\n"
-    package = generated(BASE + ordered + "dead_letters: true\n")
+    ordered = COMPARED.replace("[amount]", "[amount], ignore_older: {entity: account, version: amount}")
+    package = generated(ordered + LETTERS)
     with database("sqlite", package, tmp_path) as engine:
         ends = [Harness(package, engine, amount=amount).consume("credit", None) for amount in (2, 1)]
     assert [handled.outcome.name for handled in ends] == ["PROCESSED", "OUTDATED"]
@@ -183,13 +189,13 @@ def test_celerys_result_backend_keeps_its_text(harness_on, serializer):
     app = celery.Celery(backend="cache+memory://", broker="memory://", set_as_current=False)
     app.conf.update(result_serializer=serializer, accept_content=[serializer])
     error = leased(harness_on("sqlite"))
-    app.backend.mark_as_failure("task", error)
-    assert str(error) in str(app.AsyncResult("task").result)
+    app.backend.mark_as_failure(serializer, error)
+    assert str(error) in str(app.AsyncResult(serializer).result)
 
 
 @pytest.mark.parametrize(
     ("spec", "can_raise"),
-    [(BASE + "consumers: [credit]\ndead_letters: true\n", False), (COMPARED, True), (EXTERNAL, True)],
+    [(BASE + "consumers: [credit]\n" + LETTERS, False), (COMPARED, True), (EXTERNAL, True)],
     ids=["plain", "fingerprint", "external"],
 )
 def test_only_a_package_that_can_raise_it_has_it(spec, can_raise):
@@ -199,7 +205,7 @@ def test_only_a_package_that_can_raise_it_has_it(spec, can_raise):
 
 
 def test_a_message_may_have_its_name(tmp_path):
-    package = generated(COMPARED.replace("Credit", "Unfinished") + "dead_letters: true\n")
+    package = generated(COMPARED.replace("Credit", "Unfinished") + LETTERS)
     assert package.Unfinished is package.messages.Unfinished
     with database("sqlite", package, tmp_path) as engine:
         harness = Harness(package, engine)
