@@ -111,7 +111,7 @@ def test_a_natural_consumer_always_returns(harness):
 
 
 def test_an_outdated_message_returns(tmp_path):
-    ordered = COMPARED.replace("[amount]", "[amount], ignore_older: {entity: account, version: amount}")
+    ordered = COMPARED.replace("[amount]", "[amount], ignore_older: {entity: account, version: amount, carries: state}")
     package = generated(ordered + LETTERS)
     with database("sqlite", package, tmp_path) as engine:
         ends = [Harness(package, engine, amount=amount).consume("credit", None) for amount in (2, 1)]
@@ -200,7 +200,7 @@ def test_celerys_result_backend_keeps_its_text(harness_on, serializer):
 )
 def test_only_a_package_that_can_raise_it_has_it(spec, can_raise):
     own_modules = [text for path, text in package_sources(spec).items() if not path.startswith("_core/")]
-    assert any("Unfinished" in text for text in own_modules) == can_raise
+    assert any(re.search(r"\bUnfinished\b", text) for text in own_modules) == can_raise
     assert ("Unfinished" in generated(spec).__all__) == can_raise
 
 
