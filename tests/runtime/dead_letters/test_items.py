@@ -184,7 +184,8 @@ def test_both_cloudevents_modes_at_once_are_applied_once(start):
         # The second delivery looks for a marker before the first has committed one.
         key = call(package.encoded_ids.marked_key, "single", package.decoding.DECODER.item_of(second))
         call(package.deliveries.handle, "single", first)
-        call(package.consumers.consume_single, key, package.messages.Paid(id=name))
+        handled = call(package.consumers.attempt_single, key, package.messages.Paid(id=name))
+        assert handled.outcome.name in ("DUPLICATE", "IN_PROGRESS")
         assert call(package.deliveries.handle, "single", second).headers["x-inbox-reason"] == "duplicate"
     assert (service.effects, service.letters) == (["a", "b"], [])
     # The previous release looks only for the spelling that it receives.

@@ -13,7 +13,7 @@ from sqlalchemy.orm import sessionmaker
 from tests.runtime.dead_letters.harness import SPEC, Harness, fail
 from tests.runtime.dead_letters.test_documented_loop import deliver as documented_loop
 from tests.support.databases import database
-from tests.support.generated import ROOT, generated, package_sources
+from tests.support.generated import ROOT, generated
 
 BASE = """
 inbox: orders
@@ -199,8 +199,7 @@ def test_celerys_result_backend_keeps_its_text(harness_on, serializer):
     ids=["plain", "fingerprint", "external"],
 )
 def test_only_a_package_that_can_raise_it_has_it(spec, can_raise):
-    own_modules = [text for path, text in package_sources(spec).items() if not path.startswith("_core/")]
-    assert any(re.search(r"\bUnfinished\b", text) for text in own_modules) == can_raise
+    assert hasattr(generated(spec).consumers, "Unfinished") == can_raise
     assert ("Unfinished" in generated(spec).__all__) == can_raise
 
 
