@@ -185,7 +185,7 @@ def test_both_cloudevents_modes_at_once_are_applied_once(start):
         key = call(package.encoded_ids.marked_key, "single", package.decoding.DECODER.item_of(second))
         call(package.deliveries.handle, "single", first)
         handled = call(package.consumers.attempt_single, key, package.messages.Paid(id=name))
-        assert handled.outcome.name in ("DUPLICATE", "IN_PROGRESS")
+        assert handled.outcome.name == {"a": "IN_PROGRESS", "b": "DUPLICATE"}[name]
         assert call(package.deliveries.handle, "single", second).headers["x-inbox-reason"] == "duplicate"
     assert (service.effects, service.letters) == (["a", "b"], [])
     # The previous release looks only for the spelling that it receives.
