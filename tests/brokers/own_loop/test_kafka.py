@@ -1,5 +1,6 @@
 """The Kafka loops of `examples/own_loop`, on a real broker."""
 
+import re
 import shlex
 import time
 from contextlib import closing
@@ -30,6 +31,7 @@ SHORT_COMMIT_INTERVAL = {
     "on_aiokafka": "auto_commit_interval_ms=10",
 }
 
+LOCK_TIMEOUT_ERROR = re.compile(r"^sqlalchemy\.exc\..*lock timeout", re.MULTILINE)
 MANAGED_PAYMENTS = """
 from sqlalchemy import create_engine, text
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
@@ -131,7 +133,7 @@ def test_a_copy_in_progress_is_retried_until_the_first_commits(topic, own_loop, 
 
     with service.holding(KILLED_BEFORE_COMMIT):
         topic.publish(event(KILLED_BEFORE_COMMIT), copy=1)
-        service.wait(lambda: service.log().count("RuntimeError: in progress") >= 2, "a retry of the copy")
+        service.wait(lambda: len(LOCK_TIMEOUT_ERROR.findall(service.log())) >= 2, "a retry of the copy")
         assert topic.committed_offsets() == [0, 0]
 
     service.expect_once([KILLED_BEFORE_COMMIT])
