@@ -64,6 +64,17 @@ def test_fingerprints_are_compared_and_results_are_stored(shop: Shop, consumer: 
     assert shop.credits == Counter(f"{shop.batch} {suffix}" for suffix in ("a 1", "b 2", "c 1"))
 
 
+def test_the_outcome_of_a_handlers_call_is_a_failure_of_the_handler(shop: Shop) -> None:
+    inner = shop.package.Unfinished(shop.package.Outcome.MISMATCH)
+
+    def handle(session: Session, message: Any) -> None:
+        raise inner
+
+    message = shop.package.Credit(id=shop.batch, amount=1)
+    (failed,) = shop.results([message], handle, key=lambda message: {"source": "shop", "message_id": message.id})
+    assert (type(failed.error), failed.error.__cause__) == (RuntimeError, inner)
+
+
 def test_fingerprints_are_compared_for_whole_batch_handlers(shop: Shop) -> None:
     assert deliver(shop, "report", ("a", 1), ("b", 2)) == [("PROCESSED", None)] * 2
     assert deliver(shop, "report", ("a", 1), ("b", 1), ("c", 1)) == [
