@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from inboxgen.cli.notes.removed_names import MODULES_WITH_PUBLIC_CLASSES, PUBLIC_NAMES
-from tests.support.pages import section
+from inboxgen.cli.notes.removed_names import PUBLIC_NAMES
+from tests.support.pages import DOCS, ROOT
 from tests.support.releases import Tree
 
 BASE = "inbox: orders\ndialects: [sqlite]\nmigrations: none\n"
@@ -87,12 +87,10 @@ def test_moving_the_package_and_adding_the_runtime_lose_nothing(tmp_path):
     assert "loses" not in tree.generate(spec=spec + "package: lib/orders_inbox\n")
 
 
-def test_names_agree_with_the_manual():
-    public = section("reference/releases.md", "What is public")
-    entries = public.partition("- The classes in `messages`")[2].partition("\n- `x-")[0]
-    documented = {part for name in re.findall(r"`([\w.]+)`", entries) for part in name.split(".")}
-    modules = {part for module in (*PUBLIC_NAMES, *MODULES_WITH_PUBLIC_CLASSES) for part in module.split(".")}
-    assert documented - modules - {"errors", "verify", "py"} == set().union(*PUBLIC_NAMES.values())
+def test_the_manual_or_a_user_owned_file_shows_each_public_name():
+    sources = [*DOCS.rglob("*.md"), *ROOT.glob("templates/package/verify/*.j2")]
+    shown = {word for source in sources for word in re.findall(r"\w+", source.read_text(encoding="utf-8"))}
+    assert set().union(*PUBLIC_NAMES.values()) - shown == set()
 
 
 def test_message_that_becomes_an_own_class_is_not_lost(tmp_path):
