@@ -1,7 +1,8 @@
 """Generate packages from spec text, importable in this process and in subprocesses.
 
 Each spec is generated once per run, under a unique package name. Most tests are about code that the default package
-lacks, so a spec gets the settings in `FULLEST_PACKAGE` unless it has its own.
+lacks, so a spec is read as in a project that has the runtime: it gets `runtime: copy` and every extra, unless it has its
+own values.
 """
 
 from __future__ import annotations
@@ -32,7 +33,6 @@ key: {message_id: string(100)}
 consumers: [credit, email]
 """
 ASYNC = SYNC + "api: async\n"
-FULLEST_PACKAGE = {"runtime": "copy", "extras": ["service_session", "scoped_session", "simulate_commits"]}
 
 
 class Change(NamedTuple):
@@ -78,15 +78,23 @@ def package_sources(spec: str, legacy: tuple[str, ...] = ()) -> dict[str, str]:
 @cache
 def _rendered(spec: str, legacy: tuple[str, ...] = ()) -> tuple[tuple[str, str], ...]:
     # Processes without the generator import this module too: see tests/runtime/without_generator/.
-    from inboxgen.spec import load, written_keys
+    from inboxgen.spec import load_tolerating
     from inboxgen.targets.package import package_files
 
     path = packages_folder() / f"{hashlib.sha256(spec.encode()).hexdigest()[:12]}.yaml"
     path.write_text(spec, encoding="utf-8")
-    written = written_keys(path)
-    omitted = [f"{key}: {value}" for key, value in FULLEST_PACKAGE.items() if key not in written]
-    inbox = replace(load(path, appended=omitted), package=PurePosixPath("package"), legacy_behaviors=legacy)
+    inbox, _ = load_tolerating(path, (), recorded=_inbox_with_runtime())
+    inbox = replace(inbox, package=PurePosixPath("package"), legacy_behaviors=legacy)
     return tuple((file.path.removeprefix("package/"), file.text) for file in package_files(inbox))
+
+
+@cache
+def _inbox_with_runtime() -> Any:
+    from inboxgen.spec import load
+
+    path = packages_folder() / "with_runtime.yaml"
+    path.write_text(f"{SYNC}runtime: copy\n", encoding="utf-8")
+    return load(path)
 
 
 @cache

@@ -11,11 +11,12 @@ from jinja2 import Environment, nodes
 
 from inboxgen.model import Api, Inbox
 from inboxgen.targets.rendering import render
-from tests.support.generated import FULLEST_PACKAGE
 from tests.support.repositories import Repository
 
 CASES = yaml.safe_load(Path(__file__).with_name("branches.yaml").read_text(encoding="utf-8"))
-BASE = {"inbox": "orders", "dialects": ["postgresql", "sqlite"], "consumers": ["credit"]} | FULLEST_PACKAGE
+BASE = {"inbox": "orders", "dialects": ["postgresql", "sqlite"], "consumers": ["credit"]}
+# A case that sets `runtime: none` keeps these extras, unless it lists its own.
+BASE |= {"runtime": "copy", "extras": ["service_session", "scoped_session", "simulate_commits"]}
 PARSE = Environment._parse
 
 
