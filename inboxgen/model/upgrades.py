@@ -1,6 +1,7 @@
 """What newer inboxgen releases change for existing trees: additions to the schema, and changed behavior.
 
-The keys of both registries are stored in lock files. Append new entries, and never edit or remove a released one.
+Lock files store the keys of both registries, so never rename one. A tree keeps a legacy behavior only if stored data
+needs it. To delete one, add its key to `_RETIRED` in `repository/lock/file.py`.
 """
 
 from __future__ import annotations
@@ -62,6 +63,7 @@ class KeepLegacy(Enum):
     FOREVER = auto()
 
 
+# The tables that releases 0.1 and 0.2 created lack these.
 SCHEMA_UPGRADES: dict[str, SchemaUpgrade] = {
     "table_comment": SchemaUpgrade(table_comment=True),
     "letter_details": SchemaUpgrade(
@@ -80,46 +82,23 @@ SCHEMA_UPGRADES: dict[str, SchemaUpgrade] = {
 }
 
 BEHAVIOR_CHANGES: dict[str, KeepLegacy] = {
+    # Open claims have sent idempotency keys without the tenant, and their retries must send the same ones.
     "tenant_idempotency_keys": KeepLegacy.UNTIL_SETTLED,
-    # Existing fingerprints include a reference's `sha256` as the producer wrote it.
+    # Stored fingerprints include a reference's `sha256` as the producer wrote it.
     "lowercase_digests": KeepLegacy.FOREVER,
-    # The consumers that exist at the upgrade keep their names, in `History.broker_names`. Later ones get the default.
+    # Kafka groups, NATS durables and Redis groups hold their positions under these names, and waiting tasks name their
+    # consumer. `History.broker_names` lists them. A consumer that is added later gets the default.
     "broker_names": KeepLegacy.FOREVER,
-    # A record that is older than the retention period and has no marker is applied with a warning.
-    "dead_letter_old_records": KeepLegacy.FOREVER,
-    # The worker still starts with an auto-delete queue, a `headers_only` NATS consumer, Kafka offsets that an
-    # earlier release left uncommitted, or one Kafka group for several topics.
+    # One Kafka group can hold the committed offsets of several consumers, each for its own topic.
     "broker_checks": KeepLegacy.FOREVER,
-    # Kafka's `max.poll.interval.ms` defaults to a day, because existing handlers may rely on it.
-    "kafka_poll_interval": KeepLegacy.FOREVER,
-    # Without `producer`, the field `data` of a Redis entry is the body that existing handlers expect.
+    # Without `producer`, waiting Redis entries and their dead letters have the body in the field `data`.
     "redis_data_field": KeepLegacy.FOREVER,
-    # A `lock_duration` above the broker's maximum gets a note instead of E354.
-    "lock_duration_limits": KeepLegacy.FOREVER,
-    # Existing markers hold the `ce-id` and `ce-source` headers of HTTP and NATS without percent-decoding.
+    # Stored markers hold the `ce-id` and `ce-source` headers of HTTP and NATS without percent-decoding.
     "decoded_event_ids": KeepLegacy.FOREVER,
-    # Without `producer`, a decimal(P, S) field accepts any finite number.
-    "decimal_ranges": KeepLegacy.FOREVER,
-    # Without `app`, a handler's uncommitted writes in another session are only logged.
-    "other_sessions": KeepLegacy.FOREVER,
-    # Without `producer` or `limits.body`, a FastAPI webhook accepts a body of any size.
-    "webhook_body_limit": KeepLegacy.FOREVER,
-    # Existing tables keep their comment, because `alembic check` compares it with the model's.
+    # The database stores the table's comment, which `alembic check` compares with the model's.
     "plain_table_comment": KeepLegacy.FOREVER,
-    # Downgrade scripts stay next to their upgrade scripts, where existing deployment scripts look for them.
-    "downgrade_folder": KeepLegacy.FOREVER,
-    # Existing programs may import the submodules of `errors`, and `CommandError` or `Refusal` from `operations`.
-    "undocumented_aliases": KeepLegacy.FOREVER,
-    # After `begin()`, existing programs may make their only commit inside a `service_session` block.
-    "outer_commit": KeepLegacy.FOREVER,
 }
 """Templates choose between the two behaviors with `inbox.keeps_legacy(name)`."""
 
-BEHAVIOR_ERRORS: dict[str, str] = {"lock_duration_limits": "E354"}
-"""The behavior changes that reject a spec which earlier releases accepted. An existing tree gets a note instead."""
-
 BEHAVIOR_TABLES: dict[str, TableRole] = {"tenant_idempotency_keys": TableRole.CLAIMS}
 """The behavior changes that concern one table. A tree without that table has no legacy behavior to keep."""
-
-BEHAVIOR_BROKERS: dict[str, tuple[str, ...]] = {"webhook_body_limit": ("webhook",)}
-"""The behavior changes that concern some brokers. A tree that moves to one of them later gets the new behavior."""

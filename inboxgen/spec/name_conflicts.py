@@ -1,6 +1,7 @@
 """Finds the columns, messages, tables and keys whose names are taken by something else.
 
-The checks read the model, so they also apply to the spec in a lock file. A conflict that it has is only a warning.
+The checks read the model, so they also apply to the spec in a lock file. A conflict that it has is only a warning if
+stored data has the name: that of a column, table or index, or the type of the published messages.
 """
 
 from __future__ import annotations
@@ -10,7 +11,7 @@ from typing import NamedTuple
 
 from inboxgen.model import Dialect, Inbox
 from inboxgen.model.choices import BUILT_IN_SCHEMAS
-from inboxgen.model.exports import exported_names, replaceable_names
+from inboxgen.model.exports import exported_names
 from inboxgen.model.partitions import partition_names
 from inboxgen.names import ALEMBIC_TABLE
 from inboxgen.runtime.parameters import OWN_PREFIX
@@ -29,7 +30,6 @@ class Conflict(NamedTuple):
     why: str
     fix: str
     workaround: str = ""
-    is_allowed: bool = False  # even in a new inbox
     is_fatal: bool = False  # even in an existing inbox
 
 
@@ -43,7 +43,7 @@ def check_name_conflicts(inbox: Inbox, report: Report) -> None:
     reported = {(found.location.line, found.location.column) for found in report.diagnostics}
     for conflict in name_conflicts(inbox):
         loc, code, what = conflict.loc, conflict.code, conflict.what
-        if conflict.is_allowed or (what in report.tolerated_codes and not conflict.is_fatal):
+        if what in report.tolerated_codes and not conflict.is_fatal:
             report.warn(code, f"{what} ({conflict.why})", conflict.workaround or conflict.fix)
         elif loc[0] in ("table", "names"):
             report.value(loc, code, what, conflict.why, conflict.fix)
@@ -83,26 +83,22 @@ def _check_column(inbox: Inbox, section: str, field: str, column: str, reserved:
 
 
 def _message_conflicts(inbox: Inbox) -> Iterator[Conflict]:
-    # `STANDALONE_CLASSES` reserves the other names of a standalone package.
-    exports = {"_services": ["service_session"]} if inbox.standalone else exported_names(inbox)
-    modules = {name: module for module, names in exports.items() for name in names}
+    if inbox.standalone:
+        return  # `STANDALONE_CLASSES` reserves its names.
+    modules = {name: module for module, names in exported_names(inbox).items() for name in names}
     for consumer in inbox.consumers:
         modules.pop(f"consume_{consumer.identifier}", None)  # E301 reports this at the consumer.
-    replaceable = replaceable_names(inbox)
+    # The name of a published message is its type in outbox rows and on the broker, so a rename would reach receivers.
+    published = {route.message for route in inbox.outbox.routes} if inbox.outbox else set()
     for name in (message.name for message in inbox.messages if message.name in modules):
-        # The imports of `__init__.py` are sorted by module, and the last one wins.
-        if name in replaceable or modules[name] < "messages":
-            why, hidden_in = f"the message hides the package's own `{name}`", modules[name]
-        else:
-            why, hidden_in = f"the package's own `{name}` hides the message", "messages"
         yield Conflict(
             ("messages", name),
             "E302",
             f"message name `{name}` is also exported by the package",
-            why,
+            f"the message hides the package's own `{name}`",
             f"rename it, for example to `{name}Message`",
-            f"reach the hidden one with `from {inbox.module}.{hidden_in} import {name}`",
-            is_allowed=name in replaceable,
+            f"reach the hidden one with `from {inbox.module}.{modules[name]} import {name}`",
+            is_fatal=name not in published,
         )
 
 

@@ -138,7 +138,7 @@ class OtherSessions:
             return None
         if self._enclosing_guards_with_writes():
             return NESTED_WRITES
-        return UNCOMMITTED_WRITES if self.inbox.rejects_other_sessions else None
+        return UNCOMMITTED_WRITES
 
     def roll_back(self) -> None:
         """Undo the transactions that the handler began. A retry would repeat them."""

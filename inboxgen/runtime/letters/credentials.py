@@ -53,7 +53,7 @@ class Credentials:
     def secrets_in(self, headers: Iterable[tuple[str, object]]) -> list[str]:
         """Return the credentials that another header may repeat without a name."""
         tokens = os.environ.get("WEBHOOK_TOKEN", "")
-        # A verify.py from an earlier release takes the whole value as one token.
+        # The user owns verify.py. One from an earlier release has a single token.
         secrets = [tokens, *map(str.strip, tokens.split(","))]
         for name, value in headers:
             text = as_text(value)

@@ -76,7 +76,7 @@ class Identities:
     def former_identities(
         self, consumer: str, key: Key | None, body: bytes, headers: _Headers
     ) -> list[bytes]:
-        """Return the identities that earlier releases gave a message, latest first."""
+        """Return the identities in dead letters of earlier releases, latest first."""
         if not self._differs_from_former:
             return []
         return list(self._former(consumer, key, body, headers))

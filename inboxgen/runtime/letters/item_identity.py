@@ -27,7 +27,7 @@ class ItemIdentities(Identities):
     def former_identities(
         self, consumer: str, key: Key | None, body: bytes, headers: _Headers
     ) -> list[bytes]:
-        """Return the identities that earlier releases gave a message, latest first."""
+        """Return the identities in dead letters of earlier releases, latest first."""
         if self.shares_body(headers):
             body = f"{headers[ITEM_HEADER]!a}:".encode() + body
         return list(self._former(consumer, key, body, headers))

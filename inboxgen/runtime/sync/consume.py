@@ -16,7 +16,7 @@ from ..definition import Aliased, Codec, InboxDefinition, Key, Step
 from ..errors import NO_MARKER, AtomicityError, RefusedWithoutMarker
 from ..faults import Fault
 from ..guards.guard import Guard
-from ..guards.other_sessions import UNCOMMITTED_WRITES, OtherSessions
+from ..guards.other_sessions import OtherSessions
 from ..markers import expect_none, read_marker, store_result
 from ..outcomes import Report
 from .flavor import IS_ASYNC
@@ -188,8 +188,9 @@ class Marking(Generic[_S, _R]):
         )
         with others:
             result = handler(session, message)
-        if others.have_uncommitted_writes():
-            self._reject_other_writes(session, others)
+        if violation := others.violation():
+            self._roll_back(session, others)
+            raise AtomicityError(violation)
         if self.codec is None:
             expect_none(self.inbox, result)
         guard.check()
@@ -199,12 +200,8 @@ class Marking(Generic[_S, _R]):
         commit(session, guard)
         return Report("processed", result)
 
-    def _reject_other_writes(self, _session: Session, others: OtherSessions) -> None:
-        if violation := others.violation():
-            others.roll_back()
-            raise AtomicityError(violation)
-        consumer = self.inbox.name_in_spec(self.consumer)
-        self.inbox.log.warning("%s, %r: %s", consumer, self.key, UNCOMMITTED_WRITES)
+    def _roll_back(self, _session: Session, others: OtherSessions) -> None:
+        others.roll_back()
 
     def _explain(self, conflict: Exception) -> Report[_R] | Exception:
         """Return the outcome of a rejected claim, or an error if it has no marker."""

@@ -1,7 +1,7 @@
 """The arguments of the command `run`, some of which `relay` shares."""
 
 import os
-from argparse import SUPPRESS, ArgumentParser, ArgumentTypeError, Namespace
+from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -102,13 +102,9 @@ class RunArguments:
             help="the most messages to receive at once, per unit of concurrency "
             "(default: depends on the broker)",
         )
-        # Without the check, old records are processed anyway. The flag is hidden then,
-        # but still accepted, because earlier releases offered it on RabbitMQ.
-        parser.add_argument(
-            "--backfill",
-            action="store_true",
-            help=_BACKFILL_HELP if self.checks_age else SUPPRESS,
-        )
+        parser.set_defaults(backfill=False)
+        if self.checks_age:
+            parser.add_argument("--backfill", action="store_true", help=_BACKFILL_HELP)
         parser.add_argument(
             "--grace",
             type=float,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from inboxgen.model import Inbox
-from inboxgen.model.exports import exported_names, replaceable_names
+from inboxgen.model.exports import exported_names
 from inboxgen.targets.package.messages import has_references
 
 
@@ -29,9 +29,9 @@ class ExportsContext:
 
 def _names_by_module(inbox: Inbox) -> dict[str, list[str]]:
     messages = [message.name for message in inbox.messages]
-    replaced = replaceable_names(inbox).intersection(messages)
+    # A published message can have the name of an export. See `spec/name_conflicts.py`.
     modules = {
-        module: [name for name in names if name not in replaced] for module, names in exported_names(inbox).items()
+        module: [name for name in names if name not in messages] for module, names in exported_names(inbox).items()
     }
     modules["messages"] = [*messages, "Reference"] if has_references(inbox.messages) else messages
     return modules

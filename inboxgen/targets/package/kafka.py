@@ -23,8 +23,6 @@ class KafkaContext(DeliveriesContext):
     @property
     def max_poll_seconds(self) -> int | None:
         """How long a handler may take before its member loses its partitions, unless it is Kafka's default."""
-        if self.inbox.keeps_legacy("kafka_poll_interval"):
-            return _MAX_POLL_SECONDS
         seconds = stall_seconds(self.inbox)
         if not (self.inbox.transport and self.inbox.transport.lock_duration):
             seconds = max(seconds, DEFAULT_POLL_SECONDS)

@@ -118,7 +118,7 @@ class MessageReader:
         """Return the converter's name, followed by its keyword arguments."""
         if field.unit:
             return "unix_time", f'unit="{field.unit}"'
-        if field.arguments and (self.inbox.producer or not self.inbox.keeps_legacy("decimal_ranges")):
+        if field.arguments:
             precision, scale = field.arguments
             return "sized_decimal", f"precision={precision}", f"scale={scale}"
         field_type = FIELD_TYPES[field.kind]

@@ -49,11 +49,6 @@ class SharedContext:
         """Whether the spec has `app.context` or `app.flask`."""
         return bool(self.inbox.app and (self.inbox.app.context or self.inbox.app.flask))
 
-    @property
-    def rejects_other_sessions(self) -> bool:
-        """Whether uncommitted writes in another session fail the delivery, instead of being logged."""
-        return bool(self.inbox.app) or not self.inbox.keeps_legacy("other_sessions")
-
     # Databases and drivers
 
     @property

@@ -93,12 +93,10 @@ class RoutesContext(WebhookContext):
         return not self.table.per_tenant and not (has_context and self.client.name == "flask")
 
     @property
-    def max_body_bytes(self) -> int | None:
-        """The size limit of a request's body, or None for an endpoint that predates the limit."""
-        if self.inbox.limits.body_bytes is not None:
-            return self.inbox.limits.body_bytes
-        is_unchanged = self.client.name == "fastapi" and not self.inbox.producer
-        return None if is_unchanged and self.inbox.keeps_legacy("webhook_body_limit") else DEFAULT_BODY_BYTES
+    def max_body_bytes(self) -> int:
+        """The size limit of a request's body."""
+        limit = self.inbox.limits.body_bytes
+        return DEFAULT_BODY_BYTES if limit is None else limit
 
     @property
     def limits_check(self) -> str:

@@ -159,29 +159,22 @@ def test_printed_offset_overrides_misleading_timestamps(deploy, source):
     service.assert_outcome(["first", "future", "third"])
 
 
-@pytest.fixture
-def older_inbox(deploy):
-    return deploy(overrides=json.dumps(KEYS["key"]), legacy=("broker_checks", "kafka_poll_interval"))
-
-
 @pytest.mark.parametrize(("offset", "metadata"), [(1, ""), (0, "1")], ids=["later-record", "first-record"])
-def test_older_inbox_resumes_after_the_previous_release_crashed(older_inbox, source, offset, metadata):
+def test_offsets_that_a_crashed_worker_of_0_2_left_are_resumed_once_confirmed(deploy, source, offset, metadata):
     """That release commits no topic id. It counts the first record that it takes in the metadata."""
-    service = older_inbox
-    client_config = import_module(f"{service.package}._core.brokers.kafka.configuration").client_config
-    seconds = import_module(f"{service.package}.transport").SETTINGS.max_poll_seconds
-    assert client_config(source.url, "group", seconds, {})["max.poll.interval.ms"] == 86_400_000
+    service = deploy(overrides=json.dumps(KEYS["key"]), legacy=("broker_checks",))
     consume_and_stop(service, ["first", "second"])
     service.wait_until(lambda: source.is_balanced(0), "an empty group")
     source.commit(offset, metadata)
     service.publish(without_id("third"))
-    worker = service.start()
+    unconfirmed = service.start()
+    assert unconfirmed.wait() == 3
+    service.start(re.search(r"--unchanged-topic-ids=\S+", unconfirmed.log())[0])
     service.assert_outcome(["first", "second", "third"])
-    assert "rereads partition 0" in worker.log()
 
 
-def test_older_inbox_rejects_a_recreated_topic_with_backdated_records(older_inbox, source):
-    service = older_inbox
+def test_a_recreated_topic_with_backdated_records_is_rejected(deploy, source):
+    service = deploy(overrides=json.dumps(KEYS["key"]))
     consume_and_stop(service, ["old"] * 2)
     source.recreate()
     service.wait_until(lambda: source.committed()[0].offset < 0, "Kafka to delete the offsets")
@@ -192,16 +185,6 @@ def test_older_inbox_rejects_a_recreated_topic_with_backdated_records(older_inbo
         assert worker.wait() == 3
         assert expected in worker.log()
         source.commit(0)
-
-
-def test_older_inbox_does_not_take_a_long_rewind_for_a_crash(older_inbox, source):
-    service = older_inbox
-    consume_and_stop(service, ["old"] * 202)
-    service.wait_until(lambda: source.is_balanced(0), "an empty group")
-    source.commit(1)
-    worker = service.start()
-    assert worker.wait() == 3
-    assert "was reset" in worker.log()
 
 
 def test_replayed_dead_letter_keeps_its_epoch_and_position(keyed_service, source):

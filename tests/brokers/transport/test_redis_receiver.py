@@ -135,7 +135,6 @@ def test_dead_letter_has_its_position_and_keeps_the_producers_fields(stream, run
     ((fields, _),) = stream.take()
     assert fields == {
         "stream": "video",
-        "entry_id": entry_id,
         "x-inbox-reason": "bad",
         "x-inbox-stream": stream.name,
         "x-inbox-entry-id": entry_id,

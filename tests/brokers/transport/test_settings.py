@@ -20,7 +20,7 @@ EVENT = json.dumps({"specversion": "1.0", "source": "/shop", "id": "7", "type": 
 class Wired:
     """A generated package, with the settings that its transport.py builds."""
 
-    def __init__(self, kind, client, key="string(50)", legacy=()):
+    def __init__(self, kind, client, key="string(50)"):
         spec = {
             "inbox": "orders",
             "dialects": ["sqlite"],
@@ -29,7 +29,7 @@ class Wired:
             "consumers": ["credit"],
             "broker": {"kind": kind, "client": client},
         }
-        self._name = generated(json.dumps(spec), legacy=legacy).__name__
+        self._name = generated(json.dumps(spec)).__name__
         self.settings = self.module("transport").SETTINGS
         self.key_of = self.module("decoding").key_of
 
@@ -97,15 +97,6 @@ def test_binary_key_on_service_bus_is_not_decoded():
     package = Wired("azure-service-bus", "azure-servicebus", "bytes(4)")
     delivery = service_bus_delivery(package, {b"event_id": b"beef", b"note": b"beef"})
     assert (delivery.headers["event_id"], delivery.headers["note"]) == (b"beef", "beef")
-
-
-@pytest.mark.slow
-def test_existing_tree_only_warns_of_a_nats_consumer_without_bodies(caplog):
-    pytest.importorskip("nats")
-    package = Wired("nats", "nats-py", legacy=("broker_checks",))
-    config = {"ack_policy": "explicit", "headers_only": True}
-    package.module("_core.brokers.nats.durables").check_consumer("orders", "credit", config, [], package.settings)
-    assert "has headers_only" in caplog.text
 
 
 def test_each_inbox_warns_once_of_a_low_delivery_limit(caplog):

@@ -74,9 +74,9 @@ def test_body_limit_is_exact(deploy, framework):
     assert site.post(b"{}".ljust(1024), ID) == 204
 
 
-@pytest.mark.parametrize(("lines", "status"), [("", 204), ("limits: {body: 32MiB}", 413)])
-def test_existing_webhook_has_a_body_limit_only_if_the_spec_sets_one(deploy, lines, status):
-    site = deploy(KEY + lines, legacy=("webhook_body_limit",)).mount()
+@pytest.mark.parametrize(("lines", "status"), [("", 413), ("limits: {body: 64MiB}", 204)])
+def test_a_body_above_the_default_limit_needs_a_limit_in_the_spec(deploy, lines, status):
+    site = deploy(KEY + lines).mount()
     assert site.post(b"{}".ljust(32 * 2**20 + 1), ID) == status
 
 

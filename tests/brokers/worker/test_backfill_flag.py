@@ -1,4 +1,4 @@
-"""`run --backfill` is offered only where it has an effect, and accepted everywhere."""
+"""`run --backfill` exists only where it has an effect."""
 
 from argparse import ArgumentParser
 from importlib import import_module
@@ -16,9 +16,10 @@ RABBITMQ = DELIVERIES_SPEC.replace(
 @pytest.mark.parametrize(
     ("spec", "is_offered"), [(DELIVERIES_SPEC, True), (RABBITMQ, False)], ids=["service-bus", "rabbitmq"]
 )
-def test_the_help_lists_backfill_only_if_the_broker_has_timestamps(spec, is_offered):
+def test_backfill_is_an_option_only_if_the_broker_has_timestamps(spec, is_offered):
     parser = ArgumentParser()
     import_module(f"{generated(spec).__name__}.operations.run").COMMAND.add_arguments(parser)
     assert ("--backfill" in parser.format_help()) is is_offered
-    assert parser.parse_args(["credit", "--backfill"]).backfill
+    options, unknown = parser.parse_known_args(["credit", "--backfill"])
+    assert (options.backfill, unknown) == ((True, []) if is_offered else (False, ["--backfill"]))
     assert not parser.parse_args(["credit"]).backfill

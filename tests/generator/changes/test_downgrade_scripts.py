@@ -4,7 +4,7 @@ import subprocess
 
 from sqlalchemy import make_url
 
-from tests.support.releases import ALL_TABLES, Tree
+from tests.support.releases import ALL_TABLES, Tree, released_broker_tree
 from tests.support.repositories import count
 
 SPEC = (
@@ -38,12 +38,22 @@ def test_amend_replaces_the_downgrade_script(tmp_path):
     assert names(tmp_path, "golden/orders/sqlite/down/*") == [f"0001_{tree.lock.head}_create_inbox"]
 
 
-def test_a_released_tree_keeps_them_next_to_the_upgrade_scripts(tmp_path):
+def test_a_released_tree_keeps_its_scripts_and_gets_new_ones_in_the_folder(tmp_path):
     tree = Tree.copy_of(ALL_TABLES, tmp_path)
     folder = tree.root / "golden/orders/postgresql"
-    released = names(folder, "*.down.sql")
+    released = {path: text for path, text in tree.files().items() if path.endswith(".down.sql")}
     tree.generate()
     tree.generate(spec=tree.spec + "names: {dedup_key: other_key}\n")
 
-    assert len(names(folder, "*.down.sql")) == len(released) + 2  # the schema upgrade and the edit
-    assert not list(tree.root.glob("golden/*/*/down"))
+    assert released
+    assert released.items() <= tree.files().items()
+    assert released.keys() <= {entry.path for entry in tree.lock.entries}
+    assert len(names(folder, "down/*.down.sql")) == 2  # the schema upgrade and the edit
+    assert tree.inboxgen("check").code == 0
+
+
+def test_amending_a_released_revision_leaves_one_downgrade_script(tmp_path):
+    tree = released_broker_tree("kafka", tmp_path)
+    tree.generate("--amend", spec=tree.spec + "key: {message_id: string(200)}\n")
+    scripts = [path for path in tree.files() if path.endswith(".down.sql")]
+    assert scripts == [f"golden/orders/sqlite/down/0001_{tree.lock.head}_create_inbox.down.sql"]

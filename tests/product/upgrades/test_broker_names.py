@@ -44,7 +44,6 @@ def test_released_consumers_keep_their_names(tmp_path, render, broker, kept, add
     later = tree.spec.replace("email:", "mail:") + "  shipping: {stored_as: erp}\n"
     assert "changes from" not in tree.generate("--settled", spec=later)
     assert rendered_names(render) == [*kept, added]
-    assert render.call_args.args[0].keeps_legacy("dead_letter_old_records")
 
 
 @pytest.mark.parametrize(
@@ -61,7 +60,6 @@ def test_a_new_tree_uses_the_stored_names(tmp_path, render, broker, names):
     for version in (spec, renamed(spec)):
         tree.generate(spec=version)
         assert rendered_names(render) == names
-    assert not render.call_args.args[0].keeps_legacy("dead_letter_old_records")
 
 
 def test_a_kept_name_survives_amending_and_removing_the_consumer(tmp_path, render):

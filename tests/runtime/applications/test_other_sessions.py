@@ -5,11 +5,10 @@ from contextvars import copy_context
 
 import pytest
 import sqlalchemy as sa
-from sqlalchemy.orm import Session, sessionmaker
+from sqlalchemy.orm import Session
 
 from tests.runtime.applications.conftest import on_postgresql
 from tests.runtime.applications.flask_shop import Post
-from tests.support.generated import SYNC, generated
 
 pytestmark = on_postgresql
 
@@ -86,15 +85,3 @@ def test_another_thread_does_not_count(shop, other, post, write):
     with ThreadPoolExecutor(1) as pool:
         outcome = deliver(shop, lambda: pool.submit(copy_context().run, WRITES[write], other, post).result())
     assert outcome == "PROCESSED"
-
-
-def test_an_existing_tree_only_warns_until_it_sets_app(shop, other, caplog):
-    def consume(package):
-        key = package.MessageKey(message_id="a")
-        return package.runtime.consume(sessionmaker(shop.engine), "credit", key, None, lambda *_: other.add(Post()))
-
-    strict = generated(SYNC + "app: {}\n", legacy=("other_sessions",))
-    with pytest.raises(strict.AtomicityError, match="another session"):
-        consume(strict)
-    assert consume(generated(legacy=("other_sessions",))).outcome.name == "PROCESSED"
-    assert "uncommitted writes in another session" in caplog.text

@@ -14,7 +14,6 @@ from sqlalchemy.util import await_only
 from tests.runtime.caller.application import Rejected
 from tests.runtime.caller.conftest import on
 from tests.runtime.caller.modes import Caller
-from tests.support.generated import generated
 
 
 def failed_statement(app, session):
@@ -213,23 +212,6 @@ def test_async_scoped_session(app):
         scoped = async_scoped_session(lambda: async_session(session), scopefunc=lambda: None)
         assert await_only(app.package.claim_credit(scoped, app.package.MessageKey(message_id=app.message)))
     assert app.committed() == {"credit"}
-
-
-def test_published_message_keeps_a_name_that_collides_with_the_function():
-    package = generated(
-        "inbox: orders\ndialects: [sqlite]\ntransaction: caller\nkey: {message_id: string(9)}\nconsumers: [credit]\n"
-        "messages: {claim_credit: {amount: int}}\noutbox: {broker: own, publishes: {claim_credit: {to: claims}}}\n"
-    )
-    engine = sa.create_engine("sqlite://")
-    metadata = package.Marker.metadata
-    metadata.create_all(engine)
-    with Session(engine) as session:
-        for _ in range(2):
-            if package.consumers.claim_credit(session, package.MessageKey(message_id="a")):
-                package.publish(session, package.claim_credit(amount=1))
-            session.commit()
-        assert [session.query(table).count() for table in metadata.sorted_tables] == [1, 1]
-    engine.dispose()
 
 
 @on("postgresql")

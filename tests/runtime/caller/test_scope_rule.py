@@ -196,22 +196,3 @@ def test_only_scoped_sessions_need_the_module_for_scopes(transaction):
     spec = f"inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\ntransaction: {transaction}\n"
     omitted = set(package_sources(spec + "runtime: none\n")) - set(package_sources(spec + UNSCOPED))
     assert omitted == {"_scopes.py"}
-
-
-@with_threads
-@each_runtime
-def test_a_threads_remove_is_not_ignored_next_to_a_standalone_package_of_0_7(app, scoped, runtime):
-    mode = Managed(app, f"runtime: {runtime}\n")
-    vars(scoped)["inbox_scope"] = (SCOPE.get, ContextVar("owner", default=None))  # That package leaves this.
-
-    def write_and_discard():
-        app.insert(scoped, "discarded")
-        scoped.remove()
-
-    def handle(_):
-        with mode.service_session(scoped(), scoped):
-            in_thread(write_and_discard)
-
-    with pytest.raises(mode.package.AtomicityError, match="cannot tell which"):
-        deliver_with(mode.package, scoped)(app, handle)
-    assert app.committed() == set()

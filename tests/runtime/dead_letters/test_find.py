@@ -10,7 +10,6 @@ import pytest
 
 from tests.runtime.dead_letters.harness import SPEC
 from tests.runtime.dead_letters.letter_table import each_database, sqlite_only
-from tests.support.command_line import command_line_of
 from tests.support.generated import generated
 from tests.support.printed import printed_command
 
@@ -117,9 +116,3 @@ def test_usage_errors(letter_table, line, error):
     result = letter_table.run(line)
     assert (result.code, result.out) == (2, "")
     assert error in result.err
-
-
-def test_the_filters_break_no_abbreviation():
-    parser = command_line_of(generated(SPEC)).parser()
-    options = parser.parse_args(["dead-letters", "list", "--u", "sqlite://", "--s=app:sessions"])
-    assert (options.url, options.sessions) == ("sqlite://", "app:sessions")

@@ -78,12 +78,11 @@ def test_path_with_a_list_index():
         assert package.decoding.read_values(package.delivery({"lines": {"data": lines}})).first == expected
 
 
-def test_existing_inbox_accepts_what_it_accepted_before():
-    package = Package(TYPES, legacy=("decimal_ranges",))
+def test_without_a_producer_only_a_decimal_is_limited_to_its_size():
+    package = Package(TYPES)
     assert read(package, "small", 2**70) == 2**70
-    assert read(package, "money", "19.999") == Decimal("19.999")
     assert read(package, "more", "[0.1]") == [0.1]
-    assert Package(TYPES).error("read_values", {"money": "19.999"}).path == "money"
+    assert package.error("read_values", {"money": "19.999"}).path == "money"
 
 
 def test_misspelled_optional_field_warns_once(caplog):

@@ -14,14 +14,9 @@ from tests.runtime.guards.delivery import PROCESSED, apply, fail, rolled_back
 from tests.support import shop
 from tests.support.generated import ASYNC, SYNC, generated
 
-LEGACY = ("other_sessions",)
-# The legacy behaviors of the outer and the inner package. Packages that differ have a runtime each.
-PAIRS = {
-    "one inbox": ((), ()),
-    "one legacy inbox": (LEGACY, LEGACY),
-    "two inboxes": (LEGACY, ()),
-    "two inboxes, inner legacy": ((), LEGACY),
-}
+# The specs of the outer and the inner package. Packages that differ have a runtime each.
+OTHER = f"{SYNC}# Another package\n"
+PAIRS = {"one inbox": (SYNC, SYNC), "two inboxes": (OTHER, SYNC)}
 
 
 class Credit:
@@ -41,7 +36,7 @@ def sessions_in(counter, connection):
 
 @pytest.fixture(params=PAIRS)
 def pair(request, counter_on):
-    return [counter_on("postgresql", generated(legacy=legacy)) for legacy in PAIRS[request.param]]
+    return [counter_on("postgresql", generated(spec)) for spec in PAIRS[request.param]]
 
 
 @pytest.mark.parametrize(
@@ -75,7 +70,7 @@ def test_each_handler_can_write_in_its_own_session_and_read_in_the_outer_one(pai
     assert outer.deliver(outer_handler) == PROCESSED
 
 
-@pytest.mark.parametrize("pair", ["two inboxes", "two inboxes, inner legacy"], indirect=True)
+@pytest.mark.parametrize("pair", ["two inboxes"], indirect=True)
 def test_two_inboxes_can_nest_on_the_connection_of_a_test(pair):
     outer, inner = pair
 
@@ -100,21 +95,19 @@ def test_the_inner_claim_is_not_a_write_by_the_outer_handler(pair):
         assert outer.deliver(handler) == PROCESSED
 
 
-@pytest.mark.parametrize("pair", ["one legacy inbox"], indirect=True)
-def test_a_legacy_inbox_still_only_logs_a_write_in_an_unrelated_session(pair, caplog):
+def test_a_write_in_an_unrelated_session_fails_only_the_inner_delivery(pair):
     outer, inner = pair
 
     def handler(session, message):
         with Session(outer.engine) as unrelated:
-            assert inner.deliver(lambda _own, message: apply(unrelated, message)).status == "PROCESSED"
+            assert inner.deliver(lambda _own, message: apply(unrelated, message)) == rolled_back()
         apply(session, message)
 
     assert outer.deliver(handler) == PROCESSED
-    assert "uncommitted writes in another session" in caplog.text
 
 
 def test_a_nested_batch_fails_only_the_message_that_wrote(counter_on, monkeypatch):
-    package = generated(SYNC.replace("[credit, email]", "{credit: {batch: each}}"), legacy=LEGACY)
+    package = generated(SYNC.replace("[credit, email]", "{credit: {batch: each}}"))
     outer, valid, invalid = (counter_on("postgresql", package) for _ in range(3))
 
     def outer_handler(outer_session, _message):
@@ -135,7 +128,7 @@ def test_a_nested_batch_fails_only_the_message_that_wrote(counter_on, monkeypatc
 def test_the_outer_delivery_can_be_a_block_in_the_callers_transaction(counter_on, write):
     package = generated(f"{SYNC}transaction: caller\n")
     outer, finished = (counter_on("postgresql", package) for _ in range(2))
-    inner = counter_on("postgresql", generated(legacy=LEGACY))
+    inner = counter_on("postgresql", generated())
 
     with Session(outer.engine) as session, session.begin():
         with pytest.raises(package.AtomicityError, match="nested"), package.deduplicate_credit(session, outer.key):

@@ -11,7 +11,6 @@ from contextlib import closing
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
-from logging import Logger
 
 from confluent_kafka import KafkaException
 
@@ -27,19 +26,14 @@ from .settings import KafkaSettings
 from .topics import Topic
 
 _CLOCK_TOLERANCE = timedelta(minutes=5)  # between a producer and the database
-# Earlier releases took batches of 100, and did not wait for the previous one's commit.
-_MAX_UNCOMMITTED = 200
 
 
 @dataclass(frozen=True, kw_only=True)
 class RecreationCheck:
     """Compares a group's offsets and a topic's records with the last markers."""
 
-    log: Logger
     epoch: str
     former_epochs: tuple[str, ...] = ()
-    # Whether to reread what an earlier release processed but did not commit.
-    rereads_uncommitted: bool = False
     # The topics that the operator knows were not recreated, separated by commas. A
     # recreated topic gets a new id, so a forgotten setting cannot hide it.
     unchanged_topic_ids: str | None = None
@@ -87,17 +81,6 @@ class RecreationCheck:
             raise _possibly_recreated(
                 group, marker, "has records newer than their markers"
             )
-        if self.rereads_uncommitted and _was_interrupted(group, checkpoint, marker):
-            self.log.warning(
-                "group %s rereads partition %s of topic %s from offset %s to %s, which "
-                "an earlier worker processed but did not commit",
-                group.name,
-                marker.partition,
-                group.topic.name,
-                checkpoint.offset,
-                marker.offset,
-            )
-            return
         # Producers choose the timestamps, so old ones do not prove anything.
         state = "has no offset" if checkpoint.offset < 0 else "was reset"
         raise _possibly_recreated(group, marker, f"has markers, but the group {state}")
@@ -152,19 +135,6 @@ def check_end(
             f"{marker.partition} is {end}, but a marker has offset {marker.offset}. "
             f"{recreation_steps(settings)}"
         )
-
-
-def _was_interrupted(group: Group, checkpoint: Checkpoint, marker: LastMarker) -> bool:
-    """Return whether a worker of an earlier release stopped before its last commit.
-
-    It committed no topic id. But Kafka deletes offsets together with their topic, so a
-    consumer's commit just before the last marker was made on the present topic.
-    """
-    if marker.resume_offset - checkpoint.offset > _MAX_UNCOMMITTED:
-        return False
-    # A reset to the start of the partition is not a consumer's commit.
-    is_past_start = checkpoint.offset > group.first_offset(marker.partition)
-    return is_past_start or checkpoint.has_other_metadata
 
 
 def has_newer_records(group: Group, marker: LastMarker) -> bool:

@@ -27,7 +27,8 @@ class KafkaSettings(BrokerSettings):
     # The consumers whose `ignore_older` has the offset as its version.
     versioned_by_offset: tuple[str, ...] = ()
     binary_headers: tuple[str, ...] = ()  # the fields of the key that are not text
-    # Whether consumers of different topics may share a group.id, as they once could.
+    # Whether consumers of different topics may share a group.id. In an inbox from an
+    # early release, such a group holds their committed offsets.
     allows_shared_group: bool = False
     # By group and topic. This outlasts the members: a reconnect is not a startup.
     starts: dict[tuple[str, str], Start] = field(

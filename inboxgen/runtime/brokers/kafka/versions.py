@@ -86,7 +86,7 @@ class TopicCheck:
         )
         if self.versions.entity_has_topic or topic.is_only_topic_of(self.group.name):
             raise error
-        # Earlier releases let a consumer read several topics with separate entities.
+        # The versions that earlier releases stored can be offsets of several topics.
         self.group.settings.log.error("%s", error)
 
     def _partitions_past(self, highest: StoredVersion) -> list[int]:

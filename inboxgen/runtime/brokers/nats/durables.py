@@ -118,12 +118,10 @@ def check_consumer(
             f"{_REPLACE}"
         )
     if config.get("headers_only"):
-        problem = (
-            f"{consumer} has headers_only, so handlers and dead letters get no body"
+        raise Unusable(
+            f"{consumer} has headers_only, so handlers and dead letters get no body. "
+            f"{_REPLACE}"
         )
-        if not settings.allows_headers_only:
-            raise Unusable(f"{problem}. {_REPLACE}")
-        settings.log.warning("%s", problem)
     if config.get("max_deliver", -1) > 0:
         raise Unusable(
             f"{consumer} drops a message after {config['max_deliver']} deliveries, "

@@ -97,7 +97,7 @@ class FailureCounts:
         return Count(int(b64decode(stored["data"])), returned)
 
     async def _write(self, key: str, count: Count) -> None:
-        # Workers of earlier releases read the body, and expect only a number in it.
+        # Stored counters have only this number in their body, so the rest is a header.
         body = str(count.failures).encode()
         headers = RawHeaders.of({_RETURNED_HEADER: str(count.returned)})
         await self._connection.publish(f"{self._stream}.{key}", body, headers)

@@ -13,4 +13,3 @@ class NatsSettings(BrokerSettings):
     ack_wait_seconds: float = 30  # for a new durable consumer
     max_age_seconds: int | None = None  # how long a stream is expected to keep messages
     has_cloudevents: bool = False
-    allows_headers_only: bool = False  # only warn about such a durable consumer

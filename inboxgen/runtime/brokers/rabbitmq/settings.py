@@ -15,7 +15,6 @@ class RabbitSettings(BrokerSettings):
     delivery_log: Logger  # for single messages; `log` is for queues and connections
     time_to_live_seconds: int | None = None
     has_cloudevents: bool = False
-    allows_auto_delete: bool = False  # only warn about such a queue
 
     @property
     def min_delivery_limit(self) -> int:

@@ -79,10 +79,6 @@ class Converter:
         if self._is_keyed_by_entry:
             stream, entry_id = self._position(entry)
             added |= {b"x-inbox-stream": stream, b"x-inbox-entry-id": entry_id}
-            # Earlier releases read these names. The producer's are not overwritten.
-            for name, value in ((b"stream", stream), (b"entry_id", entry_id)):
-                if name not in dict(entry.fields):
-                    added[name] = value
         kept = [(name, value) for name, value in entry.fields if name not in added]
         return [item for field in (*kept, *added.items()) for item in field]
 

@@ -1,7 +1,7 @@
 """The arguments of the command `dead-letters`."""
 
 import sys
-from argparse import SUPPRESS, ArgumentParser, Namespace
+from argparse import ArgumentParser, Namespace
 
 from ..advice import advised
 from ..output import is_terminal
@@ -97,9 +97,6 @@ def _add_filters(parser: ArgumentParser) -> None:
     filters.add_argument(
         "--until", type=parse_time, metavar="TIME", help="last attempted before TIME"
     )
-    # Scripts may use these abbreviations, which --since and --until make ambiguous.
-    parser.add_argument("--s", dest="sessions", default=SUPPRESS, help=SUPPRESS)
-    parser.add_argument("--u", dest="url", default=SUPPRESS, help=SUPPRESS)
 
 
 def _add_show_arguments(parser: ArgumentParser) -> None:

@@ -13,13 +13,10 @@ from ...decoding.errors import Undecodable
 from ...decoding.items import Item
 from ...definition import InboxDefinition, Key
 from ...deliveries.marker_search import first_marked
-from ...text import printable
 from ..maintenance import in_transaction
 from .steps import Call
 
 _K = TypeVar("_K", bound=Key)
-
-_PROBLEM = "the record is older than the retention period and has no marker"
 
 
 class OlderThanRetention(Undecodable):
@@ -46,7 +43,6 @@ class OldRecords:
     stored_names: Mapping[str, str]  # of the consumers that write markers
     retention_seconds: int
     backfill_option: str = "run --backfill"  # how the user turns this check off
-    only_warns: bool = False  # the legacy behavior
 
     def applies_to(self, call: Call[_K], item: Item) -> bool:
         """Return whether the broker stored the record before the retention period."""
@@ -61,19 +57,12 @@ class OldRecords:
         """Report an old record without a marker, and otherwise return its key."""
         if not self.applies_to(call, item) or self._has_marker(call, key):
             return key
-        if not self.only_warns:
-            raise OlderThanRetention(
-                f"{_PROBLEM}, so it may have been processed before. "
-                "Replay its dead letter only if its effect is missing. "
-                f"To apply such records as they arrive, use `{self.backfill_option}`"
-            )
-        call.log.warning(
-            "%s, %s: %s, so it may be processed twice",
-            call.consumer,
-            printable(key),
-            _PROBLEM,
+        raise OlderThanRetention(
+            "the record is older than the retention period and has no marker, so it "
+            "may have been processed before. "
+            "Replay its dead letter only if its effect is missing. "
+            f"To apply such records as they arrive, use `{self.backfill_option}`"
         )
-        return key
 
     def _has_marker(self, call: Call[_K], key: _K) -> bool:
         inbox, name = self.inbox, self.stored_names[call.consumer]

@@ -142,7 +142,10 @@ class Topology:
                     f"{_USE_QUORUM}"
                 )
             if "inequivalent arg 'auto_delete'" in reply:
-                return self._accept_auto_delete(name)
+                raise Unusable(
+                    f"queue {name} is an auto-delete queue, so it can lose messages. "
+                    f"{_USE_QUORUM}"
+                )
             mismatch = _MISMATCH.search(reply)
             if mismatch is None or mismatch["name"] in current:
                 # The user may not configure the queue, or the reply was truncated.
@@ -153,16 +156,6 @@ class Topology:
                 f"queue {name} does not exist, and cannot be created: {reply}"
             )
         return Queue(name, _without_none(current), is_complete=False)
-
-    def _accept_auto_delete(self, name: str) -> Queue:
-        """Describe an auto-delete queue, or raise Unusable if it is not allowed."""
-        problem = f"queue {name} is an auto-delete queue, so it can lose messages"
-        if not self._settings.allows_auto_delete:
-            raise Unusable(f"{problem}. {_USE_QUORUM}")
-        self._settings.log.warning(
-            "%s when its last worker stops. %s", problem, _USE_QUORUM
-        )
-        return Queue(name, {"x-queue-type": "classic"}, is_complete=False)
 
     def _detect_type(self, name: str) -> str:
         """Find a queue's type with only the read permission.
