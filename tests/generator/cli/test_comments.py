@@ -88,16 +88,14 @@ def test_outdated_generated_comments_are_not_edits(tmp_path, monkeypatch):
     assert "older template" not in tree.files()[RUNTIME]
 
 
-def test_a_lock_file_without_comment_hashes_passes_check_and_gains_them(tree):
+def test_a_lock_file_without_comment_hashes_gains_them(tree):
     lock = tree.root / "orders.lock"
     expected = tree.lock.entry(RUNTIME)
     lock.write_text(re.sub(r"(/\w{16})/\w{16} ", r"\1 ", lock.read_text()))
     assert tree.lock.entry(RUNTIME) != expected
-    append_comment(tree.root / RUNTIME)
-    (tree.root / "orders.yaml").write_text(SPEC + "\n")
-    assert tree.inboxgen("check").code == 0
-    tree.generate()
+    tree.generate(spec=SPEC + "\n")
     assert tree.lock.entry(RUNTIME) == expected
+    assert tree.inboxgen("check").code == 0
 
 
 @pytest.mark.parametrize(

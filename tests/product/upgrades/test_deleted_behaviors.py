@@ -189,7 +189,7 @@ def test_a_record_that_is_older_than_the_retention_period_is_dead_lettered(kafka
 
 
 def test_kafka_consumers_can_still_share_their_group_but_get_the_default_poll_interval(kafka_tree):
-    transport = kafka_tree.files()["orders_inbox/transport.py"]
+    transport = (kafka_tree.root / "orders_inbox/transport.py").read_text(encoding="utf-8")
     assert "allows_shared_group=True" in transport
     assert "max_poll_seconds" not in transport
 

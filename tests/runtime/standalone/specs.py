@@ -10,4 +10,4 @@ ALL_TYPES = """{dict: uuid, type: string(10), code: ascii(10), raw: bytes(10), n
   token: {type: bytes(2), fixed_length: true}}"""
 SERVERS = f"dialects: [{', '.join(DRIVERS)}]"
 # Existing specs may use these for a message, which then has the name in the package.
-UNRESERVED = ("classifier", "service_session", "testing")
+UNRESERVED = ("classifier", "testing")
