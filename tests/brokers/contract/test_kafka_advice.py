@@ -94,3 +94,22 @@ def test_consumers_of_one_process_keep_their_positions_in_separate_groups(servic
     start_email(service)
     service.publish(message("last"))
     assert_effects(service, ["history", "history", "last", "last"])
+
+
+def test_an_early_inbox_resumes_two_topics_from_the_offsets_of_their_shared_group(deploy, source, adapter, resources):
+    service = deploy(legacy=("broker_checks",))
+    command = adapter.command
+    shared_url = f"{source.url}&group.id={source.group}"
+    service.publish(message("committed", group=0), message("waiting", group=0))
+    source.commit(1)
+    with adapter.source(resources.server) as other:
+        other.publish(message("other topic"))
+
+        def with_second_consumer(launch):
+            module, arguments = command(launch)
+            return module, ["run", f"email={other.name}", *arguments[1:]]
+
+        with patch.object(adapter, "command", with_second_consumer):
+            worker = service.start(broker_url=shared_url)
+        assert_effects(service, ["waiting", "other topic"])
+        worker.stop()
