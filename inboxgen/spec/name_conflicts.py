@@ -20,6 +20,9 @@ from inboxgen.spec.reserved import EXTRA_FIELDS, KEY_FIELDS
 
 _SYSTEM_COLUMNS = ("cmax", "cmin", "ctid", "tableoid", "xmax", "xmin")
 
+# Release 0.22 did not export this name, so an inbox that it generated may have such a message.
+_NEW_EXPORT = "Unfinished"
+
 
 class Conflict(NamedTuple):
     """A name that is taken. `workaround` replaces `fix` in the warning for an inbox that keeps the name."""
@@ -98,7 +101,7 @@ def _message_conflicts(inbox: Inbox) -> Iterator[Conflict]:
             f"the message hides the package's own `{name}`",
             f"rename it, for example to `{name}Message`",
             f"reach the hidden one with `from {inbox.module}.{modules[name]} import {name}`",
-            is_fatal=name not in published,
+            is_fatal=name not in {*published, _NEW_EXPORT},
         )
 
 

@@ -24,7 +24,7 @@ _NAME_IT = "name the one that your handlers write to in the spec"
 def check_database(inbox: Inbox, databases: Databases | None, *, has_revisions: bool) -> None:
     """Raise RepositoryError (R517) unless `migrations.database` fits the environment.
 
-    A tree that has revisions may omit the setting, because earlier releases did not have it.
+    A tree that has revisions may omit the setting, because the revisions of earlier releases do not name a database.
     """
     name = inbox.migrations.database
     if databases is None:

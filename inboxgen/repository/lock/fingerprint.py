@@ -16,7 +16,7 @@ from collections.abc import Iterable, Iterator
 from enum import Enum, auto
 from functools import lru_cache
 
-from inboxgen.repository.lock.comments import normalized_comments, possible_originals, removed_comments
+from inboxgen.repository.lock.comments import normalized_comments
 from inboxgen.repository.syntax import parse_module
 
 FINGERPRINT = re.compile(r"[0-9a-f]{64}(/[0-9a-f]{16}){0,2}")
@@ -62,26 +62,14 @@ def same_code(known: str, path: str, text: str) -> bool:
     return bool(code_hash) and _short_hash(_normalized_code(_extension(path), text)) == code_hash
 
 
-def compare_comments(known: str, path: str, text: str, replacement: str) -> Comments:
-    """Compare the comments of `text` with the fingerprint `known`, for which `same_code` must be true.
-
-    `replacement` is the text that the spec generates now, or empty if it no longer generates the file.
-    """
+def compare_comments(known: str, path: str, text: str) -> Comments:
+    """Compare the comments of `text` with the fingerprint `known`, for which `same_code` must be true."""
     text_hash, _, comment_hash = _split(known)
     if sha256(text) == text_hash or not path.endswith(".py"):
         return Comments.UNCHANGED
-    if comment_hash:
-        return Comments.UNCHANGED if _short_hash(normalized_comments(text)) == comment_hash else Comments.EDITED
-    # Without a comment hash, an edit is certain only if removing comments restores the original text.
-    originals = possible_originals(text, removed_comments(text, replacement))
-    if any(sha256(original) == text_hash for original in originals):
-        return Comments.EDITED
-    return Comments.UNKNOWN
-
-
-def without_comment_hash(known: str) -> str:
-    """Return a fingerprint as earlier versions stored it."""
-    return "/".join(known.split("/")[:2])
+    if not comment_hash:  # The lock file is from an early release.
+        return Comments.UNKNOWN
+    return Comments.UNCHANGED if _short_hash(normalized_comments(text)) == comment_hash else Comments.EDITED
 
 
 def sha256(text: str) -> str:

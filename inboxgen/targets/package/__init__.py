@@ -81,7 +81,6 @@ def _generated_modules(inbox: Inbox) -> dict[str, Context]:
     shared = SharedContext(inbox)
     modules: dict[str, Context] = {
         "__init__": ExportsContext(inbox),
-        "errors": shared,
         **model_modules(inbox),
         "key": KeyContext(inbox),
         "classifier": ClassifierContext(inbox),

@@ -98,13 +98,17 @@ def test_a_lock_file_without_comment_hashes_gains_them(tree):
     assert tree.inboxgen("check").code == 0
 
 
-@pytest.mark.parametrize(
-    ("release", "add_comment"), [(COLUMN_RENAME, append_comment), (TABLE_RENAME, add_inline_comment)]
-)
-def test_a_comment_in_a_released_tree_is_detected(tmp_path, release, add_comment):
-    tree = Tree.copy_of(release, tmp_path)
-    add_comment(tree.root / RUNTIME)
+def test_a_comment_in_a_tree_with_only_text_hashes_is_detected(tmp_path):
+    tree = Tree.copy_of(COLUMN_RENAME, tmp_path)
+    append_comment(tree.root / RUNTIME)
     assert_rejected(tree, "R406", tree.spec)
+
+
+def test_a_comment_in_a_tree_without_comment_hashes_is_listed_before_it_is_removed(tmp_path):
+    tree = Tree.copy_of(TABLE_RENAME, tmp_path)
+    add_inline_comment(tree.root / RUNTIME)
+    assert COMMENT in tree.generate("--dry-run")
+    assert COMMENT in tree.generate()
 
 
 def test_a_reformatted_released_tree_is_updated_and_lists_removed_comments(tmp_path):
