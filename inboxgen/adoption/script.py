@@ -32,7 +32,10 @@ _DIRECTION = r"^(?:--|\#)[ \t-]*(?:\+goose\ |\+migrate\ |migrate:|!)"
 _DOWN_SECTION = re.compile(
     rf"{_DIRECTION}downs?\b.*?(?={_DIRECTION}ups?\b|\Z)", re.MULTILINE | re.DOTALL | re.IGNORECASE
 )
-_MYSQLDUMP_IN_UTF8 = re.compile(rb"^/\*!\d+ SET NAMES utf8", re.MULTILINE)
+_NOT_TEXT = (
+    "the file is not text in UTF-8, or in UTF-16 with a byte order mark. "
+    "Export the schema without data, and save it as UTF-8."
+)
 _BATCH_END = re.compile(r"^[ \t]*GO[ \t]*\d*[ \t]*;?[ \t]*(--.*)?$", re.MULTILINE | re.IGNORECASE)
 _MAX_NESTING = 300  # Groups are read recursively.
 _STATEMENT_STARTS = (
@@ -41,26 +44,19 @@ _STATEMENT_STARTS = (
 
 
 def decode(data: bytes) -> str:
-    """Decode a script in UTF-8, UTF-16, UTF-32 or Windows-1252, and normalize its line endings."""
+    """Decode a script in UTF-8, or in UTF-16 with its byte order mark, and normalize its line endings."""
     if data.startswith((b"PGDMP", b"SQLite format 3", b"\x1f\x8b", b"PK\x03\x04")):
         raise AdoptionError("this is an archive or a database file. Export the schema as plain SQL, or use --url.")
-    if data.startswith((codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE)):
-        encodings = ["utf-32"]
-    elif data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        encodings = ["utf-16"]
-    elif b"\0" in data[:2]:
-        encodings = ["utf-16-le" if data[0] else "utf-16-be"]
-    else:
-        encodings = ["utf-8", "cp1252"]
-    # mysqldump writes the values of binary columns without encoding them.
-    errors = "replace" if _MYSQLDUMP_IN_UTF8.search(data) else "strict"
-    for encoding in encodings:
-        try:
-            text = data.decode(encoding, errors)
-        except UnicodeDecodeError:
-            continue
-        return re.sub(r"\r+\n|\r", "\n", text).replace("\ufeff", "").rstrip("\x1a")
-    raise AdoptionError("the file is not text in UTF-8 or UTF-16. Export the schema without data, as UTF-8.")
+    # SQL Server Management Studio, and `>` in Windows PowerShell, write UTF-16 with its byte order mark.
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    try:
+        text = data.decode("utf-16" if is_utf16 else "utf-8")
+    except UnicodeDecodeError:
+        raise AdoptionError(_NOT_TEXT) from None
+    if "\0" in text:  # UTF-32, and UTF-16 without the mark, can decode without an error.
+        raise AdoptionError(_NOT_TEXT)
+    # Each of several concatenated scripts can have a byte order mark.
+    return re.sub(r"\r+\n|\r", "\n", text).replace("\ufeff", "").rstrip("\x1a")
 
 
 def statements(script: str, dialect: Dialect) -> Iterator[Clause]:

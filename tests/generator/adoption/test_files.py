@@ -21,18 +21,26 @@ ALTERNATE_KEY = "ALTER TABLE [dbo].[Inbox] ADD  CONSTRAINT [AK_Inbox] UNIQUE NON
 INDEX = "CREATE UNIQUE NONCLUSTERED INDEX [IX_Inbox] ON [dbo].[Inbox]"
 
 
-@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-16-be", "utf-8-sig", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16-le", "utf-16-be"])
 @pytest.mark.parametrize(
     ("statement", "name", "uniqueness"),
     [(ALTERNATE_KEY, "AK_Inbox", Uniqueness.CONSTRAINT), (INDEX, "IX_Inbox", Uniqueness.INDEX)],
     ids=["alternate-key", "index"],
 )
 def test_ef_core_table_is_adopted_in_place(adopt, encoding, statement, name, uniqueness, tmp_path):
-    result = adopt(SSMS.replace(ALTERNATE_KEY, statement).replace("\n", "\r\n").encode(encoding), "mssql")
+    script = "\ufeff" + SSMS.replace(ALTERNATE_KEY, statement).replace("\n", "\r\n")
+    result = adopt(script.encode(encoding), "mssql")
     assert "warning" not in result.err
     inbox = load_text(tmp_path, result.out)
     assert (inbox.table.was, inbox.table.processed_at) == ("Inbox", "ProcessedUtc")
     assert inbox.dedup == DedupKey(name, uniqueness, ("MessageId", "Consumer"))
+
+
+@pytest.mark.parametrize("encoding", ["cp1251", "utf-16-le", "utf-16-be", "utf-32"])
+def test_no_encoding_is_guessed(adopt, encoding):
+    result = adopt("CREATE TABLE [события] (event_id int PRIMARY KEY)".encode(encoding), "mssql")
+    assert (result.code, result.out) == (2, "")
+    assert "save it as UTF-8" in result.err
 
 
 def test_all_obstacles_are_listed(adopt):
@@ -135,10 +143,11 @@ def test_do_blocks_are_read_but_function_bodies_are_not():
     assert not table.columns[0].nullable
 
 
-def test_mysqldump_with_binary_values(adopt):
+def test_mysqldump_with_binary_values_must_be_exported_without_data(adopt):
     schema = "/*!40101 SET NAMES utf8mb4 */;\nCREATE TABLE `Eingänge` (event_id binary(16) PRIMARY KEY);\n"
     data = "INSERT INTO `Eingänge` VALUES ".encode() + b"('\x81\xff\xe2');"
-    assert "table: Eingänge" in adopt(schema.encode() + data, "mysql").out
+    assert "without data" in adopt(schema.encode() + data, "mysql").err
+    assert "table: Eingänge" in adopt(schema.encode(), "mysql").out
 
 
 @pytest.mark.parametrize(
