@@ -4,7 +4,6 @@ import json
 from base64 import b64decode, b64encode
 from collections.abc import Callable
 from decimal import Decimal
-from functools import cache
 from typing import Any
 
 from .errors import Undecodable
@@ -17,25 +16,14 @@ _CONFLUENT_MAGIC = b"\0\0"  # The version, and the high byte of the schema id.
 def parse_json(text: bytes | str, path: str, parse_float: ParseFloat) -> object:
     """Parse the text that was found at `path`, or raise Undecodable."""
     try:
-        return _decoder(parse_float).decode(_unicode(text))
+        return json.loads(
+            text, parse_float=parse_float, parse_constant=_reject_constant
+        )
     except (ValueError, ArithmeticError, RecursionError) as error:
         failure = Undecodable(f"{path} is not valid JSON: {_explain(text, error)}")
         failure.path = path
         failure.found = text
         raise failure from None
-
-
-@cache
-def _decoder(parse_float: ParseFloat) -> json.JSONDecoder:
-    """Return a shared decoder. With options, json.loads() builds one for each call."""
-    return json.JSONDecoder(parse_float=parse_float, parse_constant=_reject_constant)
-
-
-def _unicode(text: bytes | str) -> str:
-    """Decode UTF-8, UTF-16 or UTF-32, as json.loads() does."""
-    if isinstance(text, str):
-        return text
-    return text.decode(json.detect_encoding(text), "surrogatepass")
 
 
 def _reject_constant(constant: str) -> None:
