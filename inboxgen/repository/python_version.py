@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from inboxgen.repository.project import read_section
-from inboxgen.repository.tree import read_file
+from inboxgen.repository.reading import search_text
 
 _SETTINGS = (
     ("pyproject.toml", "project", "requires-python"),
@@ -34,7 +34,7 @@ def declared_python(project: Path) -> DeclaredPython | None:
         constraint = (read_section(project / file, section) or {}).get(key)
         if isinstance(constraint, str):
             return DeclaredPython(constraint, file)
-    found = _SETUP_ARGUMENT.search(read_file(project / "setup.py").text or "")
+    found = _SETUP_ARGUMENT.search(search_text(project / "setup.py"))
     return DeclaredPython(found[1], "setup.py") if found else None
 
 

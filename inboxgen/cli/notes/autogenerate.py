@@ -6,9 +6,9 @@ from inboxgen.model import Inbox
 from inboxgen.model.choices import BUILT_IN_SCHEMAS
 from inboxgen.model.partitions import table_prefix
 from inboxgen.repository.plan.planner import Plan
+from inboxgen.repository.reading import read_text
 from inboxgen.repository.revisions.discovery import environment_folders
 from inboxgen.repository.revisions.env_script import ENV
-from inboxgen.repository.tree import read_file
 from inboxgen.spec.paths import absolute
 
 
@@ -82,6 +82,6 @@ def _may_miss_schema(plan: Plan, schema: str) -> bool:
     path = f"{plan.environment.script_folder}/{ENV}"
     if any(step.path == path for step in plan.changes):  # A new env.py includes the schema.
         return False
-    text = read_file(plan.repository.locate(path)).text or ""
+    text = read_text(plan.repository.locate(path))
     names_schema = f'"{schema}"' in text or f"'{schema}'" in text
     return "include_schemas" not in text or ("include_name" in text and not names_schema)

@@ -6,7 +6,8 @@ from inboxgen.diagnostics import Location, Notice
 from inboxgen.repository.history.orphans import valid_locks
 from inboxgen.repository.plan.decisions import Action
 from inboxgen.repository.plan.planner import Plan
-from inboxgen.repository.tree import read_file, walk_repository
+from inboxgen.repository.reading import search_text
+from inboxgen.repository.tree import walk_repository
 from inboxgen.runtime.shell import quote
 from inboxgen.spec.paths import absolute, relative, repository_root
 
@@ -38,6 +39,4 @@ def _unrecorded_packages(plan: Plan, header: str) -> list[str]:
     root = absolute(plan.repository.root)
     recorded = {absolute(path.parent / entry.path) for path, lock in valid_locks(root) for entry in lock.entries}
     found = (folder / _MODELS for folder, _, files in walk_repository(repository_root(root)) if _MODELS in files)
-    return [
-        relative(root, path.parent) for path in found if path not in recorded and header in (read_file(path).text or "")
-    ]
+    return [relative(root, path.parent) for path in found if path not in recorded and header in search_text(path)]

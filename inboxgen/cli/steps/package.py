@@ -5,8 +5,8 @@ from __future__ import annotations
 from inboxgen.model import Inbox
 from inboxgen.repository.configure.old_import import import_change, old_import
 from inboxgen.repository.plan.planner import Plan
+from inboxgen.repository.reading import read_text
 from inboxgen.repository.revisions.env_script import ENV
-from inboxgen.repository.tree import read_file
 
 
 def package_steps(inbox: Inbox, plan: Plan) -> list[str]:
@@ -36,7 +36,7 @@ def old_name_in_env(inbox: Inbox, plan: Plan) -> str | None:
     """
     if plan.environment is None:
         return None
-    text = read_file(plan.repository.locate(f"{plan.environment.script_folder}/{ENV}")).text or ""
+    text = read_text(plan.repository.locate(f"{plan.environment.script_folder}/{ENV}"))
     return old_import(text, inbox.module, plan.after.renamed)
 
 

@@ -8,9 +8,9 @@ from pathlib import Path
 
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.model import Migrations
+from inboxgen.repository.reading import UnreadableFileError, search_text
 from inboxgen.repository.revisions.environment import find_environment
 from inboxgen.repository.syntax import parse_or_empty
-from inboxgen.repository.tree import read_file
 from inboxgen.spec.paths import display_path, relative
 
 _METADATA_CONSTRUCTORS = ("MetaData", "declarative_base")
@@ -18,7 +18,7 @@ _METADATA_CONSTRUCTORS = ("MetaData", "declarative_base")
 
 def create_all_calls(revisions: Iterable[Path], table_names: Collection[str] = ()) -> tuple[str, ...]:
     """Return `PATH:LINE` for each such call in the files. `table_names` are the inbox's, if they are known."""
-    texts = ((path, read_file(path).text or "") for path in revisions)
+    texts = ((path, search_text(path)) for path in revisions)
     return tuple(
         f"{display_path(path)}:{line}"
         for path, text in texts
@@ -32,7 +32,8 @@ def revision_files(root: Path, environments: Iterable[Path]) -> Iterator[Path]:
     for folder in environments:
         try:
             environment = find_environment(root, Migrations(ini=relative(root, folder)))
-        except RepositoryError:  # `new` reports this. Until then, assume the usual layout.
+        except (RepositoryError, UnreadableFileError):
+            # `new` reports this if it is the inbox's environment. Until then, assume the usual layout.
             environment = None
         if environment:
             yield from (root / revision.path for revision in environment.revisions.values())

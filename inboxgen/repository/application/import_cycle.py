@@ -9,8 +9,9 @@ from itertools import accumulate
 
 from inboxgen.diagnostics import Location
 from inboxgen.model import Inbox
+from inboxgen.repository.reading import search_text
 from inboxgen.repository.syntax import parse_or_empty
-from inboxgen.repository.tree import Repository, read_file
+from inboxgen.repository.tree import Repository
 
 
 def circular_import(inbox: Inbox, repository: Repository) -> Location | None:
@@ -45,7 +46,7 @@ class _Importer:
                 yield from self._failures_in(f"{stem}.py", package=name.rpartition(".")[0])
 
     def _failures_in(self, path: str, package: str) -> Iterator[Location]:
-        for statement in parse_or_empty(read_file(self.repository.locate(path)).text or "").body:
+        for statement in parse_or_empty(search_text(self.repository.locate(path))).body:
             if isinstance(statement, ast.Import):
                 for alias in statement.names:
                     yield from self.failures(alias.name)

@@ -24,10 +24,11 @@ from inboxgen.repository.project import (
     list_setting,
     project_folders,
     read_section,
+    require_readable_dependencies,
     source_files,
 )
+from inboxgen.repository.reading import UnreadableFileError, search_text, warn_of_skipped
 from inboxgen.repository.revisions.discovery import environment_folders, find_config
-from inboxgen.repository.tree import read_file
 from inboxgen.spec.paths import absolute, parent_package, relative, stays_inside
 
 _PYTEST_SECTIONS = (
@@ -125,6 +126,7 @@ def read_application(spec_folder: Path, *, has_generated_receiver: bool = False)
     project = _find_project(root, environments)
     if project is None:
         return Application(alembic_folders=alembic_folders, create_all_calls=calls)
+    require_readable_dependencies(project)  # They decide `dialects` and `api`, which stay in the spec.
     sources, orm_sources, scripts, tops = _read_code(root, project, environments)
     requirements = dependencies(project)
     is_mostly_async = _is_async(orm_sources.values())
@@ -168,7 +170,7 @@ def own_tests(project: Path, excluded: list[Path]) -> dict[Path, str]:
 
 
 def _read_own(paths: Iterable[Path], excluded: list[Path]) -> dict[Path, str]:
-    sources = {path: read_file(path).text or "" for path in dict.fromkeys(paths)}
+    sources = {path: search_text(path) for path in dict.fromkeys(paths)}
     inboxes = [
         path.parent for path, text in sources.items() if path.name == "models.py" and text.startswith(_GENERATED_HEADER)
     ]
@@ -189,7 +191,7 @@ def _find_project(root: Path, environments: list[Path]) -> Path | None:
 def _read_code(root: Path, project: Path, environments: list[Path]) -> _Code:
     sources = own_sources(project, environments)
     orm_sources = {path: text for path, text in sources.items() if _IMPORTS_ORM.search(text)}
-    scripts = [read_file(folder / "env.py").text or "" for folder in environments]
+    scripts = [search_text(folder / "env.py") for folder in environments]
     tops = top_levels(sources, [*sources.values(), *scripts], project, root)
     return _Code(sources, orm_sources, scripts, tops)
 
@@ -203,13 +205,13 @@ def _spec_paths(root: Path, folders: Iterable[Path]) -> tuple[str, ...]:
 def _url_settings(project: Path, environments: Iterable[Path]) -> list[str]:
     """Read the settings files that can have the application's database URL."""
     files = [project / ".env.example", *(folder / "alembic.ini" for folder in (project, *environments))]
-    return [read_file(file).text or "" for file in files]
+    return [search_text(file) for file in files]
 
 
 def _test_texts(project: Path) -> Iterator[str]:
     """Read the project's own test modules, and the files that can set their environment variables."""
     files = {project / ".env.test", *(project / name for name, _ in _PYTEST_SECTIONS), *files_of_tests(project)}
-    texts = (read_file(file).text or "" for file in files)
+    texts = (search_text(file) for file in files)
     return (text for text in texts if not text.startswith(_GENERATED_HEADER))
 
 
@@ -257,6 +259,9 @@ def _alembic_search_path(root: Path, script_folder: str) -> tuple[str, ...]:
     try:
         config = find_config(root, script_folder, "")
     except RepositoryError:  # `new` reports it.
+        return ()
+    except UnreadableFileError as error:  # This need not be the inbox's environment.
+        warn_of_skipped(error)
         return ()
     return (config.working_directory, *config.search_paths) if config else ()
 

@@ -22,10 +22,11 @@ from inboxgen.repository.configure.env_wrapper import (
 from inboxgen.repository.configure.old_import import import_change, old_import
 from inboxgen.repository.diagnostics import metadata_diagnostic, wrapper_diagnostic
 from inboxgen.repository.project import project_folders, source_files
+from inboxgen.repository.reading import read_text, search_text
 from inboxgen.repository.revisions.env_script import ENV, mentions_package
 from inboxgen.repository.revisions.flask_alembic import extension_module
 from inboxgen.repository.syntax import parse_or_empty, passed_values
-from inboxgen.repository.tree import Repository, read_file
+from inboxgen.repository.tree import Repository
 from inboxgen.spec.paths import absolute, relative
 
 
@@ -61,8 +62,10 @@ def missing_metadata(
             import_suffices=import_suffices,
             old_names=old_names,
         )
-    text = read_file(repository.locate(path)).text
-    if text is None or mentions_package(text, module, import_suffices=import_suffices, needs_wrapper=needs_wrapper):
+    if not repository.locate(path).is_file():  # This run creates it.
+        return None
+    text = read_text(repository.locate(path))
+    if mentions_package(text, module, import_suffices=import_suffices, needs_wrapper=needs_wrapper):
         return None
     if separate_schema and "include_schemas" not in text:
         return None
@@ -105,7 +108,7 @@ def _missing_without_script(
     package_name = module.rpartition(".")[2]
     projects = {project_folders(folder, root)[-1] for folder in (root, absolute(root / script_folder))}
     paths = [path for project in projects for path in source_files(project) if path.parent.name != package_name]
-    text = "\n".join(read_file(path).text or "" for path in paths)
+    text = "\n".join(search_text(path) for path in paths)
     if re.search(rf"\b({wrapper_name(module)}|{package_name}\.models(\.| import )with_inbox)\b", text):
         return None
     if separate_schema and "include_schemas" not in text:

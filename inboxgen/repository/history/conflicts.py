@@ -12,9 +12,10 @@ from inboxgen.repository.diagnostics import lost_lock_file, rejection
 from inboxgen.repository.git import is_restorable
 from inboxgen.repository.lock.file import HEADER, Lock, parse_lock, path_of
 from inboxgen.repository.lock.pairing import locks_under
+from inboxgen.repository.reading import read_text, search_text
 from inboxgen.repository.revisions.generated_revisions import generated_change
 from inboxgen.repository.revisions.graph import AlembicEnvironment
-from inboxgen.repository.tree import Repository, read_file
+from inboxgen.repository.tree import Repository
 from inboxgen.spec import normal_form
 from inboxgen.spec.paths import display_path, repository_root
 
@@ -49,7 +50,7 @@ def orphaned_lock_file(inbox: Inbox, repository: Repository) -> str:
         path = Path(name)
         if path.suffix != ".lock" or file_names & {path.with_suffix(suffix).name for suffix in (".yaml", ".yml")}:
             continue
-        text = repository.read(name).text or ""
+        text = search_text(repository.locate(name))
         try:
             recorded = parse_lock(text, name).spec_lines if text.startswith(HEADER) else ()
         except RepositoryError:  # An invalid lock file does not identify its inbox.
@@ -71,7 +72,7 @@ def _unrecorded_revisions(
     known = {entry.path for entry in (*lock.entries, *lock.pending)}
     pending = {revision.revision for revision in lock.pending_revisions}
     paths = (item.path for item in environment.revisions.values() if item.path not in known and item.id not in pending)
-    changes = {path: generated_change(read_file(repository.locate(path)).text or "", inbox.name) for path in paths}
+    changes = {path: generated_change(read_text(repository.locate(path)), inbox.name) for path in paths}
     return {path: change for path, change in changes.items() if change}
 
 
@@ -102,7 +103,7 @@ def _lock_files_with_same_table(
         if path.resolve() == repository.locate(path_of(inbox.spec_path)).resolve():
             continue
         try:
-            other = parse_lock(read_file(path).text or "", path.name)
+            other = parse_lock(search_text(path), path.name)
         except RepositoryError:  # This is reported when the other spec is processed.
             continue
         other_folders = {

@@ -9,9 +9,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from inboxgen.diagnostics import RepositoryError
-from inboxgen.repository.lock.file import HEADER, Lock, parse_lock
-from inboxgen.repository.lock.pairing import YAML_SUFFIXES, spec_next_to
-from inboxgen.repository.tree import read_file, walk_repository
+from inboxgen.repository.lock.file import Lock, parse_lock
+from inboxgen.repository.lock.pairing import YAML_SUFFIXES, is_lock, spec_next_to
+from inboxgen.repository.reading import search_text
+from inboxgen.repository.tree import walk_repository
 from inboxgen.spec import normal_form
 from inboxgen.spec.paths import absolute, repository_root
 
@@ -43,9 +44,9 @@ def moved_spec(lock_path: Path) -> Path | None:
         return None
     folder = absolute(lock_path.parent)
     name = re.escape(_setting(lock.spec_lines, "name"))
-    names_inbox = re.compile(rf"""^\ufeff?inbox: +["']?{name}["']? *(#.*)?$""", re.MULTILINE)
+    names_inbox = re.compile(rf"""^inbox: +["']?{name}["']? *(#.*)?$""", re.MULTILINE)
     unlocked = (path for path in _files(folder, YAML_SUFFIXES) if not path.with_suffix(".lock").exists())
-    match [path for path in unlocked if names_inbox.search(read_file(path).text or "")]:
+    match [path for path in unlocked if names_inbox.search(search_text(path))]:
         case [spec] if spec.parent != folder and repository_root(spec.parent) == repository_root(folder):
             return spec
         case _:
@@ -59,9 +60,9 @@ def _files(folder: Path, suffixes: tuple[str, ...]) -> Iterator[Path]:
 
 
 def _read_lock(path: Path) -> Lock | None:
-    text = read_file(path).text or ""
+    text = search_text(path) if is_lock(path) else ""
     try:
-        return parse_lock(text, path.name) if text.startswith(HEADER) else None
+        return parse_lock(text, path.name) if text else None
     except RepositoryError:  # This is reported when its own spec is processed.
         return None
 

@@ -14,6 +14,7 @@ from pathlib import PurePosixPath
 from inboxgen.model import FileKind
 from inboxgen.repository.lock.file import Entry, Lock
 from inboxgen.repository.plan.planner import Plan
+from inboxgen.repository.reading import read_text
 from inboxgen.repository.revisions.generated_revisions import is_generated
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import Presence, Repository
@@ -35,7 +36,7 @@ def renamed_revisions(lock: Lock, environment: AlembicEnvironment, repository: R
         if revision is None or repository.read(path).presence is not Presence.MISSING:
             continue
         # A squashed revision may take over the id, but it is the user's file.
-        if is_generated(repository.read(revision.path).text or ""):
+        if is_generated(read_text(repository.locate(revision.path))):
             renamed[path] = revision.path
     return renamed
 

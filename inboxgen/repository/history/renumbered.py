@@ -10,6 +10,7 @@ from inboxgen.model import FileKind
 from inboxgen.repository.history.renames import recorded_revisions
 from inboxgen.repository.lock.file import Entry, Lock
 from inboxgen.repository.lock.fingerprint import fingerprint, same_code
+from inboxgen.repository.reading import read_text
 from inboxgen.repository.revisions.generated_revisions import generated_change
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import Repository
@@ -22,7 +23,9 @@ def with_renumbered(inbox_name: str, lock: Lock, environment: AlembicEnvironment
     """
     recorded = recorded_revisions(lock)
     paths = (item.path for item in environment.revisions.values() if not lock.entry(item.path))
-    unlisted = {path: text for path in paths if generated_change(text := repository.read(path).text or "", inbox_name)}
+    unlisted = {
+        path: text for path in paths if generated_change(text := read_text(repository.locate(path)), inbox_name)
+    }
     # The lock file does not name a revision's parent, which may have been renumbered too, or replaced in a rebase.
     parents = (None, *recorded.values(), *environment.revisions)
     renumbered = []

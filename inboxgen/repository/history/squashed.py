@@ -12,6 +12,7 @@ from inboxgen.model import FileKind
 from inboxgen.repository.diagnostics import rejection
 from inboxgen.repository.lock.file import NOTHING_EARLIER, Earlier, Entry, Lock
 from inboxgen.repository.lock.fingerprint import fingerprint
+from inboxgen.repository.reading import read_text
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import Presence, Repository
 
@@ -49,7 +50,7 @@ def after_squash(
     entries = tuple(entry for entry in lock.entries if entry not in removed_entries)
     path = environment.revisions[head].path
     if lock.entry(path) is None:
-        text = repository.read(path).text or ""
+        text = read_text(repository.locate(path))
         entries += (Entry(path, FileKind.USER_OWNED.value, fingerprint(path, text)),)
     return replace(lock, head=head, entries=entries, earlier=_earlier(lock, head, environment))
 
@@ -59,7 +60,7 @@ def reject_missing_imports(environment: AlembicEnvironment, repository: Reposito
     problems = [
         rejection("R427", revision.path, spec_path, module)
         for revision in environment.revisions.values()
-        for module in _missing_imports(repository.read(revision.path).text or "")
+        for module in _missing_imports(read_text(repository.locate(revision.path)))
     ]
     if problems:
         raise RepositoryError(problems)

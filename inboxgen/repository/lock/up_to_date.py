@@ -11,9 +11,10 @@ from inboxgen.repository.handlers import Signature, find_mismatch, signatures
 from inboxgen.repository.lock.core_folder import foreign_modules
 from inboxgen.repository.lock.file import Entry, Lock
 from inboxgen.repository.lock.fingerprint import same_code
+from inboxgen.repository.reading import read_text
 from inboxgen.repository.revisions.env_script import ENV, mentions_package
 from inboxgen.repository.revisions.generated_revisions import generated_change
-from inboxgen.repository.tree import Presence, Repository, read_file
+from inboxgen.repository.tree import Presence, Repository
 from inboxgen.spec.paths import parent_package
 
 _REVISION = re.compile(r"""^revision\b[^=\n]*=\s*["']([^"']+)""", re.MULTILINE)
@@ -91,7 +92,7 @@ def _may_lack_metadata(lock: Lock, repository: Repository) -> bool:
     module = next((file.parent.name for file in generated if file.name == "models.py"), "")
     # Only the full comparison knows whether a standalone package can do without its wrapper.
     import_suffices = "app_metadata" in recorded_settings(lock)
-    text = read_file(repository.locate(path)).text or ""
+    text = read_text(repository.locate(path))
     return not mentions_package(text, module, import_suffices=import_suffices, needs_wrapper=lock.standalone)
 
 

@@ -9,9 +9,9 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from inboxgen.repository.project import project_folders, source_files
+from inboxgen.repository.reading import read_text, search_text
 from inboxgen.repository.revisions.config import TEMPLATE, AlembicConfig
 from inboxgen.repository.syntax import parse_or_empty, passed_values
-from inboxgen.repository.tree import read_file
 from inboxgen.spec.paths import absolute
 
 USES_FLASK_MIGRATE = re.compile(r"""extensions\[["']migrate["']\]""")
@@ -33,7 +33,7 @@ def find_databases(root: Path, config: AlembicConfig, script: ast.Module) -> Dat
     """Return the databases, or None if there is only one. `script` is env.py, or the module of Flask-Alembic."""
     engine_names = passed_values(script, "run_migrations", "engine_name")
     extension_names = [name for value in passed_values(script, "Alembic", "metadatas") for name in _keys(value)]
-    template = read_file(root / config.script_folder / TEMPLATE).text or ""
+    template = read_text(root / config.script_folder / TEMPLATE)
     if not (engine_names or len(extension_names) > 1 or _REQUIRES_ENGINE_NAME.search(template)):
         return None
     names = [*config.databases, *extension_names]
@@ -51,13 +51,13 @@ def find_databases(root: Path, config: AlembicConfig, script: ast.Module) -> Dat
 def _names_in_revisions(root: Path, config: AlembicConfig) -> list[str]:
     """Return the names in `upgrade_NAME()`, which the multidb template defines once for each database."""
     paths = sorted(path for folder in config.version_folders for path in (root / folder).glob("*.py"))
-    return [name for path in paths for name in _UPGRADE_OF.findall(read_file(path).text or "")]
+    return [name for path in paths for name in _UPGRADE_OF.findall(search_text(path))]
 
 
 def _flask_binds(script_folder: Path, root: Path) -> Iterator[str]:
     """Yield the keys of each dict that the project gives to SQLALCHEMY_BINDS."""
     for path in source_files(project_folders(script_folder, absolute(root))[-1]):
-        text = read_file(path).text or ""
+        text = search_text(path)
         if _BINDS not in text:
             continue
         for node in ast.walk(parse_or_empty(text)):

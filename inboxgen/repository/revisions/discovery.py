@@ -9,11 +9,11 @@ from pathlib import Path
 
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.repository.project import project_folders, source_files
+from inboxgen.repository.reading import UnreadableFileError, read_text, search_text, warn_of_skipped
 from inboxgen.repository.revisions.config import INI, TEMPLATE, TOML, AlembicConfig, ConfigReader, config_error
 from inboxgen.repository.revisions.env_script import ENV
 from inboxgen.repository.revisions.flask_alembic import extension_module
 from inboxgen.repository.revisions.graph import AlembicEnvironment
-from inboxgen.repository.tree import read_file
 from inboxgen.spec.paths import absolute, folders_up_to_root, relative
 
 _IMPORTS_ALEMBIC = re.compile(r"^\s*(from|import) alembic\b", re.MULTILINE)
@@ -57,7 +57,7 @@ def environment_folders(root: Path, *, search_project: bool = True) -> list[Path
 def reject_unlisted_revisions(root: Path, script_folder: str) -> None:
     """Raise RepositoryError (R516) if a directory that is assumed to have no revisions contains one."""
     for path in sorted((root / script_folder).rglob("*.py")):
-        if _DEFINES_PARENT.search(read_file(path).text or ""):
+        if path.name != "__init__.py" and _DEFINES_PARENT.search(read_text(path)):
             raise config_error(
                 relative(root, path),
                 "R516",
@@ -76,7 +76,7 @@ def unread_child(root: Path, environment: AlembicEnvironment, parent: str) -> st
     for path in source_files(versions):
         # `environment` also lacks a revision that this run replaces, but that one is not in a subdirectory.
         if path.parent != versions and (name := relative(root, path)) not in read:
-            line = _DEFINES_PARENT.search(read_file(path).text or "")
+            line = _DEFINES_PARENT.search(search_text(path))
             if line and parent in re.split("[\"']", line[0]):
                 return name
     return None
@@ -84,7 +84,7 @@ def unread_child(root: Path, environment: AlembicEnvironment, parent: str) -> st
 
 def _is_alembic_script(path: Path) -> bool:
     """Distinguish Alembic's env.py from other modules of that name."""
-    return path.with_name(TEMPLATE).is_file() or bool(_IMPORTS_ALEMBIC.search(read_file(path).text or ""))
+    return path.with_name(TEMPLATE).is_file() or bool(_IMPORTS_ALEMBIC.search(search_text(path)))
 
 
 def _uses_flask_alembic(script_folder: Path, root: Path) -> bool:
@@ -129,6 +129,11 @@ def _config_of_folder(root: Path, script_folder: Path) -> AlembicConfig:
             try:
                 reader = ConfigReader(root, ini)
                 sections = reader.sections_by_folder()
+            except UnreadableFileError as error:
+                if ini.name == INI:
+                    raise
+                warn_of_skipped(error)
+                continue
             except RepositoryError:
                 if ini.name == INI:
                     raise

@@ -9,8 +9,9 @@ from pathlib import Path, PurePosixPath
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.repository.lock.file import Lock
 from inboxgen.repository.lock.up_to_date import recorded_env_script, recorded_settings
+from inboxgen.repository.reading import UnreadableFileError, read_text
 from inboxgen.repository.revisions.generated_revisions import former_names, is_generated
-from inboxgen.repository.tree import Repository, read_file
+from inboxgen.repository.tree import Repository
 from inboxgen.spec.paths import absolute, folders_up_to_root, relative
 
 _DOWNGRADE = re.compile(r"^def downgrade.*?(?=^def |\Z)", re.MULTILINE | re.DOTALL)
@@ -80,4 +81,7 @@ def _may_set_version_locations(root: Path, env: str, ini: str) -> bool:
     files = [path for folder in folders for path in (*folder.glob("*.ini"), folder / "pyproject.toml")]
     if ini:
         files.append(root / ini)
-    return any(_VERSION_LOCATIONS.search(read_file(path).text or "") for path in files)
+    try:
+        return any(_VERSION_LOCATIONS.search(read_text(path)) for path in files)
+    except UnreadableFileError:  # `find_config` fails if it needs this file.
+        return True
