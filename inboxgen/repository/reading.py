@@ -78,7 +78,10 @@ def _undecodable(path: Path) -> UnreadableFileError:
             "it is not text in UTF-8, or in the encoding that its `coding` comment declares",
             "save it as UTF-8, without a `coding` comment",
         )
-    return UnreadableFileError(path, "it is not text in UTF-8", "save it as UTF-8")
+    fix = "save it as UTF-8"
+    if path.suffix == ".ini":  # On Windows, Alembic would read it in the system's code page.
+        fix += ", with only ASCII characters"
+    return UnreadableFileError(path, "it is not text in UTF-8", fix)
 
 
 def read_text(path: Path, limit: int = -1) -> str:
