@@ -11,6 +11,7 @@ import tokenize
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from io import TextIOWrapper
 from pathlib import Path
 from typing import NamedTuple
 
@@ -58,7 +59,8 @@ def decode_file(path: Path, limit: int = -1) -> TextFile:
     """Read a file, or its first `limit` characters. Raises UnreadableFileError, also if it does not exist."""
     try:
         with tokenize.open(path) if path.name.endswith(_SOURCE_SUFFIXES) else path.open(encoding="utf-8") as file:
-            file.reconfigure(newline="")
+            assert isinstance(file, TextIOWrapper)
+            file.reconfigure(newline="")  # An edit keeps the line endings.
             verbatim, encoding = file.read(limit), file.encoding
     except OSError as error:
         raise UnreadableFileError(path, str(error.strerror), "check the path and its permissions") from error

@@ -21,7 +21,7 @@ OWN_MODULES = {
     "inboxgen.cli": "commands commands.check find_specs group output survey",
     "inboxgen.diagnostics": "report",
     "inboxgen.pipeline": "workspace",
-    "inboxgen.repository": "configure configure.env_warnings generator git handlers lock revisions syntax tree",
+    "inboxgen.repository": "configure configure.env_warnings generator git handlers lock reading revisions syntax tree",
     "inboxgen.repository.lock": "comments core_folder file fingerprint pairing up_to_date",
     "inboxgen.repository.revisions": "drop_filter env_script generated_revisions",
     "inboxgen.spec": "paths",
