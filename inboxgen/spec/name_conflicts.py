@@ -20,7 +20,7 @@ from inboxgen.spec.reserved import EXTRA_FIELDS, KEY_FIELDS
 
 _SYSTEM_COLUMNS = ("cmax", "cmin", "ctid", "tableoid", "xmax", "xmin")
 
-# Release 0.22 did not export this name, so an inbox that it generated may have such a message.
+# Release 0.22 did not export this name, so a spec that follows its manual may have such a message.
 _NEW_EXPORT = "Unfinished"
 
 
@@ -33,6 +33,7 @@ class Conflict(NamedTuple):
     why: str
     fix: str
     workaround: str = ""
+    is_allowed: bool = False  # even in a new inbox
     is_fatal: bool = False  # even in an existing inbox
 
 
@@ -46,7 +47,7 @@ def check_name_conflicts(inbox: Inbox, report: Report) -> None:
     reported = {(found.location.line, found.location.column) for found in report.diagnostics}
     for conflict in name_conflicts(inbox):
         loc, code, what = conflict.loc, conflict.code, conflict.what
-        if what in report.tolerated_codes and not conflict.is_fatal:
+        if conflict.is_allowed or (what in report.tolerated_codes and not conflict.is_fatal):
             report.warn(code, f"{what} ({conflict.why})", conflict.workaround or conflict.fix)
         elif loc[0] in ("table", "names"):
             report.value(loc, code, what, conflict.why, conflict.fix)
@@ -101,7 +102,8 @@ def _message_conflicts(inbox: Inbox) -> Iterator[Conflict]:
             f"the message hides the package's own `{name}`",
             f"rename it, for example to `{name}Message`",
             f"reach the hidden one with `from {inbox.module}.{modules[name]} import {name}`",
-            is_fatal=name not in {*published, _NEW_EXPORT},
+            is_allowed=name == _NEW_EXPORT,
+            is_fatal=name not in published,
         )
 
 
