@@ -11,10 +11,10 @@ import warnings
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from functools import cached_property, lru_cache
-from importlib.util import decode_source
 from pathlib import Path
 
 from inboxgen.diagnostics import Diagnostic, Location
+from inboxgen.repository.reading import UnreadableFileError, decode_file
 from inboxgen.repository.syntax import parse_module
 from inboxgen.spec.paths import display_path
 
@@ -83,26 +83,22 @@ class Sources:
         if path not in self._parsed and path not in self.failures:
             try:
                 self._parsed[path] = _parse(path)
-            except (OSError, SyntaxError, ValueError, LookupError, RecursionError, MemoryError) as error:
+            except (UnreadableFileError, SyntaxError, RecursionError, MemoryError) as error:
                 self.failures[path] = unreadable(path, error)
         return self._parsed.get(path)
 
 
 def _parse(path: Path) -> Source:
-    content = path.read_bytes()
-    if b"\0" in content:
-        raise UnicodeError("it is UTF-16 or binary")
-    lines = decode_source(content).split("\n")
+    text = decode_file(path).text
     with warnings.catch_warnings(action="ignore"):  # For example, invalid escape sequences in the user's strings.
-        return Source(path, lines, parse_module(content))
+        return Source(path, text.split("\n"), parse_module(text))
 
 
 def unreadable(path: Path, error: BaseException) -> Diagnostic:
     """Describe why a file cannot be checked."""
     location = Location(display_path(path))
-    if isinstance(error, OSError):
-        cause = str(error.strerror)
-        fix = "check the path and its permissions"
+    if isinstance(error, UnreadableFileError):
+        cause, fix = error.cause, error.fix
     elif isinstance(error, SyntaxError) and error.lineno:
         location = Location(location.path, error.lineno, error.offset or 1)
         cause = error.msg
@@ -112,7 +108,7 @@ def unreadable(path: Path, error: BaseException) -> Diagnostic:
         fix = "split the longest expression or `elif` chain"
     else:
         cause = str(error)
-        fix = "save the file as UTF-8"
+        fix = "correct the syntax"
     return Diagnostic(location, "L100", f"cannot read the Python source: {cause}", "its code was not checked", fix)
 
 

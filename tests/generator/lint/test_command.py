@@ -86,12 +86,19 @@ def test_unreadable_handler_does_not_hide_other_diagnostics(project, content, fi
     assert fix in error["fix"]
 
 
+def test_unreadable_module_is_named_although_nothing_imports_it(project):
+    project.write("shop/old.py", COMMITS.encode("utf-16"))
+    project.write(HANDLER, "def handle(session, message): pass")
+    status, _, err = project.run("lint", "orders.yaml")
+    assert (status, err.count("skipped a file: shop/old.py")) == (0, 1)
+
+
 def test_unreadable_import_is_noted(project):
     project.write("shop/service.py", "def pay(:")
     project.write(HANDLER, "from shop.service import pay\ndef handle(session, message): pay(session)")
     status, _, err = project.run("lint", HANDLER)
     assert status == 0
-    assert "skipped an imported file: shop/service.py:1:9" in err
+    assert "skipped a file: shop/service.py:1:9" in err
 
 
 def test_spec_errors_are_reported_as_by_check(project):
