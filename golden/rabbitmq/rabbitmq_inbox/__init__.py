@@ -4,6 +4,7 @@
 Pass each delivery to a `consume_*` function in consumers.py. It inserts a marker, a row
 with the message's key and the consumer's name, in the handler's transaction. A unique
 key rejects the marker of a redelivered message, so the handler does not run again.
+Acknowledge the message if the call returns.
 
 Write your code in handlers/. To change a generated module, edit the spec instead.
 """
@@ -11,7 +12,7 @@ Write your code in handlers/. To change a generated module, edit the spec instea
 from dataclasses import dataclass
 from typing import cast
 
-from . import errors as errors
+from . import faults as faults
 from .classifier import Verdict, classify
 from .consumers import consume_credit, consume_email
 from .dead_letters import Failure

@@ -20,11 +20,11 @@ class RefusedWithoutMarker(Exception):  # noqa: N818, RUF100
 
 
 class Outcome(Enum):
-    """What happened to a delivery."""
+    """What happened to a delivery. Acknowledge it in either case."""
 
-    PROCESSED = "processed"  # Acknowledge it.
-    DUPLICATE = "duplicate"  # Acknowledge it.
-    IN_PROGRESS = "in progress"  # Never returned: a lock timeout raises.
+    PROCESSED = "processed"
+    DUPLICATE = "duplicate"
+    IN_PROGRESS = "in progress"  # Never returned.
 
 
 class Handled(NamedTuple):

@@ -37,9 +37,9 @@ def consume_publish_batch(
 ) -> list[Handled | Failed]:
     """Run the publish handler on all new messages, in one transaction.
 
-    Returns one result per delivery, in order. Treat a Handled as for a single delivery,
-    and a Failed as if its error had been raised. If this function raises, redeliver all
-    messages, except those listed in a MarkersCommitted error.
+    Returns one result per delivery, in order. Treat a Failed as if its error had been
+    raised. Acknowledge a Handled only if its outcome allows it: see Outcome. If this
+    function raises, redeliver all messages, except those in a MarkersCommitted error.
     """
     # A late import lets the handler's models import Marker from this package.
     from .handlers import publish as handler

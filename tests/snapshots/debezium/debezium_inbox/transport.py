@@ -34,7 +34,6 @@ OFFSET_KEYS = OffsetKeys(
         epoch="epoch", topic="topic", partition="partition", offset="offset"
     ),
     recreation=RecreationCheck(
-        log=logging.getLogger(f"{__package__}.operations"),
         epoch=SETTINGS.epoch,
     ),
 )

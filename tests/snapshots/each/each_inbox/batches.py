@@ -19,6 +19,7 @@ from ._core.features.batches import Postponed as Postponed
 from ._core.features.batches.statements import BatchStatements
 from ._core.features.fingerprints import fingerprint_of
 from .classifier import Verdict, classify
+from .consumers import as_handler_error
 from .key import MessageKey
 from .runtime import INBOX, Handled, Sessions, as_handled
 from .telemetry import TELEMETRY
@@ -44,9 +45,9 @@ async def consume_ledger_batch(
 ) -> list[Handled | Failed]:
     """Run the ledger handler on all new messages, in one transaction.
 
-    Returns one result per delivery, in order. Treat a Handled as for a single delivery,
-    and a Failed as if its error had been raised. If this function raises, redeliver all
-    messages, except those listed in a MarkersCommitted error.
+    Returns one result per delivery, in order. Treat a Failed as if its error had been
+    raised. Acknowledge a Handled only if its outcome allows it: see Outcome. If this
+    function raises, redeliver all messages, except those in a MarkersCommitted error.
 
     `groups` names each delivery's partition or message group, if order matters. After a
     failure, the rest of that group is not processed, and fails with Postponed.
@@ -68,5 +69,7 @@ async def consume_ledger_batch(
         fingerprint=lambda message: fingerprint_of("f60bdab2", message.amount),
     )
     return batches.convert(
-        await run_observed(batch, TELEMETRY.observer("ledger")), as_handled, Failed
+        await run_observed(batch, TELEMETRY.observer("ledger")),
+        as_handled,
+        lambda error: Failed(as_handler_error(error)),
     )

@@ -12,7 +12,7 @@ from ._core.aio.deliveries.failures import Failures
 from ._core.deliveries.causes import Causes
 from ._core.deliveries.fingerprints import FingerprintReader
 from .classifier import CLASSIFIER
-from .consumers import FINGERPRINTS
+from .consumers import FINGERPRINTS, Unfinished
 from .dead_letters import LETTERS, Failure, public_failure
 from .decoding import DECODER
 from .external import NotApplied
@@ -63,9 +63,12 @@ async def record_failure(
 ) -> Failure:
     """Store a message that was not processed, and count the failure.
 
-    `key` is None if it could not be read. `error` is the exception or the outcome.
-    Failures that the message did not cause, such as an outage, are not counted.
+    `key` is None if it could not be read. `error` is the exception, or an outcome
+    from a batch. Failures that the message did not cause, such as an outage, are not
+    counted.
     """
+    if isinstance(error, Unfinished):
+        error = error.outcome
     failure = await FAILURES.record_failure(
         sessions, consumer, key, body, headers, error
     )

@@ -29,7 +29,6 @@ OFFSET_KEYS = OffsetKeys(
     settings=SETTINGS,
     positions=PositionText("message_id"),
     recreation=RecreationCheck(
-        log=logging.getLogger(f"{__package__}.operations"),
         epoch=SETTINGS.epoch,
     ),
 )

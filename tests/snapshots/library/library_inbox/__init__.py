@@ -4,6 +4,7 @@
 Pass each delivery to a `consume_*` function in consumers.py. It inserts a marker, a row
 with the message's key and the consumer's name, in the handler's transaction. A unique
 key rejects the marker of a redelivered message, so the handler does not run again.
+Acknowledge the message if the call returns.
 
 Write your code in handlers/. To change a generated module, edit the spec instead.
 """
@@ -15,7 +16,7 @@ from . import _requires as _requires
 
 # The import above checks the installed runtime, so it must come first.
 # isort: split
-from . import errors as errors
+from . import faults as faults
 from .classifier import Verdict, classify
 from .consumers import consume_credit
 from .key import MessageKey

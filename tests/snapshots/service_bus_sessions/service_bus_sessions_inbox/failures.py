@@ -61,8 +61,9 @@ def record_failure(
 ) -> Failure:
     """Store a message that was not processed, and count the failure.
 
-    `key` is None if it could not be read. `error` is the exception or the outcome.
-    Failures that the message did not cause, such as an outage, are not counted.
+    `key` is None if it could not be read. `error` is the exception, or an outcome
+    from a batch. Failures that the message did not cause, such as an outage, are not
+    counted.
     """
     failure = FAILURES.record_failure(sessions, consumer, key, body, headers, error)
     return failure

@@ -90,7 +90,7 @@ class _Switch:
         return getattr(self._current() if is_scoped else self.original, name)
 
     def __setattr__(self, name: str, value: object) -> None:
-        # Another inbox can replace `scopefunc`, and a test `createfunc`.
+        # A test can replace these.
         is_forwarded = name in ("scopefunc", "createfunc")
         object.__setattr__(self.original if is_forwarded else self, name, value)
 
@@ -130,7 +130,7 @@ class _Shared:
     def possible_deliveries(self) -> list[object]:
         """Return the deliveries that code without a context could belong to."""
         others = self.switch.services[:]
-        return [_delivery_of(other) for other in others if other.applies()]
+        return [other.delivery for other in others if other.applies()]
 
 
 class _Redirection:
@@ -154,9 +154,8 @@ class _Redirection:
         self._own.set(inner)
         self.connection = inner.sync_session.get_bind()
         for other in self._shared.switch.services[:]:
-            has_outer = outer in getattr(other, "handed_out", ())
-            if has_outer or getattr(other, "connection", None) is self.connection:
-                self.delivery = _delivery_of(other)
+            if outer in other.handed_out or other.connection is self.connection:
+                self.delivery = other.delivery
 
     @asynccontextmanager
     async def entered(self) -> AsyncGenerator[None, Any]:
@@ -213,9 +212,6 @@ class _Redirection:
             return True
         if self._shared.last_used.get() not in self._shared.possible_deliveries():
             return False
-        if "inbox_scope" in self._shared.state:
-            # An inbox that sets this key can get a session just to inspect it.
-            raise AtomicityError(_AMBIGUOUS)
         self._reject_guess()
         return True
 
@@ -246,7 +242,3 @@ class _Redirection:
     def _release(self, scope: object) -> None:
         if self._shared.holders.get(scope) is self:
             self._shared.holders.pop(scope, None)
-
-
-def _delivery_of(redirection: object) -> object:
-    return getattr(redirection, "delivery", redirection)  # Another inbox may set none.
