@@ -55,10 +55,10 @@ class Terminal:
         file.write_text(file.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
 
     def add_extras(self, entries):
-        """Replace the entries of the spec's `extras`, and regenerate."""
+        """Write the spec's `extras`, in place of any that it has, and regenerate."""
         spec = self.directory / "orders.yaml"
-        before, after = re.split(r"\nextras: \[.*?\]", spec.read_text(encoding="utf-8"))
-        spec.write_text(f"{before}\nextras: [{', '.join(entries)}]{after}", encoding="utf-8")
+        others = re.sub(r"(?m)^extras: .*\n", "", spec.read_text(encoding="utf-8"))
+        spec.write_text(f"{others}extras: [{', '.join(entries)}]\n", encoding="utf-8")
         self.run("inboxgen new orders.yaml")
 
     def run(self, script, exit_code=0):

@@ -97,7 +97,8 @@ def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, page, r
     route = route.replace("MessageKey(event_id=", "MessageKey(message_id=")  # The two guides have different keys.
     write_application(tmp_path)
     terminal = Terminal(tmp_path)
-    terminal.write(f"# orders.yaml\n{snippets('caller-transaction.md', 'yaml')[0]}runtime: {runtime}\n")
+    spec = snippets("caller-transaction.md", "yaml")[0].replace("runtime: copy", f"runtime: {runtime}")
+    terminal.write(f"# orders.yaml\n{spec}")
     terminal.write(f"# main.py\n{ROUTE_CONTEXT}{route}{POST_BEFORE_AND_AFTER_THE_ORDER}")
     terminal.run("inboxgen new orders.yaml --configure; alembic upgrade head")
 

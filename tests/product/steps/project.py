@@ -16,7 +16,7 @@ from tests.support.printed import run_command
 from tests.support.repositories import count, execute, value
 
 OLD_MESSAGE = (TENANT, "old")
-RUNTIMES = {"standalone": {"runtime": "none"}, "runtime": {}}
+RUNTIMES = {"standalone": {"runtime": "none"}, "runtime": {"runtime": "copy"}}
 LONG_AGO = "2020-01-01 00:00:00"
 
 
@@ -39,6 +39,7 @@ class Project:
         self.operator_url = url
         self.spec = {
             "inbox": "orders",
+            "runtime": "copy",
             "dialects": [url.get_backend_name()],
             "key": {"message_id": "string(40)"},
             "consumers": ["credit", "email"],
