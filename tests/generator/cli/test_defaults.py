@@ -108,7 +108,7 @@ def test_a_lost_lock_file_does_not_change_the_package(tree):
 @pytest.mark.parametrize(
     "name", ["caller", "key_change", "standalone_managed", "standalone_managed_unscoped", "standalone_completed"]
 )
-@pytest.mark.parametrize("version", ["0.13", "0.22"])
+@pytest.mark.parametrize("version", ["0.20", "0.22"])
 def test_a_released_project_keeps_its_package(tmp_path, version, name):
     tree = Tree.copy_of(recorded(version, name), tmp_path)
     spec, before, head = tree.spec, kind(tree), tree.lock.head

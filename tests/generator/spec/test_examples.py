@@ -103,6 +103,6 @@ def test_starter_is_valid_when_uncommented(blocks: list[str], tmp_path: Path) ->
 def test_starter_consumer_example_is_valid(tmp_path: Path) -> None:
     assert len(COMMENTED) == 14
     (consumers,) = re.findall("Assign one to a consumer like this: (.*)[.]\n", STARTER)
-    text = STARTER.replace("[orders_consumer]", consumers) + re.sub("^# ", "", COMMENTED[2], flags=re.MULTILINE)
+    text = STARTER.replace("[orders_consumer]", consumers) + re.sub("^# ", "", COMMENTED[1], flags=re.MULTILINE)
     (consumer,) = load_text(tmp_path, text).consumers
     assert consumer.handles and consumer.handles.name == "OrderPlaced"

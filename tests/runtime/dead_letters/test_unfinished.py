@@ -10,8 +10,8 @@ import pytest
 from sqlalchemy import update
 from sqlalchemy.orm import sessionmaker
 
+from tests.runtime.dead_letters.documented_loop import deliver as documented_loop
 from tests.runtime.dead_letters.harness import SPEC, Harness, fail
-from tests.runtime.dead_letters.test_documented_loop import deliver as documented_loop
 from tests.support.databases import database
 from tests.support.generated import ROOT, generated
 
