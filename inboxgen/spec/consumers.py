@@ -145,6 +145,8 @@ def _check_references(
     references: dict[Loc, str | None] = {("handles", type_): name for type_, name in options.routes.items()}
     if isinstance(options.handles, str):
         references[("handles",)] = options.handles
+    elif isinstance(options.handles, dict) and not options.routes:
+        references[("handles", "*")] = options.handles.get("*")
     elif isinstance(options.handles, list):
         check_duplicates(report, *(str(step) for step in loc), "handles")
         for name in options.listed_names:

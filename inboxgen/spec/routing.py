@@ -22,16 +22,19 @@ def check_routing(
     spec: shape.Spec, report: Report, loc: Loc, options: shape.Consumer, messages: dict[str, Message]
 ) -> None:
     """Report invalid routing options of the consumer at `loc`."""
+    _require_types(spec, report, loc, options)
     _warn_about_unlisted_types(spec, report, loc, options)
     _check_shared_fields(report, loc, options, [messages[name] for name in options.message_names if name in messages])
-    if not options.routes and not options.ignore:
+    is_mapping = isinstance(options.handles, dict)
+    if not is_mapping and not options.ignore:
         return
-    _check_type_path(spec, report, (*loc, "handles" if options.routes else "ignore"))
+    _check_type_path(spec, report, (*loc, "handles" if is_mapping else "ignore"))
     for type_ in options.routes:
         if "*" in type_:
             what = f"`{type_}` in `handles` is a pattern"
             fix = "list each type; several types can have the same message"
-            report.key((*loc, "handles", type_), "E375", what, "only `ignore` accepts patterns", fix)
+            why = 'only `ignore` accepts patterns; `handles` accepts `"*"` as its only type'
+            report.key((*loc, "handles", type_), "E375", what, why, fix)
     _check_keyed_types(spec, report, loc, options)
     _warn_about_unsent_types(spec, report, loc, options)
     _check_ignore(report, loc, options)
@@ -57,6 +60,19 @@ def list_fix(report: Report, loc: Loc) -> str:
     if report.has(*loc[:-1], "ignore"):
         fix += " and remove `ignore`"
     return f"{fix} if your application builds the messages"
+
+
+def _require_types(spec: shape.Spec, report: Report, loc: Loc, options: shape.Consumer) -> None:
+    """Reject a plain `handles` if the spec says that messages have types."""
+    if len(options.listed_names) == 1 and not isinstance(options.handles, dict) and not type_path_fix(spec):
+        (name,) = options.listed_names
+        report.value(
+            (*loc, "handles"),
+            "E375",
+            f"`handles` must list the types to decode as `{name}`, because the producer's messages have types",
+            "any other type with the same fields, such as a refund or a failed payment, would be applied too",
+            f'write `handles: {{TYPE: {name}}}`, or `handles: {{"*": {name}}}` if every type is such a message',
+        )
 
 
 def _check_type_path(spec: shape.Spec, report: Report, loc: Loc) -> None:

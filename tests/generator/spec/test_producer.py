@@ -1,5 +1,6 @@
 """Producer paths, presets, routing by type and delivery limits."""
 
+import re
 from datetime import timedelta
 
 import pytest
@@ -7,6 +8,7 @@ import yaml
 from jsonschema import Draft202012Validator
 
 from inboxgen.changes.consumers import changed_fields
+from inboxgen.diagnostics import SpecError
 from inboxgen.model import Dialect, Producer
 from inboxgen.model.presets import PRODUCER_PRESETS
 from inboxgen.model.producer import Limits
@@ -154,8 +156,39 @@ def test_routes_work_with_fingerprints_and_versions(tmp_path):
     assert ledger.orders_by_time
     assert from_normal_form(normal_form(inbox)) == inbox
     Draft202012Validator(json_schema()).validate(SMALLEST | data)
-    (unrouted,) = load(tmp_path, **settings(consumer("handles: Paid, fingerprint: [id]"))).consumers
+    (unrouted,) = load(tmp_path, **settings(consumer("handles: {'*': Paid}, fingerprint: [id]"))).consumers
     assert ledger.fingerprint_version(inbox.producer) == unrouted.fingerprint_version(inbox.producer)
+
+
+@pytest.mark.parametrize("handles", ["Paid", ["Paid"]])
+@pytest.mark.parametrize("producer", ["stripe", "cloudevents", {"preset": "sns", "type": "body.Subject"}])
+def test_a_producer_with_types_requires_them_in_handles(tmp_path, producer, handles):
+    data = settings("") | {"producer": producer}
+    with pytest.raises(SpecError) as raised:
+        load(tmp_path, **data, consumers={"ledger": {"handles": handles}})
+    (found,) = raised.value.diagnostics
+    assert found.code == "E375"
+
+    listed, every_type = (
+        load(tmp_path, **data, consumers={"ledger": yaml.safe_load(line)}).consumers[0]
+        for line in re.findall("`(.+?)`", found.fix)
+    )
+    assert [(route.type, route.message.name) for route in listed.routes] == [("TYPE", "Paid")]
+    assert (every_type.handles.name, every_type.routes) == ("Paid", ())
+
+
+@pytest.mark.parametrize(
+    ("text", "expected"),
+    [
+        ("producer: sns, consumers: {ledger: {handles: Paid}}", []),
+        ("producer: sns, consumers: {ledger: {handles: {'*': Paid}}}", ["E374"]),
+        (consumer("handles: {'*': Paid}, ignore: [ping]"), []),
+        (consumer("handles: {'*': Unknown}"), ["E322"]),
+        (consumer("handles: {'*': Paid, refunded: Refunded}"), ["E375"]),
+    ],
+)
+def test_a_star_stands_alone_for_every_type(tmp_path, text, expected):
+    assert codes(tmp_path, **settings(text)) == expected
 
 
 @pytest.mark.parametrize(
@@ -175,7 +208,10 @@ def test_producer_starts_a_fingerprint_version_if_values_can_change(tmp_path, pr
         "messages": {"Paid": {"net_total": field_type}},
         "consumers": {"ledger": {"handles": "Paid", "fingerprint": ["net_total"]}},
     }
-    notes = changed_fields(load(tmp_path, **data), load(tmp_path, **data, producer=producer))
+    before = load(tmp_path, **data)
+    if "type" in producer:
+        data["consumers"]["ledger"]["handles"] = {"*": "Paid"}
+    notes = changed_fields(before, load(tmp_path, **data, producer=producer))
     assert bool(notes) == is_new
 
 

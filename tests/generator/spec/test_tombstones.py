@@ -20,6 +20,7 @@ messages:
 """)
 BODY_KEY = "key: {message_id: string(300)}, producer: {key: {message_id: body.id}}"
 EACH = "producer: {each: body, key: {message_id: body.id}}"
+EVERY_TYPE = "consumers: {a: {handles: {'*': Saved}, tombstones: Deleted}}"
 
 
 def load_with(folder, text):
@@ -30,7 +31,7 @@ def load_with(folder, text):
     "text",
     [
         "key: kafka",
-        "key: kafka, producer: {type: body.payload.op, content: body.payload}",
+        f"key: kafka, producer: {{type: body.payload.op, content: body.payload}}, {EVERY_TYPE}",
         "consumers: {a: {handles: Saved, tombstones: Whole}}",
         "consumers: {a: {handles: Saved, tombstones: Deleted, fingerprint: [id]}}",
         f"{BODY_KEY}, fallback: kafka",
@@ -55,7 +56,7 @@ def test_valid(text, tmp_path):
         ("consumers: {a: {handles: Saved, tombstones: Own}}", "E377", "`Own` is read from the body"),
         (BODY_KEY, "E377", "would have no message key"),
         (BODY_KEY, "E377", "remove `producer.key` and set `key: kafka`, which handles a resent event again"),
-        ("producer: event-grid", "E377", "remove the preset and set `key: kafka`"),
+        (f"producer: event-grid, {EVERY_TYPE}", "E377", "remove the preset and set `key: kafka`"),
         ("producer: {key: {message_id: key.id}}", "E377", "would be skipped as a duplicate"),
         (f"{EACH}, consumers: {{a: {{tombstones: ignore}}, b: {{}}}}", "E377", "`b` must also set"),
         ("consumers: {a: {handles: Saved, tombstones: skip}}", "E322", "use one of ignore, "),

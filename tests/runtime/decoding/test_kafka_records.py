@@ -29,7 +29,7 @@ messages:
   Deleted: {id: {type: int, from: key.id}}
 consumers:
   handling: {handles: {u: Saved}, ignore: ["*"], tombstones: Deleted, batch: whole}
-  ignoring: {handles: Saved, tombstones: ignore, batch: whole}
+  ignoring: {handles: {"*": Saved}, tombstones: ignore, batch: whole}
 """
 HANDLER = """
 batches = []

@@ -80,7 +80,7 @@ def test_redelivery_is_a_duplicate_after_the_content_path_changes(tmp_path):
     body = {"id": ID, "detail": {**CONTENT, "corrected": {**CONTENT, "net_weight": 2}}}
     for content, outcome in (("body.detail", "processed"), ("body.detail.corrected", "duplicate")):
         producer = {"preset": "eventbridge", "content": content}
-        package = package_for(producer, "sqs", handles="Parcel", fingerprint=["net_weight"])
+        package = package_for(producer, "sqs", handles={"*": "Parcel"}, fingerprint=["net_weight"])
         with package.sessions(tmp_path) as sessions:
             assert package.handle(sessions, "ship", package.delivery(body)) == outcome
 
