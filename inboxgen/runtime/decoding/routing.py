@@ -8,7 +8,7 @@ from typing import Generic, TypeVar
 from ..text import printable
 from .errors import Undecodable
 from .items import Item
-from .values import Value
+from .values import Value, text_if_utf8
 
 _Message_co = TypeVar("_Message_co", covariant=True)
 
@@ -20,6 +20,18 @@ def type_names(value: Value) -> tuple[str, ...]:
     if not any(names):
         raise value.error("is empty")
     return names
+
+
+def require_published_type(item: Item, name: str) -> None:
+    """Raise Undecodable if an outbox has published the item as another message."""
+    published = text_if_utf8(item.delivery.headers.get("inbox-type", name))
+    if published != name:
+        found = printable(str(published), limit=200)
+        raise Undecodable(
+            f"the message was published as {found}, not as {name}. "
+            "Add `producer: {type: header.type}` to the spec, and list each type in "
+            "`handles` or `ignore`"
+        )
 
 
 @dataclass(frozen=True)

@@ -16,7 +16,9 @@ _MAX_NAME_LENGTH = 128  # AMQP's limit
 _VISIBLE_ASCII = re.compile("[!-~]+")
 # Receivers read the message's identity and format from these. RabbitMQ routes by CC and
 # BCC, and rejects a string in them.
-_RESERVED = re.compile("(?i:id|type|message[-_]id|content[-_](type|encoding))|B?CC")
+_RESERVED = re.compile(
+    "(?i:id|(inbox-)?type|message[-_]id|content[-_](type|encoding))|B?CC"
+)
 _EVENT_ATTRIBUTE = re.compile(
     "(?i)(ce[-_]|cloudevents[:_])(specversion|id|type|source)"
 )

@@ -23,6 +23,10 @@ def build_row(
     fields = route.encode(message, route.type)
     id_text = from_uuid(message_id, "message_id")
     all_headers = trace_headers() | user_headers(headers, is_event=bool(outbox.source))
+    if sum(other.to == route.to for other in outbox.routes.values()) > 1:
+        # A receiver without `producer.type` checks this header. It cannot check `type`,
+        # to which other producers give other meanings.
+        all_headers["inbox-type"] = route.type
     if outbox.source:
         all_headers |= event_headers(outbox.source, id_text, route.type)
     return {

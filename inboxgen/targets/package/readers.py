@@ -53,6 +53,11 @@ class MessageReader:
         return self.message.name
 
     @property
+    def sent_name(self) -> str:
+        """The type that an outbox gives a message of this name."""
+        return wire_name(self.name, case="")
+
+    @property
     def suffix(self) -> str:
         """The suffix of the `read_*` and `_build_*` functions."""
         return function_suffix(self.message)

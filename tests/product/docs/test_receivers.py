@@ -72,7 +72,7 @@ class Publisher:
 @pytest.mark.parametrize(
     ("settings", "expected_credits", "expected_dead_letters"),
     [
-        pytest.param({"consumers": {"record": {"handles": "Credited"}}}, [3, 5], 0, id="plain"),
+        pytest.param({"consumers": {"record": {"handles": "Credited"}}}, [5], 1, id="plain"),
         pytest.param(RECEIVER, [5], 1, id="guide"),
         pytest.param({name: EXAMPLE[name] for name in ("producer", "consumers")}, [5], 1, id="example"),
     ],
