@@ -1,6 +1,5 @@
 """Deliveries whose body has a list of messages, at the path `producer.each`."""
 
-import logging
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -46,8 +45,6 @@ class ListFormat(Format, ABC):
     has_items: ClassVar[bool] = True
 
     each: Each
-    # Without a dead-letter table, items that an index skips are reported to this log.
-    log_skipped_to: logging.Logger | None = None
 
     def item_of(self, source: Delivery | Item) -> ListItem:
         """Return `source` as an item. A delivery must hold a single message."""
@@ -62,9 +59,7 @@ class ListFormat(Format, ABC):
         Decoding that item raises Undecodable, so that it is dead-lettered.
         """
         search = Search(ListItem(delivery, self).whole_body(), self.each)
-        if self.log_skipped_to and search.index_error:
-            self.log_skipped_to.error("%s", search.index_error)
-        error = self._unread_error(search)
+        error = _unread_error(search)
         if error is None:
             return self._items(delivery, search.items)
         path = list(self.each.path)
@@ -79,7 +74,7 @@ class ListFormat(Format, ABC):
 
     def only_element(self, delivery: Delivery, search: Search) -> Value:
         """Return the element that a delivery stands for, or raise Undecodable."""
-        if error := self._unread_error(search):
+        if error := _unread_error(search):
             raise error
         if len(search.items) != 1:
             raise Undecodable(f"the body has {len(search.items)} items, not one")
@@ -89,8 +84,7 @@ class ListFormat(Format, ABC):
     def _items(self, delivery: Delivery, elements: list[Value]) -> list[ListItem]:
         """Give each element a delivery that stands for it alone."""
 
-    def _unread_error(self, search: Search) -> Undecodable | None:
-        """Return the reason to dead-letter the delivery itself, if there is one."""
-        if self.log_skipped_to:
-            return search.branch_error
-        return search.index_error or search.branch_error
+
+def _unread_error(search: Search) -> Undecodable | None:
+    """Return the reason to dead-letter the delivery itself, if there is one."""
+    return search.index_error or search.branch_error

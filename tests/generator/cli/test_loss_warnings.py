@@ -9,7 +9,7 @@ migrations: none
 broker: {kind: sqs, client: boto3}
 messages: {Stored: {size: bigint}}
 """
-UNTYPED = "consumers: {index: {handles: Stored}}\n"
+UNTYPED = "consumers: {index: {handles: {'*': Stored}}}\n"
 S3_KEY = """\
 key: {object: digest, event: string(50), at: string(50)}
 producer: {preset: s3, key: {object: body.s3.object.key, event: body.eventName, at: body.eventTime}}
@@ -28,20 +28,10 @@ def warnings_of(tmp_path, inboxgen):
     return generate
 
 
-def each(path):
-    return f"{UNTYPED}producer: {{each: {path}, key: {{message_id: body.id}}}}\n"
-
-
 def test_s3_consumer_without_types(warnings_of):
     (warning,) = warnings_of(UNTYPED + "producer: s3\n")
     assert "`handles` of `index` lists no types" in warning
     assert "skipped as duplicates" in warning
-
-
-def test_index_in_each_without_dead_letters(warnings_of):
-    (warning,) = warnings_of(each("body.entry.0.messages"))
-    assert "`each: body.entry.0.messages`" in warning
-    assert "replace the index with `*`" in warning
 
 
 @pytest.mark.parametrize(
@@ -49,8 +39,6 @@ def test_index_in_each_without_dead_letters(warnings_of):
     [
         pytest.param("consumers: {index: {handles: {'ObjectCreated:Put': Stored}}}\nproducer: s3\n", id="s3 types"),
         pytest.param(UNTYPED + S3_KEY, id="s3 key"),
-        pytest.param(each("body.v2.*.messages"), id="star"),
-        pytest.param(each("body.entry.0.messages") + "dead_letters: true\n", id="dead letters"),
     ],
 )
 def test_following_the_advice_ends_the_warning(warnings_of, lines):

@@ -160,10 +160,13 @@ def test_optional_index_does_not_hide_the_items_after_it(inbox):
     assert "skips 1 of 1 items" in inbox.letters("error")[0]
 
 
-def test_without_a_table_skipped_items_are_logged(inbox, caplog):
-    assert (inbox.deliver(package_for(FIRST, ""), FOUR_MESSAGES), inbox.ids) == ("ACKNOWLEDGE", "ab")
-    (error,) = (record.message for record in caplog.records if record.levelname == "ERROR")
-    assert "skips 2 of 4 items" in error
+def test_without_a_table_skipped_items_dead_letter_the_delivery(inbox):
+    assert (inbox.deliver(package_for(FIRST, ""), FOUR_MESSAGES), inbox.ids) == ("DEAD_LETTER", "ab")
+    assert (inbox.deliver(package_for(EVERY, ""), FOUR_MESSAGES), inbox.ids) == ("ACKNOWLEDGE", "abcd")
+
+
+def test_without_a_table_an_index_that_skips_nothing_is_acknowledged(inbox):
+    assert (inbox.deliver(package_for(FIRST, ""), body_of([change("a", "b")])), inbox.ids) == ("ACKNOWLEDGE", "ab")
 
 
 @both_decoders
