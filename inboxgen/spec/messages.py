@@ -19,10 +19,6 @@ from inboxgen.spec.standalone import is_standalone
 from inboxgen.spec.tables import identifier
 
 _MAX_PRECISION = 38
-_REMOVE_FROM = (
-    "remove `from`, which a standalone package ignores; name the field exactly as the JSON does, "
-    "or use your own Pydantic model"
-)
 
 
 def message_types(spec: shape.Spec, report: Report) -> dict[str, Message]:
@@ -79,11 +75,19 @@ class _Builder:
         return _scalar_field(name, form, loc, self._report)
 
     def _check_source(self, loc: Loc, field: MessageField) -> None:
-        diagnostics = self._report.diagnostics
-        reported = len(diagnostics)
-        check_source(self._spec, self._report, loc, field)
-        if diagnostics[reported:] and is_standalone(self._report):
-            diagnostics[reported:] = [replace(found, fix=_REMOVE_FROM) for found in diagnostics[reported:]]
+        if not is_standalone(self._report):
+            check_source(self._spec, self._report, loc, field)
+        elif field.root or "." in field.source:
+            # A word such as `body` is a path too, so that adding the runtime cannot change what a field reads.
+            keep_name = f"name the field `{field.source}`, and remove `from`"
+            nest = "declare a nested message, or use your own Pydantic model; if your code sets it, remove `from`"
+            self._report.value(
+                loc,
+                "E381",
+                f"a standalone package cannot read the path `{field.source}`",
+                "Pydantic finds a field by a single name, so this one would not get its value",
+                nest if "." in field.source else keep_name,
+            )
 
     def _nested(self, name: str, loc: Loc) -> Message | None:
         if name in self._in_progress:
@@ -174,7 +178,7 @@ def _check_field_names(report: Report, loc: Loc, fields: dict[str, MessageField]
         if field.name in TYPES | classes:
             # The JSON has no class names, so renaming the class loses no value.
             rename_class = f"keep the field, and rename the message `{name}` everywhere, for example to `{name}Message`"
-            rename_field = for_field_name(name, f"rename it, for example to `{name.lower()}_value`", report)
+            rename_field = for_field_name(name, f"rename it, for example to `{name.lower()}_value`")
             report.key(
                 (*loc, name),
                 "E302",
@@ -189,7 +193,7 @@ def _check_field_names(report: Report, loc: Loc, fields: dict[str, MessageField]
                 "E301",
                 f"fields `{name}` and `{other}` both become `{field.name}` in Python",
                 "an underscore is appended to Python keywords",
-                for_field_name(name, "rename this one", report),
+                for_field_name(name, "rename this one"),
             )
 
 

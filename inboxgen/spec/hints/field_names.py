@@ -2,22 +2,17 @@
 
 from __future__ import annotations
 
-from inboxgen.spec.report import Report
-from inboxgen.spec.standalone import is_standalone
 from inboxgen.spec.writing import yaml_line
 
 _MAX_PRINTED_LENGTH = 200
 
 
-def for_field_name(name: str, rename: str, report: Report) -> str:
+def for_field_name(name: str, rename: str) -> str:
     """Complete the advice to `rename` a field, which alone would leave an optional field silently empty."""
     # In `from`, a dot separates the steps of a path.
-    if is_standalone(report) or "." in name or not 0 < len(name) <= _MAX_PRINTED_LENGTH:
+    if "." in name or not 0 < len(name) <= _MAX_PRINTED_LENGTH:
         return (
             "if the JSON has this name, use your own Pydantic model, because a renamed field would not get its value: "
             f"see `inboxgen explain docs/typed-messages.md`; otherwise, {rename}"
         )
-    fix = f"{rename}, and set `{yaml_line('from', name)}`"
-    if not report.has("broker", "client"):
-        fix += "; if you parse the JSON yourself, `from` has no effect, so use your own Pydantic model instead"
-    return fix
+    return f"{rename}, and set `{yaml_line('from', name)}`"

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import keyword
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from functools import cached_property
@@ -51,6 +52,17 @@ class MessagesContext:
         if field.item:
             text += f"[{self.annotation(field.item)}]"
         return f"{text} | None" if field.optional else text
+
+    @staticmethod
+    def alias(field: MessageField) -> str:
+        """Return the field's name in the JSON, if that is a single name other than its Python name."""
+        word = field.name.removesuffix("_")
+        name = field.source or (word if keyword.iskeyword(word) else field.name)
+        return "" if field.root or "." in name or name == field.name else name
+
+    def has_aliases(self, *messages: Message) -> bool:
+        """Return whether a field of one of the messages has another name in the JSON."""
+        return any(self.alias(field) for message in messages for field in message.fields)
 
     @property
     def has_references(self) -> bool:

@@ -1,4 +1,4 @@
-"""A standalone spec is told which fields Pydantic misses, and the fixes for message fields work."""
+"""Pydantic reads each message field by its name in the JSON, and the fixes for message fields work."""
 
 import re
 
@@ -10,8 +10,6 @@ from tests.support.repositories import Repository
 FIRST = "dialects: [sqlite]\nmigrations: none\nconsumers: {credit: {handles: Paid}}\n"
 STANDALONE = f"inbox: orders\nruntime: none\n{FIRST}"
 LIBRARY = f"inbox: orders\nruntime: library\n{FIRST}"
-COUPON = "coupon_code: {type: string?, from: couponCode}"
-COUPON_LINE = "Paid.coupon_code: `from: couponCode` is ignored"
 
 
 @pytest.fixture
@@ -21,11 +19,6 @@ def repository(tmp_path):
 
 def with_fields(spec, fields):
     return f"{spec}messages:\n  Paid: {fields}\n"
-
-
-def named_fields(answer):
-    assert answer.code == 0, answer.output
-    return re.findall(r"^  - (\w+\.\w+: .*)", answer.output, re.MULTILINE)
 
 
 def parsed(repository, field, body):
@@ -38,39 +31,19 @@ def parsed(repository, field, body):
 
 
 @pytest.mark.parametrize(
-    ("fields", "expected"),
+    ("fields", "attribute", "body"),
     [
-        (f"{{{COUPON}}}", [COUPON_LINE]),
-        ("{id: {type: int, from: data.id}}", ["Paid.id: `from: data.id` is ignored"]),
-        ("{from: string?}", ["Paid.from_: `from` is a Python keyword"]),
-        ("{lines: [Line]}\n  Line: {class: string}", ["Line.class_: `class` is a Python keyword"]),
-        ("{couponCode: string?, id: {type: int, from: id}, type: string, id_: int}", []),
+        ("{coupon: {type: string?, from: couponCode}}", "coupon", {"couponCode": "sent"}),
+        ("{coupon: {type: string, from: couponCode}, id: int}", "coupon", {"couponCode": "sent", "id": 1}),
+        ("{field: string?, dataclasses: string?, from: string?}", "from_", {"from": "sent"}),
+        ("{lines: [Line]}\n  Line: {class: string}", "lines[0].class_", {"lines": [{"class": "sent"}]}),
+        ("{id: {type: string, from: id}, id_: string?}", "id_", {"id": "other", "id_": "sent"}),
     ],
 )
-def test_the_first_run_names_the_fields(repository, fields, expected):
-    assert named_fields(repository.new(with_fields(FIRST, fields))) == expected
-
-
-def test_a_field_is_named_once(repository):
-    assert named_fields(repository.new(with_fields(STANDALONE, "{coupon_code: string?}"))) == []
-    assert named_fields(repository.new(with_fields(STANDALONE, f"{{{COUPON}}}"))) == [COUPON_LINE]
-    assert named_fields(repository.new(with_fields(STANDALONE, f"{{{COUPON}, id: int}}"))) == []
-    added = repository.new(with_fields(STANDALONE, f"{{{COUPON}, in: int}}"))
-    assert named_fields(added) == ["Paid.in_: `in` is a Python keyword"]
-
-
-def test_the_fields_are_named_when_the_runtime_is_dropped(repository):
-    assert named_fields(repository.new(with_fields(LIBRARY, f"{{{COUPON}}}"))) == []
-    assert named_fields(repository.new(with_fields(STANDALONE, f"{{{COUPON}}}"))) == [COUPON_LINE]
-
-
-def test_the_printed_name_gets_the_value(repository):
-    body = {"couponCode": "sent"}
-    warned = repository.new(with_fields(STANDALONE, f"{{{COUPON}}}"))
-    assert parsed(repository, "coupon_code", body) == "None"
-    name = re.search(r"exactly as the JSON does, as in `(\w+)`", warned.output)[1]
-    assert named_fields(repository.new(with_fields(STANDALONE, f"{{{name}: string?}}"))) == []
-    assert parsed(repository, name, body) == "sent"
+def test_a_field_gets_the_value_of_its_json_name(repository, fields, attribute, body):
+    answer = repository.new(with_fields(FIRST, fields))
+    assert answer.code == 0, answer.output
+    assert parsed(repository, attribute, body) == "sent"
 
 
 def fix_for(repository, spec, fields):
@@ -78,7 +51,6 @@ def fix_for(repository, spec, fields):
     return fix
 
 
-@pytest.mark.parametrize("spec", [FIRST, STANDALONE], ids=["first", "standalone"])
 @pytest.mark.parametrize(
     ("fields", "name"),
     [
@@ -88,13 +60,21 @@ def fix_for(repository, spec, fields):
         ("{class_: string?, class: string?}", "class"),
     ],
 )
-def test_a_field_that_cannot_have_its_json_name_gets_its_value_from_a_model(repository, spec, fields, name):
-    assert fix_for(repository, spec, fields).startswith("if the JSON has this name, use your own Pydantic model")
+def test_a_field_that_cannot_have_its_json_name_gets_its_value_with_from(repository, fields, name):
+    source = re.search(r", and set `(from: .*)`$", fix_for(repository, FIRST, fields))[1]
+    assert repository.new(with_fields(FIRST, f"{{value: {{type: string?, {source}}}}}")).code == 0
+    assert parsed(repository, "value", {name: "sent"}) == "sent"
+
+
+def test_a_field_with_a_dot_in_its_json_name_gets_its_value_from_a_model(repository):
+    name = "user.name"
+    fix = fix_for(repository, FIRST, f"{{{name}: string?}}")
+    assert fix.startswith("if the JSON has this name, use your own Pydantic model")
     (repository.root / "events.py").write_text(
         "from pydantic import BaseModel, Field\n\n"
         f"class Paid(BaseModel):\n    value: str | None = Field(default=None, alias={name!r})\n"
     )
-    assert repository.new(with_fields(spec, "events:Paid")).code == 0
+    assert repository.new(with_fields(FIRST, "events:Paid")).code == 0
     assert parsed(repository, "value", {name: "sent"}) == "sent"
 
 
@@ -117,7 +97,7 @@ def test_a_workers_renamed_field_keeps_its_json_name(repository, name):
 
 
 @pytest.mark.parametrize(
-    ("spec", "reads_from"),
+    ("spec", "reads_paths"),
     [
         (FIRST, False),
         (STANDALONE, False),
@@ -127,20 +107,23 @@ def test_a_workers_renamed_field_keeps_its_json_name(repository, name):
     ],
     ids=["first", "standalone", "library", "default", "first with the runtime"],
 )
+@pytest.mark.parametrize(("path", "advice"), [("key", "`body.key`"), ("header", "`header.NAME`")])
+def test_a_path_is_advised_only_with_the_runtime(repository, spec, reads_paths, path, advice):
+    fix = fix_for(repository, spec, f"{{id: {{type: int, from: {path}}}}}")
+    assert (advice if reads_paths else f"name the field `{path}`, and remove `from`") in fix
+
+
 @pytest.mark.parametrize(
     ("fields", "advice"),
     [
-        ("{int: int}", "set `from: int`"),
+        ("{id: {type: int, from: data.id}}", "declare a nested message"),
+        ("{id: {type: int, from: header.id}}", "if your code sets it, remove `from`"),
         ("{id: {type: int, alias: ID}}", "type, from, optional"),
         ("{id: {type: int, fromm: ID}}", "`from`"),
-        ("{id: {type: int, from: key}}", "`body.key`"),
-        ("{id: {type: int, from: header}}", "`header.NAME`"),
     ],
 )
-def test_from_is_advised_only_with_the_runtime(repository, spec, reads_from, fields, advice):
-    fix = fix_for(repository, spec, fields)
-    assert (advice in fix) == reads_from
-    assert reads_from or "from" not in fix.removeprefix("remove `from`")
+def test_the_fix_for_an_invalid_source_in_a_standalone_spec(repository, fields, advice):
+    assert advice in fix_for(repository, FIRST, fields)
 
 
 @pytest.mark.parametrize(

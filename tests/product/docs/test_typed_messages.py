@@ -57,11 +57,12 @@ def test_the_example_with_an_own_model(tmp_path):
         terminal.follow(block)
 
 
-def test_only_a_field_with_the_name_in_the_json_is_read():
+def test_a_field_is_read_by_its_name_in_the_json():
     fields = '{couponCode: "string?", coupon: {type: "string?", from: code}, class: "string?"}'
     adapter = TypeAdapter(message_classes(f"OrderPaid: {fields}").OrderPaid)
     message = adapter.validate_python({"couponCode": "a", "code": "b", "class": "c"})
-    assert (message.couponCode, message.coupon, message.class_) == ("a", None, None)
+    assert (message.couponCode, message.coupon, message.class_) == ("a", "b", "c")
+    assert adapter.validate_json(adapter.dump_json(message)) == message
 
 
 def test_the_class_itself_converts_nothing():
