@@ -10,6 +10,8 @@ from inboxgen.spec.messages import check_source
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.tables import identifier
 
+_TYPE_NAMES = {"type", "event_type", "message_type"}
+
 
 def extra_paths(spec: shape.Spec) -> tuple[tuple[str, str], ...]:
     """Return the (field, path) pairs of the extra columns that have a `from`."""
@@ -17,7 +19,8 @@ def extra_paths(spec: shape.Spec) -> tuple[tuple[str, str], ...]:
 
 
 def check_extra_paths(spec: shape.Spec, report: Report, inbox: Inbox) -> None:
-    """Report each `from` that is invalid, or that nothing would read."""
+    """Report each `from` that is invalid, or that nothing would read, and each that is missing."""
+    _check_type_columns(spec, report, inbox)
     for name, path in _declared_paths(spec).items():
         loc: Loc = ("extra_columns", name, "from")
         pass_it = f"remove `from`, and pass the value as `MessageKey(..., {identifier(name)}=...)`"
@@ -34,6 +37,26 @@ def check_extra_paths(spec: shape.Spec, report: Report, inbox: Inbox) -> None:
             check_source(spec, report, loc, MessageField(name, "string", source=path))
             if len(report.diagnostics) == reported:
                 _check_kept_with_item(report, loc, path, inbox)
+
+
+def _check_type_columns(spec: shape.Spec, report: Report, inbox: Inbox) -> None:
+    """Report a column that is named for the message's type, but would look for it in the content."""
+    producer = inbox.producer
+    if producer is None or not producer.type or inbox.transport is None:
+        return
+    path = producer.type
+    if producer.preset == "masstransit" and not spec.producer_settings.type:
+        path += ".0"  # It sends a list of types, which a column cannot hold.
+    for name in sorted(_TYPE_NAMES.intersection(spec.extra_columns).difference(_declared_paths(spec))):
+        # Compare without the spelling that `producer.case` changes.
+        if f"{producer.content}.{name}".replace("_", "").lower() != producer.type.replace("_", "").lower():
+            report.key(
+                ("extra_columns", name),
+                "E325",
+                f"the extra column `{name}` requires `from`",
+                f"the message's type is in `{producer.type}`, but the column would read a field of the content",
+                f"add `from: {path}` next to the column's `type`, or `from: {name}` if you mean that field",
+            )
 
 
 def _declared_paths(spec: shape.Spec) -> dict[str, str]:

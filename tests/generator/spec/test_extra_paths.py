@@ -1,5 +1,7 @@
 """`from` in `extra_columns`."""
 
+import re
+
 import pytest
 
 from inboxgen.diagnostics import SpecError
@@ -45,3 +47,37 @@ def test_a_path_that_could_not_be_read_is_rejected(inbox_of, spec, expected):
         inbox_of(spec)
     [diagnostic] = raised.value.diagnostics
     assert expected in diagnostic.what
+
+
+@pytest.mark.parametrize(
+    ("producer", "name", "path"),
+    [
+        ("stripe", "event_type", "body.type"),
+        ("github", "type", "header.X-GitHub-Event"),
+        ("masstransit", "message_type", "body.messageType.0"),
+        ("{type: body.kind}", "type", "body.kind"),
+    ],
+)
+def test_a_column_named_for_the_type_needs_a_path_if_the_type_is_elsewhere(inbox_of, producer, name, path):
+    spec = f"{WORKER}{UNTYPED}producer: {producer}\nextra_columns:\n  {name}:\n    type: string(100)\n"
+    with pytest.raises(SpecError) as raised:
+        inbox_of(spec)
+    [diagnostic] = raised.value.diagnostics
+    assert diagnostic.code == "E325"
+
+    advised = [inbox_of(f"{spec}    {line}\n") for line in re.findall("`(from: .+?)`", diagnostic.fix)]
+    assert [inbox.extra_paths for inbox in advised] == [((name, path),), ((name, name),)]
+
+
+@pytest.mark.parametrize(
+    ("producer", "name"),
+    [
+        ("stripe", "currency"),
+        ("sns", "event_type"),
+        ("{type: body.type}", "type"),
+        ("{type: body.data.eventType, content: body.data, case: camel}", "event_type"),
+    ],
+)
+def test_another_column_needs_no_path(inbox_of, producer, name):
+    inbox = inbox_of(f"{WORKER}{UNTYPED}producer: {producer}\nextra_columns: {{{name}: string(100)}}\n")
+    assert [column.field for column in inbox.table.extra] == [name]
