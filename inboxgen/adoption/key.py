@@ -13,7 +13,7 @@ Key = tuple[Column, ...]
 
 
 class KeyGuess(NamedTuple):
-    """A key. `doubt` says what to check if it lacks either a telling name or a unique key."""
+    """A key. `doubt` says what to check if it lacks a telling name."""
 
     columns: Key
     doubt: str = ""
@@ -45,29 +45,16 @@ def guess_key(table: Table, consumer: Column | None) -> KeyGuess:
     if confirmed and not any(named[0] in key for key in confirmed):
         candidates = [*candidates, (named[0],)]
 
-    if len(candidates) != 1 or any(map(_is_unfit, candidates[0])):
+    # Only a unique key shows whether an id needs a second column, such as a chat or a provider.
+    if not unique or len(candidates) != 1 or any(map(_is_unfit, candidates[0])):
         raise _undecided(table, candidates, found)
     (key,) = candidates
     if confirmed:
         return KeyGuess(key)
-    evidence = _evidence(key, found) if unique else "of its name"
     return KeyGuess(
         key,
-        f"The key is ({', '.join(_names(key))}), only because {evidence}. "
-        "If the producer does not send this value, pass --key." + ("" if unique else _scope_doubt(table, columns, key)),
-    )
-
-
-def _scope_doubt(table: Table, columns: list[Column], key: Key) -> str:
-    """Name the columns within which the id may be unique, which only a unique key would have shown."""
-    ignored = [*key, *matching(columns, STATUS)]
-    others = [column for column in columns if column not in ignored and not _is_row_id(table, column)]
-    names = [column.name for column in others if not column.is_time and not holds_document(column)]
-    if not names:
-        return ""
-    return (
-        f" If your old check also compares another column ({', '.join(names)}), repeat --key for each, "
-        "or messages that differ only there would be skipped."
+        f"The key is ({', '.join(_names(key))}), only because {_evidence(key, found)}. "
+        "If the producer does not send this value, pass --key.",
     )
 
 
@@ -120,12 +107,14 @@ def _undecided(table: Table, candidates: list[Key], unique: list[_UniqueCandidat
             facts.append(f"{column.name} seems to number the rows")
         elif _is_unfit(column) and any(column in key for key in candidates):
             facts.append(f"{column.name} may differ on redelivery")
+    if candidates and not unique:
+        facts.append("no unique key shows whether an id also needs a column such as a chat, tenant or provider")
     reasons = f": {'; '.join(facts)}" if facts else ""
     choices = [column.name for column in table.columns if not _is_unfit(column)] or _names(tuple(table.columns))
     message = (
         f"cannot tell which column holds the message id{reasons}. "
         f"Pass --key with one of: {', '.join(map(quote, choices))}. "
-        "Repeat it for a composite id."
+        "Repeat it for each column that your old check compares."
     )
     if documents := [column.name for column in table.columns if holds_document(column)]:
         message += f" If the id is inside {' or '.join(documents)}, pass that column."

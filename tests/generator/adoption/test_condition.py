@@ -8,6 +8,7 @@ from tests.generator.changes.databases import url_of
 from tests.support.repositories import execute
 
 TABLE = "processed_messages"
+KEY = ("--key", "message_id")
 FITTING = """CREATE TABLE t (id bigserial PRIMARY KEY, message_id uuid NOT NULL, consumer text NOT NULL,
     created_at timestamptz NOT NULL, processed_at timestamptz NOT NULL DEFAULT now(), {})"""
 
@@ -69,7 +70,7 @@ def test_second_time_of_completion_prevents_adoption_in_place(url, adopt, adopt_
     engine = url.get_backend_name()
     script = create(engine, more=f", completed_at {INSTANT[engine]}")
     execute(url, script)
-    for result in (adopt(script, engine), adopt_live(url, TABLE)):
+    for result in (adopt(script, engine, *KEY), adopt_live(url, TABLE, *KEY)):
         assert condition(result) is None
         assert "Test completed_at for" in result.out
         assert "Other candidates: done_at" in result.out
@@ -87,7 +88,7 @@ def test_second_time_of_completion_prevents_adoption_in_place(url, adopt, adopt_
     ],
 )
 def test_other_columns_matter_if_the_insert_sets_the_time(adopt, column, is_in_place):
-    result = adopt(FITTING.format(column), "postgresql")
+    result = adopt(FITTING.format(column), "postgresql", *KEY)
     assert ("seed" not in yaml.safe_load(result.out)) == is_in_place
     assert is_in_place or condition(result) is None
 
@@ -99,9 +100,9 @@ def test_stored_placeholder_leaves_the_condition_empty(url, adopt_live, value):
         f"INSERT INTO {TABLE} (message_id, handler, created_at, done_at) VALUES ('{{}}', 'a', '2024-03-05', '{{}}')"
     )
     execute(url, create(engine), insert.format("m1", "2024-03-05 10:00:00.0190"))
-    assert "seed" not in yaml.safe_load(adopt_live(url, TABLE).out)
+    assert "seed" not in yaml.safe_load(adopt_live(url, TABLE, *KEY).out)
     execute(url, insert.format("m2", value))
-    assert condition(adopt_live(url, TABLE)) is None
+    assert condition(adopt_live(url, TABLE, *KEY)) is None
 
 
 def test_null_despite_a_default_is_not_counted(url, adopt_live):

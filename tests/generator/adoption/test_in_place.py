@@ -70,7 +70,7 @@ def test_migration_reports_all_mismatches(url, repository):
 def test_trigger_that_discards_rows_leads_to_seeding(sqlite_url, inboxgen):
     trigger = f"CREATE TRIGGER quiet BEFORE INSERT ON {TABLE} BEGIN SELECT RAISE(IGNORE); END"
     execute(sqlite_url, create("sqlite"), trigger)
-    spec = inboxgen("adopt", "--url", url_text(sqlite_url), "--table", TABLE).out
+    spec = inboxgen("adopt", "--url", url_text(sqlite_url), "--table", TABLE, "--key", "message_id").out
     assert "The trigger quiet could discard a claim." in spec
     assert "\nseed:" in spec
 
@@ -94,7 +94,8 @@ def test_missing_privilege(request, inboxgen):
     user = f"reader_{uuid4().hex}"
     execute(url, create("postgresql"), f"CREATE USER {user} PASSWORD 's3cret'")
     try:
-        result = inboxgen("adopt", "--url", url_text(url.set(username=user, password="s3cret")), "--table", TABLE)
+        reader = url_text(url.set(username=user, password="s3cret"))
+        result = inboxgen("adopt", "--url", reader, "--table", TABLE, "--key", "message_id")
     finally:
         execute(url, f"DROP USER {user}")
     assert (result.code, result.out) == (2, "")

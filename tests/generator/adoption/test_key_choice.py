@@ -91,6 +91,7 @@ def test_constant_default_is_not_a_generated_value(url, adopt, adopt_live):
         ("id text PRIMARY KEY, digest text UNIQUE", ["(id) is unique", "(digest) is unique"]),
         ("webhook_id uuid PRIMARY KEY, reference text UNIQUE", ["(webhook_id) is unique", "(reference) is unique"]),
         ("shop text, event_id text UNIQUE, UNIQUE (shop, event_id)", ["(event_id) is", "(shop, event_id) is"]),
+        ("id bigint PRIMARY KEY, event_id text", ["(event_id) is named", "no unique key shows"]),
         ("id bigint PRIMARY KEY, content text", ["id seems to number the rows", "inside content"]),
         ("id serial, shop text, PRIMARY KEY (id, shop)", ["the database generates id"]),
         ("device text, sent timestamptz, UNIQUE (device, sent)", ["sent may differ"]),
@@ -114,7 +115,6 @@ def test_conflicting_evidence_is_left_to_the_user(adopt, columns, facts):
         ("token uuid UNIQUE DEFAULT gen_random_uuid(), shop text, ref text, UNIQUE (shop, ref)", ["shop", "ref"], True),
         ("id bigint, consumer text, PRIMARY KEY (id, consumer)", ["message_id"], True),
         ("id text PRIMARY KEY", ["message_id"], True),
-        ("id bigint PRIMARY KEY, event_id text", ["event_id"], True),
     ],
 )
 def test_key_with_one_kind_of_evidence_is_reported_as_assumed(adopt, columns, key, is_assumed):
@@ -182,6 +182,7 @@ def test_a_likely_consumer_column_that_is_left_out_is_named(sqlite_url, adopt, a
     script = "CREATE TABLE seen (messageId varchar(80), processorName varchar(80))"
     execute(sqlite_url, script, "INSERT INTO seen VALUES ('a', 'billing'), ('a', 'email')")
     assumption = "processorName does not name the consumer"
+    options += ("--key", "messageId")
     for result in (adopt(script, "sqlite", *options), adopt_live(sqlite_url, "seen", *options)):
         assert f"assumed: {assumption}" in result.err
         assert assumption in result.out
@@ -190,4 +191,4 @@ def test_a_likely_consumer_column_that_is_left_out_is_named(sqlite_url, adopt, a
     fixed = adopt_live(sqlite_url, "seen", *options, *shlex.split(fix))
     assert list(yaml.safe_load(fixed.out)["consumers"]) == ["billing", "email"]
     assert assumption not in fixed.err
-    assert assumption not in adopt(script, "sqlite", *options, "--key", "messageId", "--key", "processorName").err
+    assert assumption not in adopt(script, "sqlite", *options, "--key", "processorName").err

@@ -28,6 +28,7 @@ class Shape(NamedTuple):
     condition: str = ""  # empty if `adopt` can derive it
     hazards: tuple = ()
     has_time: bool = True
+    options: tuple = ()
 
 
 SHAPES = {
@@ -116,6 +117,7 @@ SHAPES = {
         {"stripe_event_id": "evt_A"},
         "stripe_event_id IS NOT NULL",
         ("No unique key", "Case-insensitive", "Nullable key", "Duplicate rows for 1 "),
+        options=("--key", "stripe_event_id"),
     ),
 }
 
@@ -151,7 +153,7 @@ def url(shape, request):
 
 
 def test_only_processed_messages_become_duplicates(shape, url, inboxgen, call):
-    command = ("adopt", "--url", url_text(url), "--table", shape.table)
+    command = ("adopt", "--url", url_text(url), "--table", shape.table, *shape.options)
     proposal = inboxgen(*command)
     assert proposal.err.count("warning: ") == len(shape.hazards), proposal.err
     assert all(f"warning: {hazard}" in proposal.err for hazard in shape.hazards)
@@ -171,9 +173,9 @@ def test_only_processed_messages_become_duplicates(shape, url, inboxgen, call):
 def test_dump_gives_the_same_spec_as_the_database(shape, url, inboxgen, tmp_path):
     file = tmp_path / "dump.sql"
     file.write_bytes(dump(url))
-    from_file = inboxgen("adopt", str(file), "--dialect", shape.engine)
+    from_file = inboxgen("adopt", str(file), "--dialect", shape.engine, *shape.options)
     assert from_file.code == 0, from_file.err
-    live = inboxgen("adopt", "--url", url_text(url), "--table", shape.table)
+    live = inboxgen("adopt", "--url", url_text(url), "--table", shape.table, *shape.options)
     assert yaml.safe_load(from_file.out) | {"consumers": {}} == yaml.safe_load(live.out) | {"consumers": {}}
     # Only the rows show that Brighter's table has one consumer.
     from_rows = {line for line in findings(live.out) if " rows" in line}

@@ -81,21 +81,24 @@ SEEN = "CREATE TABLE seen (id integer PRIMARY KEY, chat_id bigint, message_id bi
 
 
 @pytest.mark.parametrize("options", [(), ("--standalone",)])
-def test_a_guessed_key_names_the_columns_that_may_scope_the_id(adopt, options):
-    guessed = adopt(SEEN.format(""), "postgresql", *options).err
-    assert "also compares another column (chat_id), repeat --key for each, or messages that differ" in guessed
+def test_no_key_is_guessed_without_a_unique_key(adopt, options):
+    rejected = adopt(SEEN.format(""), "postgresql", *options)
+    assert (rejected.code, rejected.out) == (2, "")
+    assert "no unique key shows whether an id also needs a column" in rejected.err
+    assert "--key with one of: id, chat_id, message_id. Repeat it for each column" in rejected.err
     followed = adopt(SEEN.format(""), "postgresql", *options, "--key", "chat_id", "--key", "message_id")
     assert list(yaml.safe_load(followed.out)["key"]) == ["chat_id", "message_id"]
-    assert "another column" not in followed.err
 
 
 def test_a_unique_key_leaves_no_doubt_about_the_scope(adopt):
-    assert "another column" not in adopt(SEEN.format(", UNIQUE (message_id)"), "postgresql").err
+    result = adopt(SEEN.format(", UNIQUE (message_id)"), "postgresql")
+    assert list(yaml.safe_load(result.out)["key"]) == ["message_id"]
+    assert "The key is" not in result.err
 
 
 @pytest.mark.parametrize("options", [(), ("--standalone",)])
 def test_missing_unique_key_is_the_first_warning(adopt, options):
-    lines = adopt("CREATE TABLE t (event_id varchar(40))", "mysql", *options).err.splitlines()
+    lines = adopt("CREATE TABLE t (event_id varchar(40))", "mysql", "--key", "event_id", *options).err.splitlines()
     assert lines[0].startswith("warning: No unique key on (event_id)")
     assert lines[1].startswith("warning: Case-insensitive")
 
