@@ -26,10 +26,10 @@ key: {message_id: string(100)}
 messages:
   Order: {id: string, version: bigint}
 consumers:
-  credit: {handles: Order, fingerprint: all}
-  erp: {handles: Order, ignore_older: {entity: id, version: version, carries: state}}
-  mail: {handles: Order, effect: external, lease: 1m}
-  audit: {handles: Order, ignore: [ping]}
+  credit: {handles: {"*": Order}, fingerprint: all}
+  erp: {handles: {"*": Order}, ignore_older: {entity: id, version: version, carries: state}}
+  mail: {handles: {"*": Order}, effect: external, lease: 1m}
+  audit: {handles: {"*": Order}, ignore: [ping]}
 producer: {type: header.type}
 broker: {kind: rabbitmq, client: pika, lock_duration: 30m, max_deliveries: 5}
 """

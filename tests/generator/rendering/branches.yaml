@@ -178,7 +178,7 @@
 - {steps: [{runtime: none, dialects: [mysql], api: sync, transaction: managed, uniqueness: alternate-key, naming: ef-core, drivers: [mysqlclient], key: {message_id: bytes(16)}, extra_columns: {event_type: string(100),
           note: string(20)}, app: {metadata: 'shop.models:Base.metadata'}, migrations: {branch: inbox}, consumers: {credit: {
             handles: [Paid, Refunded]}, mail: {handles: Paid}}, messages: {Paid: {id: uuid, amount: decimal, at: 'datetime?',
-            tags: [string]}, Refunded: {paid: Paid, raw: json}}}, {table: {schema: schema_t, name: Inbox, was: Inbox}}]}
+            tags: [string]}, Refunded: {paid: Paid, raw: json, class: 'string?', note: {type: string, from: noteText}}}}, {table: {schema: schema_t, name: Inbox, was: Inbox}}]}
 - {steps: [{key: {message_id: string(100)}, messages: {Credited: 'contracts:Credited'}, outbox: {broker: own, publishes: {
             Credited: {to: credits, key: account}}}}]}
 - {steps: [{dialects: [sqlite], api: async, key: cloudevents, retention: 30d, broker: {kind: nats, client: faststream, connection: own,
@@ -193,9 +193,9 @@
           kind: kafka, epoch: '2'}, retention: 30d, consumers: [credit, email]}]}
 - {steps: [{consumers: {credit: {handles: Paid, tombstones: Gone}, email: {}}, messages: {Paid: {id: int}, Gone: {id: {
               type: string, from: key}}}, broker: {kind: kafka, client: confluent-kafka}}]}
-- {steps: [{dialects: [sqlite], consumers: {credit: {handles: Order, fingerprint: all}, erp: {handles: Order, ignore_older: {
-              entity: id, version: version, carries: state}}, mail: {handles: Order, effect: external, lease: 1m}, audit: {
-            handles: Order, ignore: [ping]}}, key: {message_id: string(100)}, messages: {Order: {id: string, version: bigint}},
+- {steps: [{dialects: [sqlite], consumers: {credit: {handles: {'*': Order}, fingerprint: all}, erp: {handles: {'*': Order}, ignore_older: {
+              entity: id, version: version, carries: state}}, mail: {handles: {'*': Order}, effect: external, lease: 1m}, audit: {
+            handles: {'*': Order}, ignore: [ping]}}, key: {message_id: string(100)}, messages: {Order: {id: string, version: bigint}},
         producer: {type: header.type}, broker: {kind: rabbitmq, client: pika, lock_duration: 30m, max_deliveries: 5}}]}
 - {steps: [{dialects: [postgresql], key: {account: string(50), event_id: string(200)}, producer: {each: body.entry.*.changes.*.value.messages,
           each_optional: true, key: {account: whole_body.entry.*.id, event_id: body.id}}, broker: {kind: webhook, client: flask},
