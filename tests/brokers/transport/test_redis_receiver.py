@@ -1,6 +1,7 @@
 """What the Redis receiver leaves in a stream when it returns or dead-letters entries."""
 
 import asyncio
+import re
 from importlib import import_module
 from urllib.parse import urlsplit
 
@@ -139,3 +140,59 @@ def test_dead_letter_has_its_position_and_keeps_the_producers_fields(stream, run
         "x-inbox-stream": stream.name,
         "x-inbox-entry-id": entry_id,
     }
+
+
+@pytest.fixture
+def read(run, monkeypatch, caplog):
+    """A function that reads some entries, and returns the numbers of the losses that this has logged."""
+    monkeypatch.setattr(module("_core.brokers.redis.trimming"), "_CHECK_SECONDS", 0)
+
+    def read_entries(receiver, count=100):
+        caplog.clear()
+        run(receiver.receive(count, 0))
+        return [int(number) for number in re.findall(r"(\d+) entries were trimmed before", caplog.text)]
+
+    return read_entries
+
+
+def add_entries(stream, count, keep=10):
+    for _ in range(count):
+        stream.client.xadd(stream.name, {"id": "m"}, maxlen=keep, approximate=False)
+
+
+def test_each_loss_is_reported_once_while_the_worker_runs(stream, run, connect, read):
+    receiver = run(connect())
+    add_entries(stream, 1)
+    assert read(receiver) == []
+    for lost in (20, 5):
+        add_entries(stream, 10 + lost)
+        assert [read(receiver, 4) for _ in range(4)] == [[lost], [], [], []]
+        add_entries(stream, 10)
+        assert [read(receiver), read(receiver)] == [[], []]
+
+
+@pytest.mark.parametrize("history", [0, 25])
+def test_loss_before_the_first_read_excludes_what_preceded_the_group(stream, run, connect, read, history):
+    stream.client.xgroup_destroy(stream.name, GROUP)
+    add_entries(stream, history)
+    run(connect())
+    add_entries(stream, 3 if history else 13)
+    assert read(run(connect())) == [3]
+
+
+def test_removing_entries_that_were_read_is_no_loss(stream, run, connect, read):
+    receiver = run(connect())
+    for _ in range(3):
+        add_entries(stream, 8)
+        assert read(receiver) == []
+        stream.client.xdel(stream.name, stream.client.xrevrange(stream.name, count=1)[0][0])
+        assert read(receiver) == []
+    stream.client.xtrim(stream.name, 0, approximate=False)
+    assert read(receiver) == []
+
+
+def test_group_is_created_without_xinfo(stream, run, connect, monkeypatch):
+    monkeypatch.setattr("redis.asyncio.Redis.xinfo_stream", lambda client, name: client.execute_command("NO-XINFO"))
+    stream.client.xgroup_destroy(stream.name, GROUP)
+    stream.send({"id": "m"})
+    assert len(run(run(connect()).receive(1, 0))) == 1

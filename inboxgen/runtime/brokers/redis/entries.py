@@ -4,11 +4,10 @@ import json
 from datetime import UTC, datetime
 from typing import NamedTuple
 
-from faststream.redis.parser import BinaryMessageFormatV1
-
 from ...decoding.delivery import Delivery
 from ...decoding.envelope import Envelope, Origin
 from ...text import as_text
+from .faststream_envelope import unwrap
 from .settings import RedisSettings
 
 _DATA = b"__data__"  # the body, which FastStream's producers combine with their headers
@@ -48,7 +47,7 @@ class Converter:
         fields = [
             (as_text(name), value) for name, value in entry.fields if name != _DATA
         ]
-        # The entry's fields win: FastStream may find "headers" in a plain JSON body.
+        # The entry's fields win, because a forwarded envelope has its old headers.
         headers = embedded | {name: as_text(value) for name, value in fields}
         for name in self._counter_headers:
             # This worker never writes counters to an entry, so any were forwarded.
@@ -87,8 +86,7 @@ class Converter:
         fields = dict(entry.fields)
         try:
             if _DATA in fields:
-                body, headers = BinaryMessageFormatV1.parse(fields[_DATA])
-                return body, dict(headers)
+                return unwrap(fields[_DATA])
             content = {name.decode(): value.decode() for name, value in fields.items()}
             if self._settings.unwraps_data_field and "data" in content:
                 if content.keys() - self._expected_fields:

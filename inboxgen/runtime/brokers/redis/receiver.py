@@ -20,6 +20,7 @@ from .entries import Converter, Entry, dead_letter_stream
 from .settings import RedisSettings
 from .setup import connect, prepare_group
 from .tls import explaining_tls_errors
+from .trimming import TrimWatch
 
 IDLE = 60_000  # milliseconds until an entry is claimed, and so its longest delay
 # All workers share these names: deleting a Redis consumer drops its pending entries.
@@ -44,6 +45,7 @@ class RedisReceiver(Receiver[Entry]):
         # The number to keep in an entry's delivery counter. A dead-letter table counts
         # the failures itself.
         self._count_of = attempts_of if settings.deliveries.has_table else failures_of
+        self._trimming = TrimWatch(self._stream, self._group, self._log)
         self._redis: Any = None
         self._next_claim = 0.0
         self._has_claimed = False
@@ -57,11 +59,12 @@ class RedisReceiver(Receiver[Entry]):
         """Connect, and create the group at the start of the stream if it is missing."""
         self._redis = connect(self.subscription.url, self.subscription.user_settings())
         with explaining_tls_errors(self._redis):
-            await prepare_group(self._redis, self.subscription, self._log)
+            await prepare_group(self._redis, self.subscription)
         await self.check_destinations()
 
     async def receive(self, limit: int, timeout: float) -> list[Message[Entry]]:
         """Return entries that are due for a retry, and otherwise new ones."""
+        await self._trimming.check(self._redis)
         # New entries get a turn after each claim, so that retries cannot starve them.
         if not self._has_claimed and monotonic() >= self._next_claim:
             if messages := await self._claim_idle(limit):

@@ -1,6 +1,7 @@
 """Connects to Redis, and creates or checks a consumer group."""
 
-from logging import Logger
+from contextlib import suppress
+from functools import partial
 from typing import Any
 
 from redis.asyncio import ConnectionPool, Redis
@@ -38,7 +39,7 @@ def connect(url: str, user_settings: dict[str, Any]) -> Any:
     return redis
 
 
-async def prepare_group(redis: Any, subscription: Subscription, log: Logger) -> None:
+async def prepare_group(redis: Any, subscription: Subscription) -> None:
     """Create the group at the start of the stream if it is missing."""
     stream, group = subscription.source, subscription.name
     await _check_cluster_node(redis, stream, group)
@@ -48,7 +49,6 @@ async def prepare_group(redis: Any, subscription: Subscription, log: Logger) -> 
         if not subscription.declare and not await redis.exists(stream):
             raise Unusable(f"no stream {stream}: add a message, or give --declare")
         await _create_group(redis, stream, group)
-    await _report_trimmed(redis, stream, group, log)
 
 
 async def _check_cluster_node(redis: Any, stream: str, group: str) -> None:
@@ -99,30 +99,24 @@ async def _has_group(redis: Any, stream: str, group: str) -> bool:
 
 
 async def _create_group(redis: Any, stream: str, group: str) -> None:
+    create = partial(redis.xgroup_create, stream, group, id="0", mkstream=True)
+    # Without ENTRIESREAD, a loss before the group's first read could not be reported.
+    with suppress(ResponseError):  # it needs Redis 7, and the permission for XINFO
+        await create(entries_read=await _count_removed(redis, stream))
+        return
     try:
-        await redis.xgroup_create(stream, group, id="0", mkstream=True)
+        await create()
     except ResponseError as error:
         if "BUSYGROUP" not in str(error):  # another worker was faster
             raise
 
 
-async def _report_trimmed(redis: Any, stream: str, group: str, log: Logger) -> None:
-    """Log entries that were trimmed before the group read them. Needs Redis 7."""
-    try:
-        stream_info = await redis.xinfo_stream(stream)
-        group_infos = await redis.xinfo_groups(stream)
-    except ResponseError:  # XINFO may be denied, disabled or unknown to a proxy
-        return
-    removed = stream_info.get("entries-added", 0) - stream_info["length"]
-    for group_info in group_infos:
-        read = group_info.get("entries-read")
-        if group_info["name"] == group.encode() and read and read < removed:
-            log.error(
-                "%s: %s entries were trimmed before %s read them",
-                stream,
-                removed - read,
-                group,
-            )
+async def _count_removed(redis: Any, stream: str) -> int:
+    """Count the entries that are gone already, which a new group has not lost."""
+    if not await redis.exists(stream):
+        return 0
+    info = await redis.xinfo_stream(stream)
+    return int(info.get("entries-added", info["length"]) - info["length"])
 
 
 def _unparsed(reply: Any, **_options: object) -> Any:
