@@ -2,7 +2,6 @@
 
 import re
 from functools import partial
-from logging import Logger
 from typing import Any, NamedTuple
 
 from ...deliveries.decisions import Unusable
@@ -36,6 +35,7 @@ class Durable(NamedTuple):
     max_expires: float | None  # seconds
     keeps_acknowledged: bool  # the stream is known to keep acknowledged messages
     replicas: int
+    max_pending: int = _UNLIMITED
 
 
 async def create_consumer(
@@ -131,7 +131,8 @@ def check_consumer(
     if filters and filters != existing:
         raise Unusable(
             f"{consumer} receives {','.join(existing) or 'all subjects'}, not "
-            f"{','.join(filters)}. Change its filter, or omit the subjects to keep it."
+            f"{','.join(filters)}. Change its filter, or omit the subjects to keep it. "
+            "A changed filter does not return to the messages that the old one skipped."
         )
     if config.get("inactive_threshold"):
         settings.log.warning(
@@ -145,17 +146,3 @@ def filters_of(config: dict[str, Any]) -> list[str]:
     if subject := config.get("filter_subject"):
         return [subject]
     return sorted(config.get("filter_subjects", ()))
-
-
-def report_removed(
-    durable: Durable, state: dict[str, int], delivered: dict[str, int], log: Logger
-) -> None:
-    """Log messages that the stream's limits removed before they were delivered."""
-    removed = state["first_seq"] - delivered["stream_seq"] - 1
-    if delivered["consumer_seq"] and removed > 0:
-        log.error(
-            "%s: %s messages were removed before %s read them",
-            durable.stream,
-            removed,
-            durable.name,
-        )

@@ -28,6 +28,12 @@ def read_message(message: Msg, settings: NatsSettings) -> Delivery:
         headers["message_id"] = message_id
     if "stream_sequence" in settings.key_fields:
         headers |= _position(message, settings)
+    elif _repeats(received) and headers.pop("message_id", None):
+        # As the key, it would make every occurrence but the first a duplicate.
+        settings.log_once.warning(
+            "the message_id of a repeating schedule is ignored, because each of its "
+            "messages has the same one. Use `key: nats` for such messages."
+        )
     if settings.has_cloudevents:
         headers["content_type"] = received.get(
             "Content-Type", received.get("content-type")
@@ -83,6 +89,11 @@ def pointer_headers(message: Msg, details: Mapping[str, object]) -> RawHeaders:
 def shortened(details: Mapping[str, object]) -> dict[str, object]:
     """Reduce a decision's headers to the beginning of the reason."""
     return {REASON_HEADER: printable(details[REASON_HEADER], _SHORT_TEXT_LENGTH)}
+
+
+def _repeats(headers: RawHeaders) -> bool:
+    """Return whether a schedule has produced this message, and will produce more."""
+    return headers.get("Nats-Schedule-Next", "purge") != "purge"
 
 
 def _origin(message: Msg) -> dict[str, object]:

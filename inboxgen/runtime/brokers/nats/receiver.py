@@ -24,11 +24,13 @@ from .messages import (
     read_message,
     shortened,
 )
+from .removals import RemovalWatch
 from .settings import NatsSettings
 from .setup import Setup
 
 _MIN_PULL_SECONDS = 0.05  # a pull request without an expiry can stay open forever
 _TOO_LARGE = (10054, 10097)  # JetStream's error codes for a message and for its headers
+_SCHEDULE_DELAY_SECONDS = 3600
 
 
 class NatsReceiver(Receiver[Msg]):
@@ -37,6 +39,7 @@ class NatsReceiver(Receiver[Msg]):
     default_prefetch = 50  # safe, because a consumer with a delivery limit is rejected
     held_actions = (Action.BACK_OFF,)
     _durable: Durable
+    _removals: RemovalWatch | None
 
     def __init__(self, settings: NatsSettings, subscription: Subscription) -> None:
         super().__init__(subscription)
@@ -54,7 +57,7 @@ class NatsReceiver(Receiver[Msg]):
         await self._connection.open(
             self.subscription.url, self.subscription.user_settings()
         )
-        self._durable = await self._setup.prepare()
+        self._durable, self._removals = await self._setup.prepare()
         self.renew_seconds = self._durable.ack_wait / 3
 
     async def receive(self, limit: int, timeout: float) -> list[Message[Msg]]:
@@ -74,8 +77,7 @@ class NatsReceiver(Receiver[Msg]):
 
     async def retry(self, message: Message[Msg], decision: Decision) -> None:
         """Send a negative acknowledgement with the delay."""
-        options = json.dumps({"delay": int(decision.delay * NANOSECONDS)})
-        await self._reply([message], Msg.Ack.Nak + b" " + options.encode())
+        await self._reply([message], _delayed_nak(decision.delay))
 
     async def dead_letter(self, message: Message[Msg], decision: Decision) -> None:
         """Copy the message to the dead-letter stream, or point to it if too large."""
@@ -111,7 +113,44 @@ class NatsReceiver(Receiver[Msg]):
         pulled = await self._connection.pull(
             durable.stream, durable.name, count, seconds
         )
-        return [self._message(raw) for raw in pulled]
+        messages = []
+        for raw in pulled:
+            if self._removals and raw.metadata.num_delivered == 1:
+                sequence = raw.metadata.sequence
+                self._removals.observe(sequence.stream, sequence.consumer)
+            if self._is_schedule(raw):
+                await self._skip_schedule(raw)
+            else:
+                messages.append(self._message(raw))
+        return messages
+
+    def _is_schedule(self, raw: Msg) -> bool:
+        """Return whether the server will add a copy of this message when it is due.
+
+        The stream's settings cannot show that: they can be unreadable, or change, and
+        a mirror has the schedules of its origin. A stream without schedules rejects
+        the header, except before NATS 2.12, where it has no meaning.
+        """
+        if "Nats-Schedule" not in (raw.headers or ()):
+            return False
+        version = self._connection.client.connected_server_version
+        return (version.major, version.minor) >= (2, 12)
+
+    async def _skip_schedule(self, raw: Msg) -> None:
+        durable = self._durable
+        if durable.keeps_acknowledged:
+            await self._connection.request(raw.reply, Msg.Ack.Ack)
+            return
+        # With work-queue or interest retention, acknowledging would cancel it. It
+        # stays pending until the server removes it.
+        await self._connection.request(raw.reply, _delayed_nak(_SCHEDULE_DELAY_SECONDS))
+        if durable.max_pending > 0:
+            self._settings.log_once.warning(
+                "%s stops delivering once %s schedules are waiting. Keep its "
+                "max_ack_pending above their number.",
+                self.shared_resource,
+                durable.max_pending,
+            )
 
     def _message(self, raw: Msg) -> Message[Msg]:
         delivery = read_message(raw, self._settings)
@@ -161,3 +200,8 @@ class NatsReceiver(Receiver[Msg]):
                 raise
             return False
         return True
+
+
+def _delayed_nak(seconds: float) -> bytes:
+    options = json.dumps({"delay": int(seconds * NANOSECONDS)})
+    return Msg.Ack.Nak + b" " + options.encode()
