@@ -63,13 +63,18 @@ def redelivered(names, receives=2):
 
 
 @pytest.fixture(params=["sync", "async"])
-def create_handler(request, tmp_path):
+def create_default_handler(request, tmp_path):
     spec = f"{SPEC}api: {request.param}\n"
     code = HANDLER.format(prefix="async " if request.param == "async" else "")
     modules = ("handlers/single", "handlers/batched", "handlers/upsert")
     package = Package(spec, changes=tuple(Change(name, package_sources(spec)[f"{name}.py"], code) for name in modules))
     with package.sessions(tmp_path) as sessions:
         yield partial(package.transport.sqs_handler, sessions=sessions)
+
+
+@pytest.fixture
+def create_handler(create_default_handler):
+    return partial(create_default_handler, report_batch_item_failures=True)
 
 
 @pytest.fixture
@@ -93,6 +98,32 @@ def test_failure_stops_only_a_fifo_group(create_handler, applied, consumer, queu
     messages = [message(name, group) for name, group in groups.items()]
     assert returned(create_handler(consumer), messages, queue) == ["fail", *held_back]
     assert applied() == {"a1", "a2", "b1", "b2"} - set(held_back)
+
+
+@either_consumer
+def test_by_default_an_unfinished_message_fails_the_invocation(create_default_handler, applied, consumer):
+    """A mapping without ReportBatchItemFailures deletes every message of an invocation that returns."""
+    handler = create_default_handler(consumer)
+    messages = [message(name, group) for name, group in {"fail": "a", "a1": "a", "b1": "b"}.items()]
+    error = raised(handler, messages, "orders.fifo")
+    assert "2 of 3 messages unfinished" in error and "report_batch_item_failures=True" in error
+    assert applied() == {"b1"}
+    assert returned(handler, [message("a1"), message("b1", receives=2), message("undecodable")]) == []
+    assert applied() == {"a1", "b1"}
+
+
+def test_by_default_a_failing_event_ends_once_its_message_is_a_dead_letter(create_default_handler, applied, execute):
+    handler = create_default_handler("single")
+    for receives in range(1, 9):
+        raised(handler, redelivered(["a", "fail", "b"], receives))
+    assert returned(handler, redelivered(["a", "fail", "b"], receives=9)) == []
+    assert applied() == {"a", "b"}
+    assert execute("SELECT state, attempts FROM orders_dead_letters") == [("dead", 9)]
+
+
+def test_by_default_a_natural_consumer_raises_when_out_of_time(create_default_handler):
+    error = raised(create_default_handler("upsert"), map(message, "abc"), context=NO_TIME)
+    assert "2 of 3 messages unfinished: out of time" in error
 
 
 def test_event_larger_than_a_batch(create_handler, applied):

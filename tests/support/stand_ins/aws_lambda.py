@@ -52,7 +52,7 @@ def _load_handler(consumer, database_url):
         sessions = async_sessionmaker(create_async_engine(database_url))
     else:
         sessions = sessionmaker(create_engine(database_url))
-    return import_module(f"{package}.transport").sqs_handler(consumer, sessions)
+    return import_module(f"{package}.transport").sqs_handler(consumer, sessions, report_batch_item_failures=True)
 
 
 def _run_environment(stopping, queue_url, consumer, database_url):
