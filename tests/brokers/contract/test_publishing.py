@@ -19,8 +19,7 @@ def relay_with_a_duplicate(service, folder):
     relay = sender.start_relay() if has_app else sender.start_relay("--broker", service.source.url)
     sender.wait_until_sent()
     assert relay.stop() == 0
-    warnings = 1 if has_app else 0  # the sender's Celery app lacks the receiver's task
-    assert relay.problems() == relay.log().count("has no task 'orders.credit'") == warnings
+    assert relay.problems() == 0
     service.start()
     service.assert_outcome(["twice", "once"])
     return {str(message_id) for message_id in ids.values()}

@@ -5,6 +5,7 @@ import sys
 from contextlib import closing, suppress
 
 import pytest
+from celery import Celery
 from kombu import Exchange, Queue
 
 from inboxgen.runtime.deliveries.decisions import Unreachable, Unusable
@@ -67,7 +68,13 @@ def test_tasks_go_to_their_own_queue_their_route_or_the_default_queue(app, queue
 
 def test_without_an_app_tasks_go_to_celerys_default_queue(queue):
     message = outgoing("shop.mail")
-    with publisher_of(default_app(), queue.url) as publisher:
+    app = default_app()
+
+    @app.task(shared=False)
+    def imported():
+        """Stand for a shared task in a module that the relay has imported."""
+
+    with publisher_of(app, queue.url) as publisher:
         assert publisher.send(message) == [None]
     assert next_task_id(queue.app, "celery") == message.id
 
@@ -95,6 +102,30 @@ def test_fields_that_the_task_does_not_take_stay_in_the_outbox(app):
     assert "unexpected keyword argument 'card'" in error
 
 
+def test_task_that_the_app_lacks_stays_in_the_outbox_until_it_has_a_route(app, queue):
+    """The app's worker would discard it. The router decides by the task's arguments."""
+
+    def route(name, args, kwargs, options, task=None):
+        return {"queue": queue.name} if kwargs["note"] == "elsewhere" else None
+
+    app.conf.task_routes = [route]
+    with publisher_of(app) as publisher:
+        [error] = publisher.send(outgoing("mail"))
+        assert "celery_app lacks this task" in error and "task_routes" in error
+        assert publisher.send(outgoing("mail", note="elsewhere")) == [None]
+    assert [headers["task"] for headers in queue.take()] == ["mail"]
+
+
+def test_app_without_tasks_sends_any_task(queue):
+    """Such an app only holds settings, such as those for TLS."""
+    app = Celery(broker=queue.url, set_as_current=False, task_default_queue=queue.name)
+    for name in [name for name in app.tasks if not name.startswith("celery.")]:  # shared by another test's module
+        app.tasks.unregister(name)
+    with publisher_of(app) as publisher:
+        assert publisher.send(outgoing("shop.mail")) == [None]
+    assert [headers["task"] for headers in queue.take()] == ["shop.mail"]
+
+
 def test_each_rejection_fails_its_own_task(app, queue):
     full = Queue(f"{queue.name}-full", queue_arguments={"x-max-length": 0, "x-overflow": "reject-publish"})
     topic = Queue(f"{queue.name}-topic", Exchange(f"{queue.name}-topic", "topic"), "bound")
@@ -102,9 +133,9 @@ def test_each_rejection_fails_its_own_task(app, queue):
     with publisher_of(app) as publisher:
         assert "NO_ROUTE" in publisher.send(outgoing("unbound"))[0]
         assert publisher.send(outgoing("full")) == [REJECTED]
-        assert "max size" in publisher.send(outgoing("large", note="x" * MAX_BODY_SIZE))[0]
-        assert publisher.send(outgoing("good")) == [None]
-    assert [headers["task"] for headers in queue.take()] == ["good"]
+        assert "max size" in publisher.send(outgoing("shop.other", note="x" * MAX_BODY_SIZE))[0]
+        assert publisher.send(outgoing("shop.other")) == [None]
+    assert [headers["task"] for headers in queue.take()] == ["shop.other"]
 
 
 @pytest.mark.parametrize(

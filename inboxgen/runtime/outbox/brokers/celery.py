@@ -26,6 +26,10 @@ _TRANSPORT_OPTIONS = {
     "socket_timeout": CONFIRM_SECONDS,
 }
 _CHECK_SECONDS = 1
+_UNKNOWN_TASK = (
+    "outbox.celery_app lacks this task, so its worker would discard it. Register the "
+    "task, or add it to task_routes if another service has it"
+)
 # Celery and its libraries have no type annotations.
 py_amqp: Any = import_module("amqp")
 amqp_errors: Any = import_module("amqp.exceptions")
@@ -35,8 +39,8 @@ celery_tasks: Any = import_module("celery.app.task")
 class CeleryPublisher:
     """Sends the task that a message's destination names, with the message's id.
 
-    `url` replaces the broker URL of `app`. `log` gets a warning about each task that
-    `app` lacks, and about each alarm of RabbitMQ.
+    `url` replaces the broker URL of `app`. `log` gets a warning about each alarm of
+    RabbitMQ.
     """
 
     is_serial = True
@@ -47,7 +51,6 @@ class CeleryPublisher:
         self._url = url
         self._app = app
         self._log = log
-        self._unknown_tasks: set[str] = set()
         self._connection: Any = None
         self._alarm = Alarm(log)
         self._watcher: AlarmWatcher | None = None
@@ -147,20 +150,17 @@ class CeleryPublisher:
         }
         if message.to in self._app.tasks:
             self._app.tasks[message.to].apply_async(**options)
-        else:
-            self._warn_of_unknown_task(message.to)
+        elif self._may_be_elsewhere(message):
             self._app.send_task(message.to, **options)
+        else:
+            raise LookupError(_UNKNOWN_TASK)
 
-    def _warn_of_unknown_task(self, name: str) -> None:
-        if self._log is None or name in self._unknown_tasks:
-            return
-        self._unknown_tasks.add(name)
-        self._log.warning(
-            "relay: outbox.celery_app has no task %r. It is sent anyway, but a worker "
-            "discards a task that it does not know. Unless another service has this "
-            "task, correct `to` in the spec.",
-            name,
-        )
+    def _may_be_elsewhere(self, message: OutgoingMessage) -> bool:
+        """Return whether the app only serves to send tasks, or routes this one."""
+        if all(name.startswith("celery.") for name in self._app.tasks):  # built in
+            return True
+        router = self._app.amqp.router
+        return router.lookup_route(message.to, (), message.fields(), {}) is not None
 
 
 def _reserved_headers(app: Any) -> set[str]:

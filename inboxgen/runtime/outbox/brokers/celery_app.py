@@ -13,7 +13,8 @@ celery: Any = import_module("celery")  # Celery has no type annotations
 
 def default_app() -> Any:
     """Return an app that sends every task to the queue `celery`."""
-    return celery.Celery(set_as_current=False)
+    # The route allows every name, even if the process has imported a shared task.
+    return celery.Celery(set_as_current=False, task_routes={"*": {}})
 
 
 def load_app(path: str) -> Any:

@@ -8,6 +8,6 @@ QUEUE = os.environ["CONTRACT_QUEUE"]
 app = application(os.environ["CONTRACT_BROKER_URL"], QUEUE)
 app.conf.update(
     imports=[f"{__package__}.tasks"],
-    task_routes={"shop.routed": {"queue": f"{QUEUE}-routed"}},
+    task_routes={"shop.routed": {"queue": f"{QUEUE}-routed"}, "orders.*": {"queue": QUEUE}},
     result_backend=os.environ.get("CONTRACT_RESULT_BACKEND"),
 )
