@@ -16,7 +16,7 @@ from unittest.mock import Mock
 from uuid import UUID
 
 import pytest
-from dramatiq import PickleEncoder, actor
+from dramatiq import PickleEncoder, actor, pipeline
 from dramatiq.brokers.rabbitmq import RabbitmqBroker
 from dramatiq.brokers.stub import StubBroker
 from dramatiq.middleware import Pipelines, TimeLimitExceeded
@@ -177,6 +177,21 @@ def test_a_pipeline_keeps_its_fields(engine, target):
     with working(made):
         wait_until(lambda: target.dead() or shop.count_credits(engine, "second"), "the second step")
     assert (shop.count_credits(engine, "second"), target.dead()) == (1, [])
+
+
+def test_a_pipeline_is_applied_once_each_time_that_it_is_built(engine, target):
+    """Its messages get their ids when they are built, so running it again is a resend."""
+    made = broker(target, engine)
+    made.add_middleware(Pipelines())
+    credit = made.get_actor("orders.credit")
+    with working(made):
+        for _ in range(2):
+            pipeline([credit.message(id="first"), credit.message(id="second")], broker=made).run().run()
+        credit.send(id="end")
+        wait_until(lambda: shop.count_credits(engine, "end"), "the first steps")
+        credit.send(id="very end")
+        wait_until(lambda: shop.count_credits(engine, "very end"), "the second steps")
+    assert [shop.count_credits(engine, step) for step in ("first", "second")] == [2, 2]
 
 
 TYPED_SPEC = SPEC.replace("[credit, email]", "{credit: {handles: Credit}, email: {handles: Credit}}") + """
