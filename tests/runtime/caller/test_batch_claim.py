@@ -17,6 +17,8 @@ from inboxgen.targets.sql.scripts import golden_files
 from tests.generator.golden_files.normalized_sql import normal
 from tests.runtime.caller.application import SPEC, Application, Rejected
 from tests.runtime.caller.conftest import connect, drivers_of, on
+from tests.runtime.guards.table_faults import TABLE_FAULTS
+from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.sql_reader import split
 
@@ -38,7 +40,7 @@ def app(request, observers, monkeypatch, runtime):
 def call(app, session, ids):
     """Claim a batch whose items are the positions of `ids`."""
     batch = [(app.package.MessageKey(message_id=name + app.message), index) for index, name in enumerate(ids)]
-    return app.package.claim_credit_batch(async_session(session) or session, iter(batch))
+    return app.package.claim_credit_batch(async_session(session) or session, batch)
 
 
 def block(app, session, ids):
@@ -246,6 +248,39 @@ def test_anything_but_pairs_shows_the_right_form(app):
             with pytest.raises(TypeError, match=re.escape("[(MessageKey(...), event) for event in events]")):
                 app.package.claim_credit_batch(async_session(session) or session, wrong)
         assert not session.in_transaction()
+
+
+@on("sqlite")
+@pytest.mark.parametrize("iterate", [zip, lambda keys, items: ((key, items[0]) for key in keys)])
+def test_a_retry_with_a_used_iterator_raises(app, iterate):
+    """It would claim nothing and succeed, so the caller would acknowledge the batch."""
+    keys = [app.package.MessageKey(message_id=app.message)]
+    with app.session() as session:
+
+        def attempt(pairs):
+            with app.entered(app.package.claim_credit_batch(async_session(session) or session, pairs)) as new:
+                return new
+
+        pairs = iterate(keys, ["item"])
+        assert attempt(pairs) == ["item"]
+        session.rollback()
+        with pytest.raises(ValueError, match="Build a list of the pairs once, before the first attempt"):
+            attempt(pairs)
+        assert [attempt(empty) for empty in ([], (), {}.items())] == [[], [], []]
+        assert attempt(iterate(keys, ["item"])) == ["item"]
+
+
+def test_a_trigger_that_writes_the_marker_is_not_taken_for_a_duplicate(observers, tmp_path):
+    """A second INSERT would make the trigger violate the unique key, which `classify` calls a duplicate."""
+    observers("postgresql")
+    package = generated(f"{BATCH}runtime: none\n")
+    _, statements, _ = TABLE_FAULTS["trigger that writes it itself"]
+    with database("postgresql", package, tmp_path) as engine, Session(engine) as session:
+        for statement in statements:
+            session.execute(sa.text(statement))
+        batch = package.claim_credit_batch(session, [(package.MessageKey(message_id="m"), "item")])
+        with pytest.raises(package.RefusedWithoutMarker, match="a trigger may have written the row"):
+            batch.__enter__()
 
 
 def test_a_second_single_claim_names_the_key_and_the_batch_function(app):

@@ -89,7 +89,7 @@ class Client(Application):
 
     def as_batch(self, session, consumer, messages):
         claim = getattr(self.package, f"claim_{consumer}_batch")
-        pairs = ((self._key(message), message) for message in messages)
+        pairs = [(self._key(message), message) for message in messages]
         return self.entered(claim(async_session(session) or session, pairs))
 
     @contextmanager
