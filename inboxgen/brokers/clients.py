@@ -85,7 +85,7 @@ _SQS = {
 }
 _LAMBDA = {
     Action.ACKNOWLEDGE: "leave the message out of `batchItemFailures`, so that Lambda deletes it",
-    Action.RETRY: "list the message in `batchItemFailures`, with the rest of its FIFO group",
+    Action.RETRY: "raise, or with `report_batch_item_failures`, list the message and the rest of its FIFO group",
     Action.BACK_OFF: "retry; in an outage, raise, so that SQS redelivers the whole event",
     Action.DEAD_LETTER: "store a row in the dead-letter table, and let Lambda delete the message",
 }

@@ -5,6 +5,7 @@ from uuid import uuid4
 
 import pytest
 import sqlalchemy as sa
+from sqlalchemy.orm import Session
 
 from inboxgen.model import Dialect
 from inboxgen.schema import create_statements
@@ -79,6 +80,20 @@ def test_postgresql_with_a_narrower_encoding(encoding, client, engine_on):
             keys = [inbox.key("東京の支払い"), inbox.key("paid"), inbox.key("😀")]
             assert all(inbox.deliver(*keys))
             assert inbox.stored(*keys) == [r"\u6771\u4eac", "paid", r"\U0001f600"]
+
+
+@pytest.mark.parametrize(("encoding", "stored"), [("UTF8", "東"), ("LATIN1", r"\u6771")])
+def test_a_standalone_batch_queries_the_encodings_once(encoding, stored, engine_on):
+    package = generated(SPEC + "runtime: none\ntransaction: caller\nconsumers: {credit: {batch: whole}}\n")
+    statements = []
+    with encoded_database(engine_on("postgresql"), encoding, "UTF8") as engine, Session(engine) as session:
+        sa.event.listen(engine, "before_cursor_execute", lambda *call: statements.append(call[2]))
+        for value, queries in (("paid", 0), ("東", 1)):
+            keys = [package.MessageKey(message_id=uuid4().hex, event_type=value, class_=value) for _ in range(3)]
+            with package.claim_credit_batch(session, [(key, key) for key in keys]) as new:
+                assert new == keys
+            assert sum("server_encoding" in statement for statement in statements) == queries
+        assert sorted(session.scalars(sa.select(package.Marker.event_type))) == sorted(["paid", stored] * 3)
 
 
 def test_ascii_values_need_no_query_of_the_encodings(engine_on):
