@@ -14,6 +14,7 @@ from cryptography.hazmat.primitives.asymmetric import rsa
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
 from tests.brokers.webhooks.verification import SECRET, import_verify
+from tests.support.pages import snippets
 
 OTHER_SECRET = "whsec_" + base64.b64encode(b"some other sender.").decode()
 BEARER = {"authorization": f"Bearer {SECRET}"}
@@ -123,9 +124,35 @@ def test_blank_entry_is_not_a_secret(serve, monkeypatch):
         import_verify(site)
 
 
+@pytest.mark.parametrize("secret", [f"v1,{SECRET}", f"v1,{SECRET}|v1,{OTHER_SECRET}", "v1,", f"{SECRET},1234567"])
+def test_a_comma_that_leaves_a_guessable_secret_is_a_startup_error(serve, secret):
+    with pytest.raises(RuntimeError, match="WEBHOOK_SECRET, and one has fewer than 8 characters") as raised:
+        serve("standard-webhooks", secret=secret)
+    assert SECRET not in str(raised.value)
+
+
+def test_a_single_secret_and_listed_audiences_can_be_short(serve, monkeypatch):
+    assert serve("github", secret="example").post(EVENT.encode(), signed("github", EVENT, "example")) == 204
+    site = serve("pubsub")
+    monkeypatch.setenv("PUBSUB_AUDIENCE", "orders,mail")
+    import_verify(site)
+    assert site.package.verify.AUDIENCES == ["orders", "mail"]
+
+
+def test_the_manuals_key_for_supabase_auth_survives_a_retry_under_a_new_id(deploy):
+    lines = "\n".join(snippets("reference/messages.md", "yaml")).splitlines()
+    (producer,) = [line for line in lines if "body.metadata.uuid" in line]
+    site = deploy(f"{producer}\ndead_letters: true").mount(verify=lambda request: True)
+    hook = {"metadata": {"uuid": "u1", "name": "after-user-created"}, "user": {"id": "1"}}
+    assert [site.post(hook, {"webhook-id": f"attempt-{number}"}) for number in range(3)] == [204] * 3
+    assert (site.received, site.letters()) == ([hook], [])
+    site.post({"user": {"id": "2"}}, {"webhook-id": "older-release"})
+    assert (len(site.received), len(site.letters())) == (1, 1)
+
+
 def test_any_listed_token_is_accepted(serve):
-    site = serve("event-grid", secret="new,old,")
-    tokens = ("new", "old", "", "new,old,")
+    site = serve("event-grid", secret="new-token,old-token,")
+    tokens = ("new-token", "old-token", "", "new-token,old-token,")
     assert [site.post([], path=f"/credit?access_token={token}") for token in tokens] == [204, 204, 401, 401]
 
 
