@@ -18,13 +18,14 @@ _MAX_EVENTS = 10_000
 class OutageMemory:
     """The counters of the latest such events in this process.
 
+    `key_of` is None if it would run the user's decoder before the request is stored.
     `stable_body` returns the part of a body that is the same in every attempt. By
     default, that is all of it.
     """
 
     def __init__(
         self,
-        key_of: Callable[[Delivery], object],
+        key_of: Callable[[Delivery], object] | None,
         stable_body: Callable[[bytes], bytes] = bytes,
     ) -> None:
         self._key_of = key_of
@@ -54,5 +55,5 @@ class OutageMemory:
     def _identify(self, consumer: str, delivery: Delivery) -> object:
         key = None
         with suppress(Exception):  # It has no key, or one for each of its items.
-            key = self._key_of(delivery)
+            key = self._key_of(delivery) if self._key_of else None
         return consumer, key, sha256(self._stable_body(delivery.body)).digest()

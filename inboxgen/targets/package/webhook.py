@@ -102,12 +102,21 @@ class RoutesContext(WebhookContext):
     def limits_check(self) -> str:
         """The expression for the function that raises `TooLarge`, or empty if decoding has no limits."""
         if self.inbox.own_decoder:
-            return "FORMAT.items_of" if self.decoding.has_items else ""
+            # The user's decoder may crash the process, so it must not run before the request is stored.
+            is_stored_first = self.decoding.has_each and self.inbox.letters is not None
+            return "FORMAT.items_of" if self.decoding.has_items and not is_stored_first else ""
         if self.decoding.has_each:
             return "ItemCount(FORMAT, PARSER, FORMAT.each.max_items, FORMAT.each.path).check"
         if self.decoding.is_cloudevents:
             return "ItemCount(FORMAT, PARSER, FORMAT.max_items, has_list=FORMAT.is_batch).check"
         return "lambda delivery: PARSER.decompress(delivery.body)" if self.decoding.uses_paths else ""
+
+    @property
+    def key_before_storing(self) -> str:
+        """The expression for the function that reads a request's key, or `None` if it would run the user's decoder."""
+        return (
+            "None" if self.inbox.own_decoder and (self.decoding.key_is_in_body or self.decoding.has_each) else "key_of"
+        )
 
     @property
     def former_paths(self) -> dict[str, str]:

@@ -292,6 +292,35 @@ def test_copies_that_exhaust_the_count_while_decoding_leave_no_row_unless_they_m
 
 
 @pytest.mark.parametrize("kind", ["own"])
+@pytest.mark.parametrize("follows_outage", [False, True])
+def test_a_request_survives_a_crash_in_the_decoder(server, monkeypatch, follows_outage):
+    def decode(body, headers):
+        raise Crash
+
+    transport = server.package.transport
+    if follows_outage:  # The endpoint then compares each request with those that it remembers.
+        remember = transport.OutageMemory.__init__
+
+        def remember_an_outage(memory, *arguments):
+            remember(memory, *arguments)
+            memory._counters["another event"] = {}
+
+        monkeypatch.setattr(transport.OutageMemory, "__init__", remember_an_outage)
+    with monkeypatch.context() as patch:
+        patch.setattr(server.package.decoding.FORMAT.parser, "decode", decode)
+        with pytest.raises(Crash):
+            server.post_batch("a", "b")
+    assert server.command("dead-letters replay --all").code == 0
+    assert (server.effects, server.rows) == (Counter("ab"), [])
+
+
+def test_too_many_items_from_an_own_decoder_are_stored_and_not_handled(start):
+    server = start(SPECS["own"] + "limits: {items: 2}\n")
+    assert (server.post_batch("a", "b", "c"), server.calls) == (204, [])
+    assert [(row.state, row.error_class.rpartition(".")[2]) for row in server.rows] == [("dead", "TooLarge")]
+
+
+@pytest.mark.parametrize("kind", ["own"])
 def test_a_failing_decoder_is_counted_per_message_and_not_per_request(server, monkeypatch):
     def decode(body, headers):
         raise ConnectionError
