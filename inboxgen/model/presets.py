@@ -29,6 +29,7 @@ class Preset:
         broker: The kind of broker that usually delivers its messages.
         id_caveats: When the key skips a distinct message or processes one twice. The starter spec states this.
         resend_period: How long it can resend a message, automatically or on request. Empty if there is no known limit.
+        retries: Whether it sends a failed webhook request again by itself.
         form_field: The field that holds the whole JSON body when the producer sends a form.
         unbatched_brokers: The brokers to which it sends single messages, so that `each` does not apply.
         keyed_types: The categories of types whose events the key tells apart. Empty if it does so for all types.
@@ -45,6 +46,7 @@ class Preset:
     each: str = ""
     case: str = ""
     resend_period: str = ""
+    retries: bool = True
     form_field: str = ""
     unbatched_brokers: tuple[str, ...] = ()
     keyed_types: tuple[str, ...] = ()
@@ -73,6 +75,7 @@ PRODUCER_PRESETS = {
         key={"event_id": KeyPart("header.X-GitHub-Delivery", unusable_types=("bigint",))},
         type="header.X-GitHub-Event",
         resend_period="7d",
+        retries=False,
         form_field="payload",
         id_caveats=(
             "The id names the event, so all webhooks that receive it share the id. If several webhooks or apps post"
@@ -100,7 +103,10 @@ PRODUCER_PRESETS = {
         type="body.type",
         content="body.data",
         resend_period="90d",
-        id_caveats="Retries keep the id. It is unique only for one sender, so give each sender its own consumer.",
+        id_caveats=(
+            "Retries should keep the id, but those of Supabase Auth do not, so each is processed. The id is unique"
+            " only for one sender, so give each sender its own consumer."
+        ),
     ),
     "svix": Preset(
         title="Svix",
@@ -222,3 +228,11 @@ PRODUCER_PRESETS = {
         id_caveats="The producer must keep `source` and `id` together unique, and keep both when it resends an event.",
     ),
 }
+
+
+def stripe_event_path(content: str, type_path: str) -> str:
+    """Return the path of Stripe's event, given the producer's. It is below `body` if a relay wraps the event."""
+    for path, suffix in ((content, ".data.object"), (type_path, ".type")):
+        if path.startswith("body.") and path.endswith(suffix):
+            return path.removesuffix(suffix)
+    return "body"

@@ -44,6 +44,7 @@ class Ending(NamedTuple):
     is_outage: bool = False  # other messages would fail in the same way
     is_unavailable: bool = False  # the outage is not due to a lock or a deployment
     lease_seconds: float | None = None  # the time left on another worker's lease
+    is_retried: bool = True  # the sender acts on a request to retry
 
     @property
     def error(self) -> Exception | None:
@@ -55,6 +56,8 @@ class Ending(NamedTuple):
         """The action and its delay, for the log."""
         if self.action is Action.DEAD_LETTER:
             return "dead-lettered"
+        if not self.is_retried:
+            return "the sender never retries, so resend it or replay its dead letter"
         return f"will be retried in {self.delay:.1f} s"
 
 
@@ -65,6 +68,7 @@ class Rules:
     causes: Causes
     # BACK_OFF for a broker that would count the redelivery as a failure.
     while_in_progress: Action = Action.RETRY
+    is_retried: bool = True  # False for a webhook provider that never retries.
 
     def for_outcome(self, handled: Handled, attempt: int) -> Ending:
         """Judge an attempt that returned."""
@@ -73,10 +77,11 @@ class Rules:
         lease: timedelta | None = getattr(handled, "retry_after", None)
         if lease is not None:  # wait for the other worker
             action, delay = self.while_in_progress, lease.total_seconds()
-            return Ending(outcome, outcome.value, action, delay, lease_seconds=delay)
+            ending = Ending(outcome, outcome.value, action, delay, lease_seconds=delay)
+            return ending._replace(is_retried=self.is_retried)
         action = self.action_for_outcome(outcome)
         delay = 0 if action is Action.ACKNOWLEDGE else _backoff_seconds(attempt)
-        return Ending(outcome, outcome.value, action, delay)
+        return Ending(outcome, outcome.value, action, delay, is_retried=self.is_retried)
 
     def for_error(self, error: Exception, attempt: int) -> Ending:
         """Judge an attempt that raised."""
@@ -85,7 +90,8 @@ class Rules:
         is_unavailable = is_outage and self.causes.is_unavailable(error)
         delay = _backoff_seconds(attempt)
         reason = describe_with_related(error)
-        return Ending(error, reason, action, delay, is_outage, is_unavailable)
+        ending = Ending(error, reason, action, delay, is_outage, is_unavailable)
+        return ending._replace(is_retried=self.is_retried)
 
     def action_for_outcome(self, outcome: Enum) -> Action:
         """Choose the action after an outcome that has no `retry_after`."""

@@ -128,7 +128,9 @@ class Call(NamedTuple, Generic[_K]):
         if ending.action is Action.DEAD_LETTER:
             result = self._with_advice(result)
         elif note := claim_note(ending.error, self.log, self.consumer):
-            result = f"{note}; will be redelivered in {ending.delay:.1f} s ({attempt})"
+            if ending.is_retried:
+                result = f"will be redelivered in {ending.delay:.1f} s ({attempt})"
+            result = f"{note}; {result}"
         details = (self.consumer, printable(key), reason, result)
         if ending.is_unavailable and ending.action is Action.BACK_OFF:
             line = _LINE % details

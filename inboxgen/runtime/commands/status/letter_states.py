@@ -29,6 +29,8 @@ def letter_state(letter: LetterRow, marker: MarkerRow | None, now: datetime) -> 
             return state
     if letter.state == DEAD:
         return State.DEAD
+    if letter.is_abandoned:
+        return State.OVERDUE
     return waiting_state(first_seen(marker, letter), now)
 
 

@@ -10,9 +10,11 @@ from ...letters.headers import stored_headers
 from ...letters.letter import Row, has_body
 from ...letters.shared_bodies import read_shared_body
 from ...letters.status import (
+    HANDLER_FAILED,
     IN_FLIGHT,
     NOT_APPLIED_ERROR,
     OLD_RECORD_ERROR,
+    RETRYING,
     UNDECODABLE_ERROR,
     WORKER_CRASHED,
 )
@@ -39,10 +41,12 @@ class Letters:
         store: DeadLetters[Any],
         *,
         max_failures: int,
+        is_retried: bool = True,
         fingerprints: Fingerprints | None = None,
     ) -> None:
         self.store = store
         self._max_failures = max_failures
+        self._is_retried = is_retried
         self._fingerprints = fingerprints
 
     def select(
@@ -91,6 +95,7 @@ class Letters:
         key = self.store.keys.stored_key(row)
         comparing = self._fingerprints.consumers if self._fingerprints else ()
         error_class = row["error_class"] or ""
+        has_failed = row["reason"] in (HANDLER_FAILED, RETRYING)
         return LetterRow(
             key=key.columns() if key else None,
             id=row["id"],
@@ -108,6 +113,7 @@ class Letters:
             compares_content=row["consumer"] in comparing,
             may_have_crashed=row["reason"] in (IN_FLIGHT, WORKER_CRASHED),
             keeps_retrying=(row["retries"] or 0) >= self._max_failures,
+            is_abandoned=has_failed and not self._is_retried,
             was_undecodable=error_class.endswith(UNDECODABLE_ERROR),
             was_too_old=error_class.endswith(OLD_RECORD_ERROR),
             was_not_applied=error_class.endswith(NOT_APPLIED_ERROR),

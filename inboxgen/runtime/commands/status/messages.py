@@ -7,6 +7,7 @@ import sqlalchemy as sa
 
 from ...queries import read_clock
 from ...text import printable
+from ..advice import advised
 from .markers import Markers
 from .state import KeyValues, MarkerRow, State, Status, marker_state, waiting_state
 
@@ -77,7 +78,11 @@ class Messages:
                 "send it back to this consumer unchanged."
             )
         if status.state is State.OVERDUE:
-            text += " It is overdue: check that the broker still delivers it."
+            if status.letter and status.letter.is_abandoned:
+                replay = advised(f"dead-letters replay {status.letter.id}")
+                text += f" Its sender never retries: fix the cause, then run {replay}."
+            else:
+                text += " It is overdue: check that the broker still delivers it."
         if status.marker and status.marker.reason:
             text += f" Operator's note: {printable(status.marker.reason)}"
         return text

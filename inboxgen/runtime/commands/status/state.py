@@ -85,6 +85,7 @@ class LetterRow(NamedTuple):
     compares_content: bool = False  # Its consumer has a `fingerprint`.
     may_have_crashed: bool = False  # Its last attempt never finished.
     keeps_retrying: bool = False  # Its retries have reached `max_failures`.
+    is_abandoned: bool = False  # It has failed, and its sender never retries.
     was_undecodable: bool = False  # Its body could not be decoded at the last attempt.
     was_too_old: bool = False  # A worker held it back as older than the retention.
     was_not_applied: bool = False  # Its error is NotApplied.
