@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from inboxgen.model import ENTITY_FIELDS, VERSION_FIELDS, Message
+from inboxgen.model.presets import PRODUCER_PRESETS, stripe_event_path
 from inboxgen.spec import shape
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.tables import identifier
@@ -17,6 +18,31 @@ def check_fields(report: Report, loc: Loc, older: shape.IgnoreOlder, message: Me
         _check_field(report, field_loc, name, ENTITY_FIELDS, why, message)
     why = "versions are compared as integers or as points in time"
     _check_field(report, (*loc, "version"), older.version, VERSION_FIELDS, why, message)
+
+
+def check_stripe_version(
+    spec: shape.Spec, report: Report, loc: Loc, older: shape.IgnoreOlder, messages: Iterable[Message]
+) -> None:
+    """Report a version that is the `created` of Stripe's event or of its object."""
+    if spec.preset_name != "stripe":
+        return
+    preset = PRODUCER_PRESETS["stripe"]
+    content = spec.producer_settings.content or preset.content
+    event = stripe_event_path(content, spec.producer_settings.type or preset.type)
+    paths = {
+        field.source if field.root else f"{content}.{field.source or field.name}"
+        for message in messages
+        for field in message.fields
+        if field.name == identifier(older.version)
+    }
+    if paths & {f"{event}.created", f"{event}.data.object.created"}:
+        report.value(
+            (*loc, "version"),
+            "E383",
+            "`ignore_older.version` cannot be Stripe's `created`",
+            "it counts whole seconds, so two changes often share it, and the older state can then replace the newer",
+            "remove `ignore_older`, and have the handler fetch the current object from Stripe's API",
+        )
 
 
 def entity_fields(loc: Loc, older: shape.IgnoreOlder) -> list[tuple[Loc, str]]:

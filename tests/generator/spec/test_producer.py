@@ -121,6 +121,39 @@ def test_mistake_gives_one_diagnostic(text, code, tmp_path):
     assert codes(tmp_path, **settings(text)) == [code]
 
 
+def ordered_by_created(producer, field):
+    return settings(
+        f"producer: {producer}, dead_letters: true, messages: {{Paid: {{id: string, created: {field}}}}}, consumers: "
+        "{ledger: {handles: {invoice.paid: Paid}, ignore_older: {entity: id, version: created, carries: state}}}"
+    )
+
+
+@pytest.mark.parametrize(
+    ("producer", "field"),
+    [
+        ("stripe", "{type: datetime(s), from: body.created}"),
+        ("stripe", "{type: bigint, from: body.created}"),
+        ("stripe", "datetime(s)"),
+        ("{preset: stripe, content: body}", "datetime(s)"),
+        ("{preset: stripe, content: body.detail.data.object}", "{type: bigint, from: body.detail.created}"),
+    ],
+)
+def test_stripes_created_is_not_a_version(producer, field, tmp_path):
+    assert codes(tmp_path, **ordered_by_created(producer, field)) == ["E383"]
+
+
+@pytest.mark.parametrize(
+    ("producer", "field"),
+    [
+        ("stripe", "{type: bigint, from: metadata.created}"),
+        ("{type: body.type, content: body.data.object}", "{type: datetime(s), from: body.created}"),
+    ],
+)
+def test_another_created_is_a_version(producer, field, tmp_path):
+    (ledger,) = load(tmp_path, **ordered_by_created(producer, field)).consumers
+    assert ledger.ignore_older.version == "created"
+
+
 @pytest.mark.parametrize(
     ("text", "days"),
     [
