@@ -1,4 +1,4 @@
-"""A consumer that is added to a RabbitMQ inbox receives nothing until its own queue is bound."""
+"""An added consumer receives nothing until its RabbitMQ queue is bound, or its webhook's URL is registered."""
 
 import pytest
 
@@ -49,6 +49,17 @@ def test_a_renamed_consumer_keeps_its_queue(tmp_path):
 def test_other_brokers_need_no_binding(broker, tmp_path):
     new(tmp_path, "[credit]", broker)
     assert STEP not in new(tmp_path, "[credit, email]", broker)
+
+
+def test_an_added_webhook_consumer_needs_its_url_registered_and_no_second_router(tmp_path):
+    webhook = "{kind: webhook, client: fastapi}"
+    first = new(tmp_path, "[audit, credit]", webhook)
+    assert first.index("include_router") < first.index("register the URL of each of /audit, /credit with")
+    added = new(tmp_path, "[audit, credit, email]", webhook)
+    assert "include_router" not in added
+    step = added.partition("  2. ")[2].partition("  3. ")[0]
+    assert step.startswith("register the URL of /email with the provider")
+    assert "register the URL" not in new(tmp_path, "[audit, credit, email]", webhook)
 
 
 @pytest.mark.slow
