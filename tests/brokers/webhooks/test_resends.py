@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy.exc import TimeoutError as PoolTimeout
 
 from inboxgen.model.history import History
-from inboxgen.spec import load
+from inboxgen.spec import load_tolerating
 from tests.brokers.webhooks.batches import SPECS, Crash, Server, stripe_event
 from tests.support.generated import package_sources
 
@@ -175,8 +175,13 @@ def with_tenant(start, monkeypatch, kind, tenant_path):
         .replace("body.id}", f"body.id, tenant: {tenant_path}}}")
     )
     history = History(backfills=(("tenant", "unknown"),))
+
+    def load_with_history(*arguments, **options):
+        inbox, tolerated = load_tolerating(*arguments, **options)
+        return replace(inbox, history=history), tolerated
+
     with monkeypatch.context() as patch:
-        patch.setattr("inboxgen.spec.load", lambda path: replace(load(path), history=history))
+        patch.setattr("inboxgen.spec.load_tolerating", load_with_history)
         package_sources(spec)  # caches them
     return start(spec)
 
