@@ -35,8 +35,8 @@ JSON = {"content-type": "application/json"}
 def follow(tmp_path, monkeypatch):
     """A function that takes the blocks of a recipe, and returns its `Site`."""
     for variable in ("META_APP_SECRET", "MAILGUN_SIGNING_KEY"):
-        monkeypatch.setenv(variable, "next,secret,")
-    monkeypatch.setenv("META_VERIFY_TOKEN", "token,")
+        monkeypatch.setenv(variable, "next-secret,old-secret,")
+    monkeypatch.setenv("META_VERIFY_TOKEN", "verify-token,")
     with ExitStack() as stack:
 
         def create(spec, consumer, verify, call):
@@ -67,7 +67,7 @@ def meta_entry(phone_number_id, **lists):
     return {"id": "100", "changes": [{"field": "messages", "value": value}]}
 
 
-def post_as_meta(site, entries, secret="secret"):
+def post_as_meta(site, entries, secret="old-secret"):
     body = json.dumps({"object": "whatsapp_business_account", "entry": entries}).encode()
     signature = "sha256=" + hmac.new(secret.encode(), body, "sha256").hexdigest()
     return site.post(body, JSON | {"X-Hub-Signature-256": signature}, "/chat")
@@ -79,9 +79,11 @@ def test_meta_handshake(meta):
             b"", path=f"/chat?hub.mode={mode}&hub.challenge=4711&hub.verify_token={token}", method="GET"
         )
 
-    response = get("token")
+    response = get("verify-token")
     assert (response.status_code, response.text) == (200, "4711")
-    assert [rejected.status_code for rejected in (get("other"), get(""), get("é"), get("token", "x"))] == [401] * 4
+    assert [rejected.status_code for rejected in (get("other"), get(""), get("é"), get("verify-token", "x"))] == [
+        401
+    ] * 4
 
 
 def test_meta_messages_are_handled_once(meta):
@@ -100,7 +102,7 @@ def test_meta_messages_are_handled_once(meta):
     assert meta.rows("whatsapp_dead_letters") == []
 
 
-def mailgun_signature(key="secret", age=0):
+def mailgun_signature(key="old-secret", age=0):
     timestamp, token = str(int(time.time()) - age), "t" * 50
     signature = hmac.new(key.encode(), (timestamp + token).encode(), "sha256").hexdigest()
     return {"timestamp": timestamp, "token": token, "signature": signature}
@@ -138,7 +140,7 @@ def test_mailgun_incoming_mail_with_and_without_an_attachment(follow):
     long_text = "Zoë " * 300_000  # above Starlette's default limit for a field
     attachment = {"attachment-1": ("scan.png", b"\x89PNG\r\n", "image/png")}
 
-    def post(name, text, files=None, key="secret"):
+    def post(name, text, files=None, key="old-secret"):
         fields = {"Message-Id": f"<{name}@example.com>", "recipient": "help@example.com", "sender": "zoe@example.com"}
         fields |= {"subject": "Hello", **({"body-plain": text} if text else {})} | mailgun_signature(key)
         request = httpx.Request("POST", "http://127.0.0.1", data=fields, files=files)
