@@ -8,7 +8,7 @@ from inboxgen.spec import shape
 from inboxgen.spec.batch import check_batch, check_functions
 from inboxgen.spec.formats import duration
 from inboxgen.spec.hints.typos import closest
-from inboxgen.spec.ignore_older import check_fields, entity_fields
+from inboxgen.spec.ignore_older import check_fields, check_stripe_version, entity_fields
 from inboxgen.spec.keys import CONSUMER_TYPE
 from inboxgen.spec.messages import check_name_collision
 from inboxgen.spec.report import Loc, Report
@@ -189,6 +189,7 @@ def _check_references(
     if options.ignore_older and handled:
         # `check_routing` ensures that the other messages have the same field types.
         check_fields(report, (*loc, "ignore_older"), options.ignore_older, handled[0])
+        check_stripe_version(spec, report, (*loc, "ignore_older"), options.ignore_older, handled)
 
 
 def _check_combinations(spec: shape.Spec, report: Report, loc: Loc, options: shape.Consumer) -> None:

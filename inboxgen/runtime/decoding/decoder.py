@@ -40,6 +40,8 @@ class Decoder(Generic[_Key_co]):
     )
     # Whether the user's decoder runs before the key is known, and may crash a worker.
     runs_user_code: bool = False
+    # Recognizes a producer's test event that every consumer ignores.
+    skips_test_event: Callable[[Item], bool] | None = None
 
     def item_of(self, source: Delivery | Item) -> Item:
         """Return `source` as an item. A delivery must hold a single message."""
@@ -60,6 +62,8 @@ class Decoder(Generic[_Key_co]):
         if consumer in self.tombstones and is_tombstone(item.delivery):
             return ("tombstone",) if self.tombstones[consumer] == "ignore" else ()
         for routes in self.routes:
-            if routes.consumer == consumer:
-                return routes.ignored_types(item)
+            if routes.consumer == consumer and (types := routes.ignored_types(item)):
+                return types
+        if self.skips_test_event and self.skips_test_event(item):
+            return ("test event",)
         return ()

@@ -8,7 +8,7 @@ from functools import cached_property
 
 from inboxgen.model import FIELD_TYPES, KEY_KINDS, Consumer, Inbox, Kind, Message, MessageField, Producer
 from inboxgen.model.message import with_nested
-from inboxgen.model.presets import PRODUCER_PRESETS
+from inboxgen.model.presets import PRODUCER_PRESETS, stripe_event_path
 from inboxgen.model.producer import PROPERTIES, leave_each, split_path
 from inboxgen.targets.package.messages import Imported, function_suffix, own_parser
 from inboxgen.targets.package.readers import MessageReader, field_value, path_value
@@ -236,6 +236,13 @@ class DecodingContext:
     def type_value(self) -> str:
         """The expression for a message's type, or empty if messages have none."""
         return self._producer.type and path_value(self.inbox, self._producer.type)
+
+    @property
+    def stripe_event(self) -> str:
+        """The expression for Stripe's event, or empty for another producer."""
+        if self._producer.preset != "stripe":
+            return ""
+        return path_value(self.inbox, stripe_event_path(self._producer.content, self._producer.type))
 
     @property
     def has_each(self) -> bool:

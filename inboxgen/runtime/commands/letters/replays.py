@@ -92,8 +92,8 @@ OUTCOME_RESULTS = {
         "skipped: its entity is already at this version or a newer one"
     ),
     "ignored": ReplayResult(
-        "kept, because its type matches `ignore` or it is an ignored tombstone. "
-        "Change the spec to handle it, or drop this dead letter."
+        "kept, because its type matches `ignore` or it is an ignored tombstone or "
+        "test event. Change the spec to handle it, or drop this dead letter."
     ),
     "in progress": ReplayResult("another worker is processing it. Try again later."),
     "mismatch": ReplayResult(
