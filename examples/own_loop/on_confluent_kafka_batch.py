@@ -24,6 +24,42 @@ def read_batch(consumer: Consumer) -> list[Message]:
     return records
 
 
+def process(records: list[Message]) -> None:
+    values = [record.value() for record in records]
+    # A tombstone has no event to process.
+    credit_all([json.loads(value) for value in values if value is not None])
+
+
+def process_each(records: list[Message]) -> tuple[list[Message], list[Message]]:
+    """Return the finished records, and the rest. A failure stops only its partition."""
+    done: list[Message] = []
+    rest: list[Message] = []
+    blocked = set()
+    for record in records:
+        place = record.topic(), record.partition()
+        if place not in blocked:
+            try:
+                process([record])
+            except Exception:
+                logging.exception("Offset %s of %s failed", record.offset(), place)
+                blocked.add(place)
+        if place in blocked:
+            rest.append(record)
+        else:
+            done.append(record)
+    return done, rest
+
+
+def process_batch(records: list[Message]) -> tuple[list[Message], list[Message]]:
+    """Return the finished records, and the rest, after one transaction if possible."""
+    try:
+        process(records)
+    except Exception:
+        logging.exception("The batch failed, so each record is tried alone")
+        return process_each(records)
+    return records, []
+
+
 def offsets_by_partition(records: list[Message]) -> dict[tuple[str, int], list[int]]:
     offsets = defaultdict(list)
     for record in records:
@@ -35,17 +71,17 @@ def offsets_by_partition(records: list[Message]) -> dict[tuple[str, int], list[i
 
 
 def seek_back(consumer: Consumer, records: list[Message]) -> None:
-    """Read the whole batch again, or the next commit would acknowledge it too."""
+    """Read these records again, or the next commit would acknowledge them too."""
     assigned = {(place.topic, place.partition) for place in consumer.assignment()}
     for (topic, partition), offsets in offsets_by_partition(records).items():
         # After a rebalance, a partition's new owner starts at its committed offset.
         if (topic, partition) in assigned:
-            # Do not catch an error from this call. A restart reads the batch again.
+            # Do not catch an error from this call. A restart reads them again.
             consumer.seek(TopicPartition(topic, partition, min(offsets)))
 
 
 def acknowledge(consumer: Consumer, records: list[Message]) -> None:
-    """Commit the offset that follows the batch in each of its partitions."""
+    """Commit the offset that follows these records in each of their partitions."""
     next_offsets = [
         TopicPartition(topic, partition, offsets[-1] + 1)
         for (topic, partition), offsets in offsets_by_partition(records).items()
@@ -72,16 +108,12 @@ def main() -> None:
         records = read_batch(consumer)
         if not records:
             continue
-        try:
-            values = [record.value() for record in records]
-            # A tombstone has no event to process.
-            credit_all([json.loads(value) for value in values if value is not None])
-        except Exception:
-            logging.exception("The batch failed and will be retried")
-            seek_back(consumer, records)
+        done, rest = process_batch(records)
+        if done:
+            acknowledge(consumer, done)
+        if rest:
+            seek_back(consumer, rest)
             time.sleep(RETRY_SECONDS)
-        else:
-            acknowledge(consumer, records)
 
 
 if __name__ == "__main__":

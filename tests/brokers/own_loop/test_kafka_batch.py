@@ -61,6 +61,20 @@ def test_every_message_takes_effect_once(topic, own_loop):
     assert service.log().count("The batch failed") == 1
 
 
+def test_a_malformed_record_blocks_only_the_rest_of_its_partition(topic, own_loop):
+    service = own_loop(LOOP, topic)
+    topic.publish_to(0, event(1), b"{", event(2))
+    topic.publish_to(1, event(3), event(4))
+    topic.publish_to(2, event(5))
+    service.start()
+    failure = f"Offset 1 of {(topic.settings['SOURCE'], 0)} failed"
+    service.wait(lambda: service.log().count(failure) > 1, "the record's second attempt")
+
+    topic.publish_to(2, event(6))
+    service.wait(lambda: topic.committed_offsets() == [1, 2, 2], "the other records' offsets")
+    assert service.payments() == Counter([1, 3, 4, 5, 6])
+
+
 @pytest.mark.parametrize("amount", [KILLED_BEFORE_COMMIT, KILLED_AFTER_COMMIT])
 def test_a_killed_instances_batch_takes_effect_once(topic, own_loop, amount):
     service = own_loop(LOOP, topic)
@@ -80,7 +94,7 @@ def test_a_killed_instances_batch_takes_effect_once(topic, own_loop, amount):
 
 def test_seeking_only_to_the_failed_record_loses_the_rest_of_its_batch(topic, own_loop):
     failed_record = f"[record for record in records if record.value() == {event(FAILS_ONCE)!r}]"
-    script = edited(f"{LOOP}.py", "seek_back(consumer, records)", f"seek_back(consumer, {failed_record})")
+    script = edited(f"{LOOP}.py", "return process_each(records)", f"return [], {failed_record}")
     service = own_loop(LOOP, topic, files={f"{LOOP}.py": script})
 
     send_a_failing_batch(service, topic)
