@@ -44,8 +44,8 @@ class SharedTopic:
         self.count = 0
         self._admin = cluster.admin
         self._producer = Producer(cluster.settings | {"enable.idempotence": True})
-        for name in (TOPIC, f"{TOPIC}.dead"):
-            cluster.create(name, REPLICAS)
+        cluster.create(TOPIC, REPLICAS)
+        cluster.create(f"{TOPIC}.dead", REPLICAS, {"retention.ms": "-1"})
 
     def publish(self, amounts):
         """Make the topic hold the records up to the end of this range."""

@@ -1,6 +1,7 @@
 """Behavior that only Kafka has: groups, offsets, transactions, compaction and SASL."""
 
 import json
+import re
 import time
 from contextlib import closing
 from importlib import import_module
@@ -309,15 +310,20 @@ def test_record_is_retried_although_its_failure_cannot_be_committed(receiver, so
     assert "failures=1" in source.committed()[0].metadata
 
 
-def test_limits_of_the_dead_letter_topic_are_reported_once(service, source):
+def test_limits_of_the_dead_letter_topic_stop_the_worker_until_they_are_removed(service, source):
     source.delete(source.dead_name)
     limits = {"retention.ms": "604800000", "retention.bytes": "1000000", "cleanup.policy": "compact,delete"}
     source.create(source.dead_name, partitions=1, config=limits)
-    worker = service.start(concurrency=2)
-    service.wait_until_healthy(worker)
-    (warning,) = [line for line in worker.log().splitlines() if "can delete dead letters" in line]
-    assert f"topic {source.dead_name} has retention.ms=604800000, retention.bytes=1000000, cleanup.policy=" in warning
-    assert warning.endswith("Set retention.ms=-1, retention.bytes=-1, cleanup.policy=delete.")
+    service.publish(message("valid"), Message("invalid", b"{"))
+    error = startup_error(service.start(variant=Variant()))
+    assert f"topic {source.dead_name} has retention.ms=604800000, retention.bytes=1000000, cleanup.policy=" in error
+    assert not service.effects()
+
+    (advice,) = re.findall(r"Set (.+?)\. Or add `dead_letters: true`", error)
+    assert advice == "retention.ms=-1, retention.bytes=-1, cleanup.policy=delete"
+    source.configure(source.dead_name, dict(setting.split("=") for setting in advice.split(", ")))
+    service.start(variant=Variant())
+    service.assert_outcome(["valid"], dead=["invalid"])
 
 
 def test_record_older_than_the_retention_needs_a_backfill(deploy, source):

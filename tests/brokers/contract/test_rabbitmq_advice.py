@@ -3,6 +3,7 @@
 import json
 import shlex
 
+import pika
 import pytest
 
 from tests.brokers.contract.adapter import Message
@@ -41,20 +42,18 @@ def test_replacing_a_dead_letter_queue_whose_messages_expire(service, source):
     channel, spare = source.channel, f"{source.name}.spare"
     channel.queue_declare(source.dead_queue, durable=True, arguments={"x-queue-type": "quorum", "x-message-ttl": 10**7})
     channel.queue_declare(spare, durable=True)
-    service.publish(Message("early", b"{"))
+    channel.basic_publish("", source.dead_queue, b"{", pika.BasicProperties(message_id="early"))
+    service.publish(message("waiting"), Message("invalid", b"{"))
     worker = service.start()
-    service.wait_until(lambda: source.node.count([source.dead_queue]) and source.is_settled(), "the dead letter")
-    assert "Stop the workers, so that no dead letter arrives. Move its messages directly" in worker.log()
+    assert worker.wait() == 3
+    assert "can expire. Stop the workers, so that no dead letter arrives. Move its messages directly" in worker.log()
 
-    worker.stop()
     _, properties, body = channel.basic_get(source.dead_queue, auto_ack=True)
     channel.basic_publish("", spare, body, properties)
-    service.publish(Message("meanwhile", b"{"))
     channel.queue_delete(source.dead_queue)
-    worker = service.start()
-    service.assert_outcome([], dead=["meanwhile"])
+    service.start()
+    service.assert_outcome(["waiting"], dead=["invalid"])
     assert channel.basic_get(spare)[1].message_id == "early"
-    assert worker.log().count("can expire") == 0
     channel.queue_delete(spare)
 
 

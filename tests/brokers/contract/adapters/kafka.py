@@ -10,7 +10,16 @@ from urllib.parse import quote, urlencode, urlsplit
 from uuid import uuid4
 
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
-from confluent_kafka.admin import AclBinding, AclBindingFilter, AdminClient, NewPartitions, NewTopic
+from confluent_kafka.admin import (
+    AclBinding,
+    AclBindingFilter,
+    AdminClient,
+    AlterConfigOpType,
+    ConfigEntry,
+    ConfigResource,
+    NewPartitions,
+    NewTopic,
+)
 
 from tests.brokers.contract.adapter import Adapter, DeadLetter, Feature, Message, Source
 from tests.brokers.transport.fault_proxy import FaultProxy
@@ -75,6 +84,16 @@ class Topic(Source):
     def create(self, name, partitions=2, config=None):
         results(self.admin.create_topics([NewTopic(name, partitions, config=config or {})]))
         wait_until(lambda: self._exists(name), "the new topic")
+
+    def configure(self, name, config):
+        entries = [ConfigEntry(*entry, incremental_operation=AlterConfigOpType.SET) for entry in config.items()]
+        results(self.admin.incremental_alter_configs([ConfigResource("topic", name, incremental_configs=entries)]))
+
+        def is_applied():
+            (described,) = self.admin.describe_configs([ConfigResource("topic", name)]).values()
+            return all(described.result()[setting].value == value for setting, value in config.items())
+
+        wait_until(is_applied, "the topic's new settings")
 
     def delete(self, name):
         results(self.admin.delete_topics([name]))

@@ -180,6 +180,8 @@ class KafkaReceiver(Receiver[Receipt]):
             topic.dead_letter_name, subscription.consumer, config, settings
         )
         self._resources.callback(self._dead_letters.close)
+        if not self._has_table:
+            self._dead_letters.check_limits(topic)
         group = Group(topic, config, settings, subscription.owner)
         self._resources.callback(group.close)
         self._member = Member(group, self.prefetch, settings)
@@ -194,8 +196,6 @@ class KafkaReceiver(Receiver[Receipt]):
                 subscription.consumer,
                 group.name,
             )
-        if not self._has_table:
-            self._dead_letters.check_limits(topic)
 
     def _check_owner(self) -> None:
         # A group.id from the URL may also be in use by another process's consumer.
