@@ -1,5 +1,7 @@
 """Reads the values of a message's key."""
 
+from collections.abc import Callable
+from contextlib import suppress
 from decimal import Decimal
 from uuid import UUID
 
@@ -7,17 +9,41 @@ from ..text import error_text
 from .errors import Undecodable
 from .field_types import as_uuid
 from .items import Item
-from .values import Value
+from .values import Value, text_if_utf8
 
 key_uuid = as_uuid
 _MAX_DECIMAL_PLACES = 400  # More than any double has.
 _FIRST_AMBIGUOUS_DOUBLE = 2**53  # 2**53 + 1 is rounded to it.
+# The property comes first, because it is what the markers of such messages hold.
+_TWO_IDS = (
+    "the property message_id and the header message_id differ. If the producer sets "
+    "the property, add `producer: {key: {message_id: property.message_id}}` to the "
+    "spec, run `inboxgen new SPEC --accept-key-paths`, and replay this message. Choose "
+    "header.message_id only if a client invents the property, and each event has its "
+    "own header. A copy of an event that was applied earlier is then applied again"
+)
 
 
 def sent_headers(item: Item) -> Value:
     """Return the headers and properties, in which a key without paths is found."""
     headers = item.delivery.headers.items()
     return Value({name: raw for name, raw in headers if raw is not None}, "")
+
+
+def reject_two_ids(item: Item, convert: Callable[[Value], object]) -> None:
+    """Raise Undecodable if the property `message_id` and that header give two keys.
+
+    Some AMQP clients invent the property for each send, so either can be the real id.
+    """
+    envelope = item.delivery.envelope
+    in_property = text_if_utf8(envelope.properties.get("message_id"))
+    in_header = text_if_utf8(dict(envelope.headers).get("message_id"))
+    if not in_property or in_header in (None, "", in_property):
+        return
+    with suppress(Undecodable):  # An id that is not a valid key differs too.
+        if convert(Value(in_property, "")) == convert(Value(in_header, "")):
+            return
+    raise Undecodable(_TWO_IDS)
 
 
 def invalid_key(error: Exception, hint: str = "") -> Undecodable:

@@ -140,6 +140,14 @@ class DecodingContext:
         return " in the headers or the body" if self._broker == "webhook" else " in the headers"
 
     @property
+    def message_id_converter(self) -> str:
+        """The function that converts a key that RabbitMQ can carry as a property and as a header, if there is one."""
+        if self._broker != "rabbitmq" or not self.key_hint:
+            return ""
+        kinds = (column.type.kind for column in self.inbox.key if column.field == "message_id")
+        return next(map(self._key_converter, kinds), "")
+
+    @property
     def key_is_in_body(self) -> bool:
         """Whether reading the key decodes the body."""
         return any(split_path(path)[0] in _BODY_ROOTS for path in self._key_paths.values())

@@ -1,5 +1,6 @@
 """RabbitMQ workers under crashes, resource alarms, restricted users and deleted queues."""
 
+import json
 import signal
 
 import pytest
@@ -21,6 +22,22 @@ def test_crash_between_dead_letter_copy_and_acknowledgement(service):
     service.assert_outcome(["good"], dead=["bad"])
     service.wait_until(lambda: len(service.dead_letters()) > 1, "the second copy")
     assert [letter.body for letter in service.dead_letters()] == [b"{", b"{"]
+
+
+def test_message_with_two_ids_is_dead_lettered(service):
+    service.source.publish_with_conflicting_id(message("two"), "upstream")
+    service.source.publish_with_conflicting_id(message("one", "fail once"), "one")
+    service.start()
+    service.assert_outcome(["one"], dead=["two"])
+    assert "`producer: {key: {message_id: property.message_id}}`" in service.dead_letters()[0].reason
+
+
+def test_forwarded_id_does_not_replace_the_property_that_the_spec_names(deploy):
+    service = deploy(overrides=json.dumps({"producer": {"key": {"message_id": "property.message_id"}}}))
+    service.source.publish_with_conflicting_id(message("first"), "upstream")
+    service.source.publish_with_conflicting_id(message("second", "fail once"), "upstream")
+    service.start()
+    service.assert_outcome(["first", "second"])
 
 
 def test_worker_drains_the_queue_during_a_memory_alarm(service):

@@ -10,7 +10,7 @@ import yaml
 
 from tests.brokers.transport.conftest import target as target
 from tests.brokers.transport.workers import wait_until
-from tests.product.docs.credit_service import CreditService
+from tests.product.docs.credit_service import CreditService, running
 from tests.support.command_line import caller
 from tests.support.pages import blocks, section, snippets
 from tests.support.repositories import Repository
@@ -130,8 +130,8 @@ def credits_from(service, source, *preload):
 
 
 @pytest.mark.slow
-@with_and_without_remedy
-def test_aio_pika_with_an_id_in_the_header(target, tmp_path, has_remedy, expected):
+@pytest.mark.parametrize("has_remedy", [False, True], ids=["remedy after the dead letters", "remedy"])
+def test_aio_pika_with_an_id_in_the_header(target, tmp_path, has_remedy):
     aio_pika = pytest.importorskip("aio_pika")
 
     async def publish():
@@ -143,9 +143,45 @@ def test_aio_pika_with_an_id_in_the_header(target, tmp_path, has_remedy, expecte
                 await channel.default_exchange.publish(message, target.name)
 
     asyncio.run(publish())
-    remedy = remedy_in("brokers/rabbitmq.md", "Keys") if has_remedy else {}
-    service = CreditService(spec_in("brokers/rabbitmq.md", "Consume a queue") | remedy, tmp_path)
-    assert credits_from(service, target) == expected
+    spec = spec_in("brokers/rabbitmq.md", "Consume a queue")
+    service = CreditService(spec | remedy_in("brokers/rabbitmq.md", "Keys"), tmp_path)
+    if has_remedy:
+        assert credits_from(service, target) == ONCE
+    else:
+        errors_from(CreditService(spec, tmp_path), target, len(SENDS))
+        assert service.credits() == []
+        replay(service)
+        assert sorted(service.credits()) == ONCE
+
+
+@pytest.mark.slow
+def test_advice_for_two_ids_loses_and_repeats_nothing(target, tmp_path):
+    """The header is shared by two events, and the first of them already has a marker."""
+    spec = spec_in("brokers/rabbitmq.md", "Consume a queue")
+    service = CreditService(spec, tmp_path)
+    target.send({"account_id": 7, "cents": 5}, EVENT_ID)
+    headers = {"message_id": str(uuid4())}
+    for event_id, cents in SENDS[1:]:
+        target.send({"account_id": 7, "cents": cents}, event_id, headers=headers)
+    (error,) = set(errors_from(service, target, 2))
+    assert service.credits() == [5]
+
+    (advice,) = re.findall(r"`(producer: .+?)`", error)
+    replay(CreditService(spec | yaml.safe_load(advice), tmp_path))
+    assert service.credits() == ONCE
+
+
+def errors_from(service, source, count):
+    """Run the worker until it has this many dead letters, and return their errors."""
+    query = "SELECT error FROM orders_dead_letters WHERE state = 'dead'"
+    with service.consuming(source):
+        wait_until(lambda: len(service.column(query)) == count, "the dead letters")
+    return service.column(query)
+
+
+def replay(service):
+    with running(service.package, ["dead-letters", "replay", "--all"], service.engine, ""):
+        wait_until(lambda: not service.column("SELECT 1 FROM orders_dead_letters"), "the replay")
 
 
 @pytest.mark.slow

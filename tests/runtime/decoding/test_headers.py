@@ -3,6 +3,7 @@
 from datetime import UTC, datetime
 from importlib import import_module
 from types import SimpleNamespace
+from uuid import UUID
 
 import pytest
 
@@ -14,6 +15,7 @@ dialects: [sqlite]
 key: {event_id: string(50)}
 consumers: [credit]
 """
+ID = UUID("3f2b8c1e-5d4a-4b6f-9e7d-0a1b2c3d4e5f")
 
 
 def rabbitmq_converter(package, io):
@@ -35,6 +37,51 @@ def test_property_does_not_stand_in_for_the_header_of_the_same_name():
     assert key_of({"message_id": "order-1"}).event_id == "order-1"
     with pytest.raises(package.decoding.Undecodable, match=r"header\.message_id is missing"):
         key_of({})
+
+
+def rabbitmq_key(kind, in_property, in_header):
+    """Return the default key of a message that has the property `message_id` and that header."""
+    key = f"key: {{message_id: {kind}}}"
+    package = Package(SPEC.replace("key: {event_id: string(50)}", key) + "broker: {kind: rabbitmq, client: pika}")
+    amqp, converter = rabbitmq_converter(package, "sync")
+    content = amqp.Content(b"{}", {"message_id": in_header}, {"message_id": in_property} if in_property else {})
+    message = converter.read(amqp.Incoming(content, 1, "", "credit", False), is_counted=True)
+    try:
+        return package.decoding.key_of(message.delivery).message_id
+    except package.decoding.Undecodable as error:
+        return str(error)
+
+
+@pytest.mark.parametrize(
+    ("kind", "in_property", "in_header", "expected"),
+    [
+        ("uuid", ID.hex, str(ID).upper(), ID),
+        ("uuid", str(ID), ID.hex.encode(), ID),
+        ("uuid", str(ID), None, ID),
+        ("uuid", str(ID), "", ID),
+        ("uuid", None, str(ID), ID),
+        ("uuid", "x-inbox-copy-1", str(ID), ID),  # the placeholder in an async worker's copy
+        ("bigint", "7", 7, 7),
+        ("string(50)", "7", 7, "7"),
+    ],
+)
+def test_rabbitmq_property_and_header_can_give_one_key(kind, in_property, in_header, expected):
+    assert rabbitmq_key(kind, in_property, in_header) == expected
+
+
+@pytest.mark.parametrize(
+    ("kind", "in_property", "in_header"),
+    [
+        ("uuid", ID.hex, str(UUID(int=1))),
+        ("uuid", ID.hex, "order-1"),
+        ("bigint", ID.hex, 7),
+        ("bigint", "7", 0),
+        ("string(50)", ID.hex, str(ID)),
+    ],
+)
+def test_rabbitmq_message_with_two_keys_is_undecodable(kind, in_property, in_header):
+    error = rabbitmq_key(kind, in_property, in_header)
+    assert str(error).startswith("the property message_id and the header message_id differ")
 
 
 @pytest.mark.slow

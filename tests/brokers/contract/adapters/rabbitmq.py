@@ -142,6 +142,7 @@ class RabbitMQ(Adapter):
     unsupported: ClassVar = {
         Feature.NULL_BODY: "an AMQP 0-9-1 body cannot be null",
         Feature.REPEATED_HEADERS: "the names in an AMQP field table are unique",
+        Feature.CONFLICTING_IDS: "a client may have invented the property, so neither id takes precedence",
         Feature.REJECTED_SETTLEMENT: "basic.ack has no reply, and fails only together with its channel",
         Feature.LOCK_RENEWAL: "a delivery belongs to its channel, and has no lock to renew",
         Feature.IN_FLIGHT_LIMIT: "a message awaits its retry in another queue",
