@@ -39,6 +39,24 @@ def freeze_leader(stack, cluster):
     return _finish(trial)
 
 
+def cut_off_connected_leader(stack, cluster):
+    trial = _begin(stack, cluster, leader=0)
+    cluster.cut_off(0)
+    return _finish(trial)
+
+
+def cut_off_connected(stack, cluster):
+    trial = _begin(stack, cluster, leader=1)
+    cluster.cut_off(0)
+    return _finish(trial)
+
+
+def silently_cut_off_connected_leader(stack, cluster):
+    trial = _begin(stack, cluster, leader=0)
+    cluster.cut_off(0, silently=True)
+    return _finish(trial)
+
+
 def rolling_restart(stack, cluster):
     trial = _begin(stack, cluster, leader=0)
     for node in NODES:
@@ -80,6 +98,9 @@ SCENARIOS = (
     kill_leader,
     freeze_connected_leader,
     freeze_leader,
+    cut_off_connected_leader,
+    cut_off_connected,
+    silently_cut_off_connected_leader,
     rolling_restart,
     lose_majority,
 )

@@ -61,6 +61,19 @@ class RabbitCluster(Cluster):
         for other in others:
             other.evaluate("ok = rabbit_maintenance:resume_all_client_listeners()")
 
+    def cut_off(self, node, *, silently=False):
+        """Separate a node from the others, while it still serves clients. `heal` restarts it.
+
+        With `silently`, the nodes stop reading each other's packets, and no connection closes.
+        """
+        self.up = self.up - {node}
+        for other in self.up:  # A wrong cookie keeps them from reconnecting.
+            self.nodes[node].evaluate(f"erlang:set_cookie({_NAMES[other]}, cut_off)")
+        for here, there in [pair for other in self.up for pair in ((node, other), (other, node))]:
+            socket = f"proplists:get_value({_NAMES[there]}, erlang:system_info(dist_ctrl))"
+            ignore = f"ok = inet:setopts({socket}, [{{active, false}}])"
+            self.nodes[here].evaluate(ignore if silently else f"erlang:disconnect_node({_NAMES[there]})")
+
     def home_of(self, queue):
         """Return the node of a classic queue, or the leader of a quorum queue."""
         name = self.nodes[max(self.up)].evaluate(f"""

@@ -9,6 +9,10 @@ from ....brokers.rabbitmq.amqp import Incoming
 from .flavor import Client
 
 _IDLE_CHECK_SECONDS = 5
+_LEADER_CHECK_SECONDS = 15  # less often, because each check is written to the Raft log
+# A queue delivers to such a consumer only if all others are full. Old versions of
+# aio-pika cannot send a negative number that fits in one byte.
+_LOW_PRIORITY = {"x-priority": -1000}
 _FILL_SECONDS = 0.1
 
 
@@ -27,6 +31,7 @@ class Consumer:
         self._last_delivery_tag = 0
         self._has_seen_all = True
         self._active_at = monotonic()
+        self._waiting_since = monotonic()  # for a delivery, with none unsettled
 
     @property
     def is_idle(self) -> bool:
@@ -41,6 +46,7 @@ class Consumer:
         self.tag = f"{self._name}-{uuid4().hex[:8]}"
         self._client.consume(self._queue, self.tag, window)
         self.window = window
+        self._waiting_since = monotonic()
         if self.stays_subscribed and previous_tag:
             self._client.cancel(previous_tag)
 
@@ -83,28 +89,20 @@ class Consumer:
         return taken
 
     def check(self) -> None:
-        """Detect a closed or silent connection, and a deleted or re-created queue."""
+        """Raise if something other than an empty queue keeps deliveries away."""
         self._require_channel()
-        if monotonic() > self._active_at + _IDLE_CHECK_SECONDS:
-            try:
-                self._client.count_ready(self._queue)
-            except TimeoutError:
-                self._client.close()  # or stopping would wait for it again
-                raise
-            self._active_at = monotonic()
-            is_used = self._last_delivery_tag > 0
-            is_replaceable = not self._unsettled and not self.stays_subscribed
-            if (
-                is_used
-                and is_replaceable
-                and self._client.server_version.startswith("3.")
-            ):
-                self._replace_channel()
+        try:
+            self._check_leader()
+            self._check_queue()
+        except TimeoutError:
+            self._client.close()  # or stopping would wait for it again
+            raise
 
     def acknowledge(self, tags: Collection[int]) -> None:
         """Acknowledge deliveries, in one frame up to the first unsettled one."""
         self._require_channel()
         self._unsettled.difference_update(tags)
+        self._waiting_since = monotonic()
         boundary = 0
         if self._has_seen_all:
             boundary = min(self._unsettled, default=self._last_delivery_tag + 1)
@@ -119,6 +117,38 @@ class Consumer:
         self._require_channel()
         self._client.requeue(tag)
         self._unsettled.discard(tag)
+        self._waiting_since = monotonic()
+
+    def _check_leader(self) -> None:
+        """Detect a node that is cut off from a majority of the queue's replicas.
+
+        Such a node answers every query, but cannot add a consumer. That needs no more
+        than receiving does: the read permission, and a quorum. The extra consumer gets
+        no message while this one has room, unless a burst arrives in that instant.
+        """
+        if self.is_idle and monotonic() > self._waiting_since + _LEADER_CHECK_SECONDS:
+            try:
+                self._client.try_consumer(self._queue, _LOW_PRIORITY)
+            except TimeoutError:
+                raise TimeoutError(
+                    f"queue {self._queue} did not respond. The worker's RabbitMQ node "
+                    "may be cut off from its cluster"
+                ) from None
+            self._waiting_since = monotonic()
+
+    def _check_queue(self) -> None:
+        """Detect a silent connection, and a deleted or re-created queue."""
+        if monotonic() > self._active_at + _IDLE_CHECK_SECONDS:
+            self._client.count_ready(self._queue)
+            self._active_at = monotonic()
+            is_used = self._last_delivery_tag > 0
+            is_replaceable = not self._unsettled and not self.stays_subscribed
+            if (
+                is_used
+                and is_replaceable
+                and self._client.server_version.startswith("3.")
+            ):
+                self._replace_channel()
 
     def _replace_channel(self) -> None:
         """Continue on a new channel, in case the queue was re-created.
