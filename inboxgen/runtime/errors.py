@@ -5,7 +5,8 @@ from .guards import AtomicityError as AtomicityError
 NO_MARKER = (
     "the claim was rejected, but no marker exists. After a key change, the previous "
     "unique key does this until the contract migration drops it. Otherwise check the "
-    "inbox table for a trigger, a rule, a lagging sequence or another unique key."
+    "inbox table for a trigger, a rule, a lagging sequence, another unique key, or a "
+    "collation that treats different ids as equal."
 )
 
 

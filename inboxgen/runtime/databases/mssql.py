@@ -61,6 +61,12 @@ class SQLServer(Database):
         """Take a lock, or READ UNCOMMITTED could return an uncommitted marker."""
         return query.with_hint(table, "WITH (READCOMMITTEDLOCK)", "mssql")
 
+    def same_text(
+        self, column: sa.Column[str], value: sa.BindParameter[str]
+    ) -> sa.ColumnElement[bool]:
+        """Use a binary collation. It ignores trailing spaces, which no key has."""
+        return column.collate("Latin1_General_100_BIN2") == value
+
     def confirm_claim(self, *is_marker: sa.ColumnElement[bool]) -> sa.Select[Any]:
         """Select @@TRANCOUNT, or no row if the claimed marker was rolled back."""
         return TRANCOUNT.where(*is_marker)

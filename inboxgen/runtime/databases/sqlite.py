@@ -61,3 +61,9 @@ class SQLite(Database):
     def insert(self, table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
         """Add ON CONFLICT DO NOTHING."""
         return insert_if_new(table, key)
+
+    def same_text(
+        self, column: sa.Column[str], value: sa.BindParameter[str]
+    ) -> sa.ColumnElement[bool]:
+        """Override NOCASE and RTRIM."""
+        return column.collate("BINARY") == value

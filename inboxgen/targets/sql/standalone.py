@@ -17,6 +17,7 @@ from inboxgen.runtime.databases.mssql import TRANCOUNT
 from inboxgen.runtime.features.extra_columns import USES_UTF8
 from inboxgen.runtime.parameters import KeyParameter
 from inboxgen.targets.package.standalone.batches import BatchContext
+from inboxgen.targets.package.standalone.claim import ClaimContext
 from inboxgen.targets.sql.compiler import readable_sql
 from inboxgen.targets.sql.runtime_objects import build_inbox
 
@@ -29,7 +30,7 @@ Claim a message: insert its marker, in the transaction that does the message's w
   {rejection}: the claim is rejected. The next statement checks whether the message is a duplicate."""
 _NO_MARKER = """\
 there is no marker. The claim is tried once more, because a purge may have just deleted it.
-    A second miss fails the delivery: a trigger or another unique key is rejecting the claim."""
+    A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim."""
 _FIND = f"""\
 Read the marker after a rejected claim.
   A row: the message is a duplicate.
@@ -102,7 +103,7 @@ def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     claim = readable_sql(insert, dialect, fields | extra, [*inbox.dedup_columns, *extra])
     parameter = KeyParameter if "pymssql" in inbox.drivers else sa.BindParameter
     matches = [column == parameter(column.name, required=True) for column in key]
-    query: sa.Select[Any] = sa.select(table.c[names.id]).where(*matches)
+    query: sa.Select[Any] = sa.select(table.c[names.id]).where(*matches, *core.matches_exactly(database))
     if dialect is Dialect.POSTGRESQL:
         is_proven = sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER)).label("is_proven")
         query = query.with_only_columns(is_proven).with_hint(table, "ONLY")
@@ -151,6 +152,8 @@ def _batch_statements(inbox: Inbox, table: sa.Table, now: Any, fields: dict[str,
 
     check = sa.select(sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER)).label("is_proven")).with_hint(table, "ONLY")
     check = check.where(*(table.c[name] == keys.c[name] for name in key_types), table.c[names.consumer] == consumer)
+    text_key = ClaimContext(inbox).text_key
+    check = check.where(*(sa.cast(table.c[name], sa.Text).collate("C") == keys.c[name] for name in text_key))
     query = sa.select(check.label("is_proven")).select_from(keys, sa.text(VIEW_DEFAULTS)).order_by(keys.c.ordinality)
     find = _indent_subquery(readable_sql(query, Dialect.POSTGRESQL, fields))
     return {_CLAIM_BATCH: _BEFORE_BATCH_CLAUSE.sub("\n", claim), _PROVE_BATCH: _BEFORE_BATCH_CLAUSE.sub("\n", find)}

@@ -13,7 +13,7 @@ from inboxgen.targets.package.standalone.dispatch import Dispatch
 TEMPLATES = Path(inboxgen.__file__).parents[1] / "templates"
 STANDALONE = TEMPLATES / "package/standalone"
 NAMES = sorted({database.fault_module for database in DATABASES.values()})
-REQUIRED_MACROS = {"insert", "define_insert", "key_names", "define_classify", "define_details"}
+REQUIRED_MACROS = {"insert", "define_insert", "define_find", "key_names", "define_classify", "define_details"}
 
 
 def source(path):

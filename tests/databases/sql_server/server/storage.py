@@ -12,6 +12,7 @@ _TO_SQLITE = (
     (r"DATEADD\((\w+),", r"DATEADD('\1',"),
     (r"\b(?:LEN|datalength)\(", "length("),
     (r"\(max\)", ""),
+    (r"COLLATE Latin1_General_100_BIN2", "COLLATE BINARY"),
     (r"OFFSET (\S+) ROWS\s+FETCH FIRST (\S+) ROWS ONLY", r"LIMIT \2 OFFSET \1"),
     (r"SELECT TOP (\d+) ((?:[^()]|\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\))*)", r"SELECT \2 LIMIT \1"),
     (r"(?s) OUTPUT (?:inserted|deleted)\.(\S+)(.*)", r"\2 RETURNING \1"),
