@@ -7,7 +7,8 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from pathlib import Path, PurePosixPath
@@ -156,6 +157,17 @@ def add_first_revision(root: Path, inbox: Inbox) -> AlembicEnvironment:
 def alembic(root: Path, *commands: str, env: Mapping[str, str] | None = None) -> ProcessResult:
     """Run Alembic command lines in one process in `root`, stopping at the first failure."""
     return ProcessResult(*call(command_lines, str(root), env or {}, commands))
+
+
+@contextmanager
+def without_autogenerate_check(root: Path) -> Iterator[None]:
+    """Disable the revisions' check against a drop of the inbox, which those of release 0.22 lack."""
+    originals = {path: path.read_bytes() for path in root.glob("migrations/versions/*.py")}
+    for path, source in originals.items():
+        path.write_bytes(source.replace(b'@comparators.dispatch_for("table")', b""))
+    yield
+    for path, source in originals.items():
+        path.write_bytes(source)
 
 
 def run_python(

@@ -13,7 +13,7 @@ from inboxgen.diagnostics import Diagnostic
 from inboxgen.repository.configure.edits import add_metadata
 from inboxgen.repository.configure.env_metadata import missing_metadata
 from inboxgen.repository.tree import Repository as Tree
-from tests.support.alembic_projects import write, write_stock_environment
+from tests.support.alembic_projects import without_autogenerate_check, write, write_stock_environment
 from tests.support.repositories import Repository
 
 SPEC = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\n"
@@ -55,7 +55,9 @@ def test_missing_metadata_is_reported_until_it_is_added(shop: Repository, sqlite
         "`target_metadata=with_orders_inbox(target_metadata)`"
         in made.output.partition("Next:\n  1. ")[2].split("\n")[0]
     )
-    assert "drop_table('inbox')" in autogenerate(shop, sqlite_url, "unread")
+    assert "autogenerate would drop inbox," in shop.alembic(sqlite_url, "upgrade head", "check").stdout
+    with without_autogenerate_check(shop.root):
+        assert "drop_table('inbox')" in autogenerate(shop, sqlite_url, "unread")
 
     checked = shop.inboxgen("check", "--format", "json")
     assert checked.code == 1

@@ -32,7 +32,7 @@ def test_other_databases_are_not_mentioned(dialect):
 @pytest.mark.parametrize("dialect", Dialect)
 def test_a_revision_defines_only_the_functions_that_it_calls(dialect):
     source = first_revision(make_inbox(dialects=(dialect,)))
-    helpers = set(re.findall(r"^def (\w+)", source, re.MULTILINE)) - {"upgrade", "downgrade"}
+    helpers = set(re.findall(r"^def (\w+)", source, re.MULTILINE)) - {"upgrade", "downgrade", "keep_inbox"}
     assert helpers
     assert [name for name in helpers if not re.search(rf"(?<!def )\b{name}\(", source)] == []
 
@@ -45,5 +45,8 @@ def test_creating_the_inbox_on_postgresql_stays_short():
     )
     lines_for_reason = "".join(for_reason).count("\n")
     assert lines_for_reason == 12
-    assert len(lines) - lines_for_reason <= 83
+    for_autogenerate = re.findall(r"from alembic.autogenerate.*?\n|@comparators.*?\n\n\n", source, re.DOTALL)
+    lines_for_autogenerate = "".join(for_autogenerate).count("\n")
+    assert lines_for_autogenerate == 16
+    assert len(lines) - lines_for_reason - lines_for_autogenerate <= 83
     assert max(map(len, lines)) <= 88

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import make_url
 
 from tests.generator.layouts.histories import STANDALONE, application
-from tests.support.alembic_projects import write
+from tests.support.alembic_projects import without_autogenerate_check, write
 from tests.support.repositories import execute
 from tests.support.servers import MYSQL_DRIVER, POSTGRESQL_DRIVER
 
@@ -45,7 +45,10 @@ def assert_only_warns(tree, warning):
 
 def assert_drop_is_caught_and_fixed(tree, url):
     """Let autogenerate drop the inbox. Then delete its operations and complete env.py, as S309 says."""
-    tree.migrate(url, "upgrade head", "revision --autogenerate -m next")
+    stopped = tree.alembic(url, "upgrade head", "revision --autogenerate -m next")
+    assert "autogenerate would drop inbox," in stopped.stdout
+    with without_autogenerate_check(tree.root):
+        tree.migrate(url, "revision --autogenerate -m next")
     answer = tree.inboxgen("check")
     assert answer.code == 1
     assert "S309" in answer.output

@@ -104,7 +104,7 @@ def test_the_inbox_is_not_dropped_from_the_default_schema(tmp_path, url, spec, h
     tree = project(tmp_path, url, has_hook=has_hook)
     output = tree.generate("--configure", spec=spec)
     assert "orders_inbox" not in tree.files()["migrations/env.py"]
-    assert reported_operations(tree, url) == {"remove_table"}
+    assert "autogenerate would drop" in tree.alembic(url, "upgrade head", "check").stdout
     follow(tree, url, output)
     execute(url, "CREATE TABLE mine (id integer)")
     assert_own_model_is_followed(tree, url, "add_column")

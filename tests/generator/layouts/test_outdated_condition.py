@@ -39,7 +39,7 @@ def generate(tree, setting, *arguments, inbox="orders"):
 def dropped_tables(result):
     """Return the tables that `alembic check` would drop. It may report nothing else."""
     output = result.stdout + result.stderr
-    tables = set(re.findall(r"\('remove_table', Table\('(\w+)'", output))
+    tables = set(re.findall(r"(?:\('remove_table', Table\('|autogenerate would drop )(\w+)", output))
     assert bool(tables) == bool(result.status), output
     return tables
 
