@@ -8,9 +8,11 @@ from inboxgen.dialects.layout import indented
 from inboxgen.dialects.literals import text
 from inboxgen.dialects.postgresql import citus
 from inboxgen.dialects.postgresql.alter import Alter
-from inboxgen.dialects.postgresql.blocks import block, inside_block, when
+from inboxgen.dialects.postgresql.blocks import block, inside_block, refuse_if, when
 from inboxgen.dialects.steps import BEFORE_MIGRATING
 from inboxgen.model import Inbox
+
+_SERVER_VERSION = "current_setting('server_version_num')::int"
 
 
 class Relocate(Alter):
@@ -38,7 +40,8 @@ class Relocate(Alter):
     def keep_old_name(self, old: Inbox, new: Inbox, columns: Names) -> list[str]:
         view = self.table_name(old)
         create = f"CREATE VIEW {view} AS\n{self.compatibility_view_query(new, columns)}"
-        return self._unless_one_table(old, new, create, self._copy_access(view, self.table_name(new)))
+        table = self.table_name(new)
+        return self._unless_one_table(old, new, _abort_bypass(table), create, self._copy_access(view, table))
 
     def drop_old_name(self, old: Inbox, new: Inbox, renamed: Names) -> list[str]:
         return self._unless_one_table(old, new, f"DROP VIEW IF EXISTS {self.table_name(old)}")
@@ -83,10 +86,7 @@ class Relocate(Alter):
         privileges = ", ".join(text(privilege) for privilege in TABLE_PRIVILEGES)
         return block(
             "-- By default, a view bypasses the table's row-level security.",
-            when(
-                "current_setting('server_version_num')::int >= 150000",
-                f"ALTER VIEW {view} SET (security_invoker = true);",
-            ),
+            when(f"{_SERVER_VERSION} >= 150000", f"ALTER VIEW {view} SET (security_invoker = true);"),
             "-- The view gets the privileges of the table.",
             "FOR item IN",
             "    SELECT acl.* FROM pg_class, aclexplode(relacl) AS acl",
@@ -99,3 +99,13 @@ class Relocate(Alter):
             "END LOOP;",
             variables=["item record;"],
         )
+
+
+def _abort_bypass(table: str) -> str:
+    """Abort before a view is created that would open a table with row-level security to other roles."""
+    is_secured = f"(SELECT relrowsecurity FROM pg_class WHERE oid = {text(table)}::regclass)"
+    message = (
+        "Before PostgreSQL 15, the view that a rename needs would bypass row-level security. "
+        "Upgrade the server, or see inboxgen explain docs/reference/migrations.md."
+    )
+    return block(refuse_if(f"{_SERVER_VERSION} < 150000\nAND {is_secured}", message))

@@ -1,6 +1,6 @@
 """On PostgreSQL, the view that a rename leaves opens the table to no further role.
 
-`.ci/versions` also runs one case on a server that lacks `security_invoker`.
+`.ci/versions` also runs some cases on a server that lacks `security_invoker`.
 """
 
 import re
@@ -31,6 +31,7 @@ EDITS = {
     "schema": MOVE,
 }
 VIEW = "SELECT max(viewname::text) FROM pg_views WHERE schemaname = 'public'"
+HAS_OPTION = "SELECT current_setting('server_version_num')::int >= 150000"
 MANUAL = ("reference/migrations.md", "The view of a renamed table")
 
 
@@ -94,8 +95,8 @@ def migrate(tree: Tree, url: URL, client: str, direction: str, span: str) -> Non
 @pytest.mark.parametrize("edit", EDITS)
 def test_each_view_has_the_access_rules_of_its_table(edit: str, client: str, roles: Roles, tmp_path: Path) -> None:
     tree = deployed(roles, tmp_path, SPEC)
-    enable_row_security(roles)
-    has_option = value(roles.owner, "SELECT current_setting('server_version_num')::int >= 150000")
+    if has_option := value(roles.owner, HAS_OPTION):  # An older server aborts the rename of such a table.
+        enable_row_security(roles)
     parent = tree.lock.head
     tree.generate(spec=SPEC + EDITS[edit])
     views = []
@@ -116,6 +117,45 @@ def test_each_view_has_the_access_rules_of_its_table(edit: str, client: str, rol
         tree.generate("--settled")
     return_of_the_table = ["inbox_next", "inbox", "inbox_next", "inbox_next"]
     assert views == ["inbox", "inbox", *(return_of_the_table if edit == "column" else ["inbox"])]
+
+
+@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("client", ["alembic", "printed", "file"])
+@pytest.mark.parametrize("edit", EDITS)
+def test_an_older_server_aborts_the_rename_of_a_secured_table(
+    edit: str, client: str, roles: Roles, tmp_path: Path
+) -> None:
+    tree = deployed(roles, tmp_path, SPEC)
+    enable_row_security(roles)
+    parent = tree.lock.head
+    tree.generate(spec=SPEC + EDITS[edit])
+    url = roles.owner
+    if value(url, HAS_OPTION):
+        # This function hides the built-in one, so that a current server reports an older version.
+        execute(
+            url,
+            "CREATE FUNCTION current_setting(name text) RETURNS text LANGUAGE sql AS $$ SELECT CASE name "
+            "WHEN 'server_version_num' THEN '140000' ELSE pg_catalog.current_setting(name) END $$",
+            "ALTER ROLE CURRENT_USER SET search_path = public, pg_catalog",
+        )
+
+    if client == "alembic":
+        output = tree.alembic(url, "upgrade head").stderr.rpartition("stopped: ")[2]
+    else:
+        printed = client == "printed" and tree.alembic(url, f"upgrade {parent}:head --sql").stdout
+        script = printed or max(tree.root.glob("golden/orders/postgresql/0*.sql")).read_text()
+        # Without ON_ERROR_STOP, psql goes on to the script's COMMIT.
+        address = url.set(drivername="postgresql").render_as_string()
+        output = subprocess.run(["psql", address], input=script, text=True, capture_output=True, check=True).stderr
+    assert "would bypass row-level security" in output
+    assert value(url, VIEW) is None
+    assert value(url, "SELECT version_num FROM alembic_version") == parent
+    assert count(roles.visitor, "inbox") == 0
+    assert call(deliver, tmp_path / "previous", roles.consumer, ["message_id=first"]) == ["DUPLICATE"]
+
+    execute(url, "ALTER TABLE inbox DISABLE ROW LEVEL SECURITY")
+    migrate(tree, url, client, "upgrade", f"{parent}:{tree.lock.head}")
+    assert value(url, VIEW) == "inbox"
 
 
 def test_the_documented_revoke_protects_a_moved_table(roles: Roles, tmp_path: Path) -> None:
