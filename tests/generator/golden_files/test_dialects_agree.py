@@ -208,6 +208,10 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
     table = f"{names.schema}.{names.name}" if names.schema else names.name
     key = (*(column.column for column in of.key), names.consumer)
     parameters = (*(column.field for column in of.key), "consumer")
+    # A lookup compares each text column a second time, byte by byte.
+    texts = [column for column in of.key if column.type.kind in (Kind.STRING, Kind.ASCII)]
+    exact_key = (*key, *(column.column for column in texts))
+    exact_parameters = (*parameters, *(column.field for column in texts))
     quoted = ", ".join('"{}"'.format(column.replace('"', '""')) for column in key)
     upsert = (f"ON CONFLICT({quoted}) DO NOTHING",) if dialect in (POSTGRESQL, SQLITE) else ()
     lock = {MSSQL: ("WITH (READCOMMITTEDLOCK)",), MYSQL: ("FOR SHARE",), MARIADB: ("FOR SHARE",)}.get(dialect, ())
@@ -224,13 +228,16 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
         modifiers = (f"OUTPUT inserted.[{names.id}]",) if dialect is MSSQL else upsert
         claim = Shape("INSERT", table, claimed, (), (*parameters, *stored), modifiers)
         # On PostgreSQL, the read tells whether a trigger can have written the marker.
-        find = Shape("SELECT", table, ("",) if dialect is POSTGRESQL else (names.id,), key, parameters, lock)
+        find = Shape(
+            "SELECT", table, ("",) if dialect is POSTGRESQL else (names.id,), exact_key, exact_parameters, lock
+        )
         if dialect is POSTGRESQL and of.batch_claims:
             arrays = parameters[:-1]
             returning = "RETURNING " + ", ".join(f'"{names.name}"."{column}"' for column in key[:-1])
             claim_all = Shape("INSERT", table, claimed, (), ("consumer", *arrays, *stored), (*upsert, returning))
             # Each key column is compared with the array's column of the same name.
             compared = (*(name for column in key[:-1] for name in (column, column)), names.consumer)
+            compared += tuple(name for column in texts for name in (column.column, column.column))
             return [claim, find, claim_all, Shape("SELECT", table, ("",), compared, ("consumer", *arrays))]
         return [find, claim, confirm] if dialect is MSSQL else [claim, find]
     read = (names.id, *reported, *((names.received_at, *claims, "claim_idempotency_key", "") if claims else ()))
@@ -238,7 +245,7 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
         read += ("",)  # Whether there is a synchronous standby.
     shapes = [
         Shape("INSERT", table, claimed, (), (*parameters, *stored), upsert),
-        Shape("SELECT", table, read, key, parameters, lock),
+        Shape("SELECT", table, read, exact_key, exact_parameters, lock),
     ]
     if "result" in optional:
         shapes.append(Shape("UPDATE", table, (optional["result"],), key, ("result", *parameters)))
@@ -253,7 +260,7 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
         shapes += [Shape("SAVEPOINT", "inbox_marker")] if alone else []
         shapes.append(Shape("RELEASE SAVEPOINT", "inbox_marker"))
     if dialect is POSTGRESQL:  # a duplicate is read in the claim's own transaction
-        shapes.append(Shape("SELECT", table, read, key, parameters))
+        shapes.append(Shape("SELECT", table, read, exact_key, exact_parameters))
     if dialect is SQLITE:
         shapes.append(Shape("PRAGMA", "database_list"))
     if dialect in (MYSQL, MARIADB):

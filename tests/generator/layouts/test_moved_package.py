@@ -106,7 +106,7 @@ def test_a_copy_does_not_prevent_generating_a_deleted_package(tmp_path):
 
 def test_neither_another_services_package_nor_the_users_models_get_a_warning(tmp_path):
     tree = generated(tmp_path)
-    other_spec = f"inbox: orders\nruntime: none\n{SPEC}migrations: none\n"
+    other_spec = f"inbox: orders\nruntime: none\n{SPEC}migrations: none\ndatabase_label: admin\n"
     repository(tmp_path, {"admin/orders.yaml": other_spec, "old/orders_inbox/models.py": ""})
     run_command("inboxgen new admin/orders.yaml", cwd=tmp_path)
     shutil.rmtree(tmp_path / "src/shop/orders_inbox")
