@@ -24,6 +24,8 @@ SETTINGS = (
 )
 WITHOUT = Change("_core/tables/mysql_types", "return _Unhex(bindparam)", "return bindparam")
 IN_PLAIN_TEXT = Change("_core/tables/mysql_types", "value.encode().hex()", "value")
+# The exact lookup would turn some of the collisions into errors.
+BY_COLLATION = Change("_core/definition", "*self.matches_exactly(database)", "")
 
 
 @pytest.fixture(params=("mariadb", "mysql"))
@@ -82,5 +84,5 @@ def test_distinct_ids_stay_distinct_without_the_runtime(setting: str, engine_wit
 def test_ids_bound_as_plain_text_would_collide(
     setting: str, counter: Counter, engine_with: Callable[[str], Engine]
 ) -> None:
-    mutant = generated(changes=(WITHOUT, IN_PLAIN_TEXT))
+    mutant = generated(changes=(WITHOUT, IN_PLAIN_TEXT, BY_COLLATION))
     assert statuses(counter, engine_with(setting), mutant)[: len(NAMES)].count("PROCESSED") < len(NAMES)
