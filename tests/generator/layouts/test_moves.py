@@ -144,6 +144,7 @@ def test_spec_keeps_its_files_and_history_next_to_an_identical_service():
     # The same spec gives the same revision id, so this service needs a history of its own.
     shutil.rmtree("billing/migrations/versions")
     move("shop/orders.yaml", "billing/shop.yaml")
+    edit("billing/shop.yaml", "database_label: shop")
     other_files = files(Path("billing/orders_inbox"))
     settings = follow_steps("billing/shop.yaml")
     assert {"package: ../shop/orders_inbox", "migrations: {alembic: ../shop/alembic.ini}"} < set(settings)
@@ -164,6 +165,7 @@ def test_named_environment_is_followed():
 def test_copies_of_deleted_files_are_not_taken_for_a_move():
     add_service()
     add_service("other")
+    edit("orders.yaml", "database_label: shop")
     run_command("mkdir build archive && mv orders_inbox golden build && cp -r migrations archive")
     run_command("rm migrations/versions/*.py")
     output = inboxgen("new", "orders.yaml").output
