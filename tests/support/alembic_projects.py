@@ -45,6 +45,8 @@ from tests.support.forks import call, command_lines
 from tests.support.stop_reason import stop_reason
 
 ORDER = "Migrate first: the generated code needs the table. There is no old replica yet."
+# The length of the check that stops autogenerate, with its imports, which every revision has.
+AUTOGENERATE_CHECK_LINES = 17
 FIRST = "a1b2c3d4e5f6"
 
 

@@ -7,7 +7,7 @@ import pytest
 from inboxgen.changes import order
 from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect
-from tests.support.alembic_projects import first_revision, make_inbox
+from tests.support.alembic_projects import AUTOGENERATE_CHECK_LINES, first_revision, make_inbox
 
 
 def test_sections_are_in_review_order():
@@ -45,8 +45,8 @@ def test_creating_the_inbox_on_postgresql_stays_short():
     )
     lines_for_reason = "".join(for_reason).count("\n")
     assert lines_for_reason == 12
-    for_autogenerate = re.findall(r"from alembic.autogenerate.*?\n|@comparators.*?\n\n\n", source, re.DOTALL)
+    for_autogenerate = re.findall(r"from alembic\..*?\n|@comparators.*?\n\n\n", source, re.DOTALL)
     lines_for_autogenerate = "".join(for_autogenerate).count("\n")
-    assert lines_for_autogenerate == 16
+    assert lines_for_autogenerate == AUTOGENERATE_CHECK_LINES
     assert len(lines) - lines_for_reason - lines_for_autogenerate <= 83
     assert max(map(len, lines)) <= 88

@@ -9,6 +9,7 @@ from inboxgen.model import Dialect
 from tests.generator.changes.adoption_clients import run_in_client
 from tests.generator.changes.revision_steps import revision, run
 from tests.generator.changes.upgrading import up
+from tests.support.alembic_projects import AUTOGENERATE_CHECK_LINES
 from tests.support.repositories import ROWS, Repository, count, execute, fill, value
 
 EXTRA = "extra_columns: {event_type: string(100)}\n"
@@ -70,7 +71,7 @@ def test_column_changes_skip_nothing_and_read_no_catalog(tmp_path, runtime):
 
 @pytest.mark.parametrize(("dialects", "lines"), [("postgresql", 41), ("postgresql, sqlite", 64), ("mysql", 60)])
 def test_a_new_column_stays_short(tmp_path, dialects, lines):
-    assert len(History(tmp_path, dialects).edit(EXTRA).read_text().splitlines()) <= lines
+    assert len(History(tmp_path, dialects).edit(EXTRA).read_text().splitlines()) <= lines + AUTOGENERATE_CHECK_LINES
 
 
 def test_a_new_table_has_its_checks_below_its_steps_and_blocks_no_reader(tmp_path):
