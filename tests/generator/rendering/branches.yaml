@@ -12,6 +12,7 @@
 - {steps: [{producer: cloudevents, broker: {kind: webhook, client: flask}, dead_letters: true}], legacy: true}
 - {steps: [{extra_columns: {kind: string(50)}, broker: {kind: rabbitmq, client: pika}, messages: {Paid: 'shop.events:Paid'},
         consumers: {credit: {handles: Paid}}}]}
+- {steps: [{runtime: none, dialects: [postgresql], transaction: caller, key: {message_id: string(100)}, consumers: {credit: {batch: whole}}}]}
 - {steps: [{app: {metadata: 'shop.db:Base.metadata'}}]}
 - {steps: [{runtime: none, dialects: [postgresql], table: {schema: shop}, extras: [service_session, simulate_commits]}]}
 - {steps: [{dialects: [sqlite], producer: cloudevents, broker: {kind: rabbitmq, client: pika}, messages: {Paid: {amount: int},

@@ -47,7 +47,7 @@ CONSEQUENCES = {
     "schema": "A migration has not run, so messages fail",
     "key": "Uniqueness is not enforced, so messages fail or are processed again",
     "key-name": "It works, but migrations and `classify` identify it by name",
-    "collation": "Different ids compare as equal, so the second message is lost",
+    "collation": "Different ids compare as equal, so a message fails or is lost",
     "other-key": "Another unique key can reject new messages",
     "diversion": "It can discard a row, so that its message is rejected or lost",
     "trigger": "Messages can be rejected, lost or processed again",
