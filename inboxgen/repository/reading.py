@@ -83,6 +83,8 @@ def _undecodable(path: Path) -> UnreadableFileError:
     fix = "save it as UTF-8"
     if path.suffix == ".ini":  # On Windows, Alembic would read it in the system's code page.
         fix += ", with only ASCII characters"
+    elif path.suffix == ".lock":  # A crash can leave a file of NUL bytes.
+        fix += ", or restore it from version control"
     return UnreadableFileError(path, "it is not text in UTF-8", fix)
 
 

@@ -53,8 +53,9 @@ def tree_with_scripts(example: str) -> Path:
 
 
 def _amend_to_standalone(spec: Path, folder: Path) -> None:
-    generate(spec.read_bytes().replace(b"runtime: none\n", b"") + b"runtime: copy\n", spec.name, folder)
-    generate(spec.read_bytes(), spec.name, folder, "--amend")
+    settings = spec.read_bytes().replace(b"runtime: none\n", b"")
+    generate(settings + b"runtime: copy\n", spec.name, folder)
+    generate(settings + b"runtime: none\n", spec.name, folder, "--amend")
     shutil.rmtree(folder / REPLACED_FOLDER, ignore_errors=True)
 
 

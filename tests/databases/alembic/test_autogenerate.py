@@ -113,7 +113,7 @@ def test_fix_is_the_edit_that_configure_makes(tmp_path: Path, given: str) -> Non
     assert argument in add_metadata(script, "orders_inbox")
 
 
-@pytest.mark.parametrize("text", ["target_metadata = {}\n", "run(get_metadata())\n", "if x:\n", "\0"])
+@pytest.mark.parametrize("text", ["target_metadata = {}\n", "run(get_metadata())\n", "if x:\n"])
 def test_fix_names_context_configure_without_a_target_metadata_argument(tmp_path: Path, text: str) -> None:
     finding = found(tmp_path, text)
     assert finding

@@ -139,13 +139,14 @@ def test_no_argument_gets_the_advice_to_restore_another_tools_lock_file(shop, co
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-@pytest.mark.parametrize(("text", "code"), [("\0", "R401"), ("damaged\n", "R401"), ("<<<<<<< HEAD\n{}", "R402")])
+@pytest.mark.parametrize(("text", "code"), [("\0", "R430"), ("damaged\n", "R401"), ("<<<<<<< HEAD\n{}", "R402")])
 def test_a_damaged_lock_file_next_to_its_spec_is_rejected(shop, command, text, code):
     lock = shop.root / "orders.lock"
     lock.write_text(text.format(lock.read_text()))
     for argument in ("orders.lock", "orders.yaml"):
         answer = shop.inboxgen(*command.split(), argument)
         assert (answer.code, f"[{code}]" in answer.output) == (3, True), answer.output
+        assert code != "R430" or "restore it from version control" in answer.output
 
 
 @pytest.mark.parametrize(
