@@ -11,7 +11,7 @@ ON CONFLICT ("message_id", "consumer") DO NOTHING;
 -- Read the marker after a rejected claim.
 --   A row: the message is a duplicate.
 --   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT "inbox"."id"
 FROM "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND ("inbox"."message_id" COLLATE "BINARY") = :message_id;

@@ -21,7 +21,8 @@ from ._core.decoding.field_types import (
     as_uuid,
 )
 from ._core.decoding.items import Format, Item
-from ._core.decoding.keys import invalid_key, key_uuid, sent_headers
+from ._core.decoding.keys import invalid_key, key_uuid, reject_two_ids, sent_headers
+from ._core.decoding.routing import require_published_type
 from ._core.decoding.values import Value
 from .key import MessageKey
 
@@ -35,6 +36,7 @@ def key_of(delivery: Delivery | Item) -> MessageKey:
     """Return the message's key, or raise Undecodable. An id is never invented."""
     item = FORMAT.item_of(delivery)
     attributes = sent_headers(item)
+    reject_two_ids(item, key_uuid)
     try:
         return MessageKey(
             message_id=key_uuid(attributes.at("message_id")),
@@ -46,6 +48,7 @@ def key_of(delivery: Delivery | Item) -> MessageKey:
 def read_credit_requested(delivery: Delivery | Item) -> messages.CreditRequested:
     """Decode the message, or raise Undecodable with the path of the invalid value."""
     item = FORMAT.item_of(delivery)
+    require_published_type(item, "CreditRequested")
     return _build_credit_requested(item.body())
 
 

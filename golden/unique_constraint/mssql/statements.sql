@@ -5,10 +5,10 @@
 --   A row: the message is a duplicate.
 --   No row, before the claim: the claim follows.
 --   No row, after it: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[source] = CAST(:source AS VARCHAR(8000)) AND [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[source] = CAST(:source AS VARCHAR(8000)) AND [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer AND ([inbox].[source] COLLATE Latin1_General_100_BIN2) = :source;
 
 -- Claim a message: insert its marker, in the transaction that does the message's work.
 --   An id: the message is new.

@@ -10,7 +10,7 @@ VALUES (UNHEX(:source), :event_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMES
 -- Read the marker after a rejected claim.
 --   A row: the message is a duplicate.
 --   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = :event_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = :event_id AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`source`) = hex(UNHEX(:source)) LOCK IN SHARE MODE;

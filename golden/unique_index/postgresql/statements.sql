@@ -13,13 +13,13 @@ ON CONFLICT ("source", "event_id", "consumer") DO NOTHING;
 --     no BEFORE INSERT row trigger. In tgtype, 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
 --   false: such a trigger may have written the marker, so the delivery fails.
 --   NULL: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 -- ONLY leaves out child tables, to which a trigger could have written. The last line matters only during a rename,
 -- when the table's name belongs to a view: it supplies the xmin and tableoid that a view lacks.
 SELECT
     (SELECT age(xmin) > 0 OR tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7) AS is_proven
      FROM ONLY "inbox"
-     WHERE "inbox"."source" = :source AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer) AS is_proven
+     WHERE "inbox"."source" = :source AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."source" AS TEXT) COLLATE "C") = :source) AS is_proven
 FROM (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults;
 
 -- Detect an aborted transaction before COMMIT (pg8000 only).

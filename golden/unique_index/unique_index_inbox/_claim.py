@@ -68,7 +68,7 @@ def insert_marker(connection: sa.Connection, consumer: str, key: MessageKey) -> 
             return True
         if is_stored(connection, consumer, key):
             return False
-    raise RefusedWithoutMarker(f"{marker}: check for a trigger or another unique key")
+    raise RefusedWithoutMarker(f"{marker}: check the triggers, keys and collations")
 
 
 def _marker_values(consumer: str, key: object) -> dict[str, object]:
@@ -160,11 +160,32 @@ def _compile_key(parameter: _KeyParameter, compiler: Any, **options: Any) -> str
 _SAME_KEY = [
     column == _KeyParameter(column.name, required=True) for column in _UNIQUE_KEY
 ]
-# On MySQL and MariaDB, a read without a lock can use a snapshot that is too old.
-_FIND = (
+# A changed collation can match another id, so a lookup also compares these exactly.
+_TEXT_KEY = [
+    (TABLE.c[name], sa.bindparam(name, type_=TABLE.c[name].type))
+    for name in ("source",)
+]
+_FIND_ON_SQLITE = (
     sa.select(TABLE.c["id"])
     .where(*_SAME_KEY)
+    .where(*(column.collate("BINARY") == value for column, value in _TEXT_KEY))
+)
+_FIND_ON_MSSQL = (
+    sa.select(TABLE.c["id"])
+    .where(*_SAME_KEY)
+    .where(
+        *(
+            column.collate("Latin1_General_100_BIN2") == value
+            for column, value in _TEXT_KEY
+        )
+    )
     .with_hint(TABLE, "WITH (READCOMMITTEDLOCK)", "mssql")
+)
+# On MySQL and MariaDB, a read without a lock can use a snapshot that is too old.
+_FIND_ON_MYSQL = (
+    sa.select(TABLE.c["id"])
+    .where(*_SAME_KEY)
+    .where(*(sa.func.hex(column) == sa.func.hex(value) for column, value in _TEXT_KEY))
     .with_for_update(read=True)
 )
 
@@ -178,7 +199,11 @@ def is_stored(connection: sa.Connection, consumer: str, key: MessageKey) -> bool
     marker = _marker_values(consumer, key)
     if connection.dialect.name == "postgresql":
         return _find_on_postgresql(connection, marker)
-    return connection.execute(_FIND, marker).first() is not None
+    if connection.dialect.name == "sqlite":
+        return connection.execute(_FIND_ON_SQLITE, marker).first() is not None
+    if connection.dialect.name == "mssql":
+        return connection.execute(_FIND_ON_MSSQL, marker).first() is not None
+    return connection.execute(_FIND_ON_MYSQL, marker).first() is not None
 
 
 def _is_unique_violation(error: Exception) -> bool:
@@ -196,6 +221,9 @@ _HAS_NO_TRIGGER = sa.text(  # 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4
 _CHECK_MARKER = (
     sa.select(sa.or_(_IS_OLDER, _HAS_NO_TRIGGER).label("is_proven"))
     .where(*_SAME_KEY)
+    .where(
+        *(sa.cast(column, sa.Text).collate("C") == value for column, value in _TEXT_KEY)
+    )
     .with_hint(TABLE, "ONLY")  # Omit child tables, to which a trigger could write.
 )
 # If you later rename the table or a column, that migration leaves this code a view. A

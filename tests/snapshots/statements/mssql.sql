@@ -304,9 +304,7 @@ SELECT [<INBOX>_dead_letters].[attempts], [<INBOX>_dead_letters].[state], [<INBO
 FROM [<INBOX>_dead_letters] WITH (UPDLOCK)
 WHERE [<INBOX>_dead_letters].[identity] = :identity;
 
--- Used by: alternate_key, async_api, batch, bytes_key, changes/ascii_to_string/2,
---   changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
---   changes/replace_extra_column/2, digest_key, drivers, ignore_older, kafka_fallback, natural, outbox, per_tenant,
+-- Used by: alternate_key, async_api, batch, bytes_key, digest_key, drivers, ignore_older, natural, outbox, per_tenant,
 --   seeded, sql_files_only, three_consumers
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id]
@@ -317,19 +315,19 @@ WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[message_id] = CAST(:message_id AS VARCHAR(8000)) AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[message_id] = CAST(:message_id AS VARCHAR(8000)) AND [inbox].[consumer] = :consumer AND ([inbox].[message_id] COLLATE Latin1_General_100_BIN2) = :message_id;
 
 -- Used by: bigint_key
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[producer] = :producer AND [inbox].[number] = :number AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[producer] = :producer AND [inbox].[number] = :number AND [inbox].[consumer] = :consumer AND ([inbox].[producer] COLLATE Latin1_General_100_BIN2) = :producer;
 
 -- Used by: changes/add_key_column/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[message_id] = :message_id AND [inbox].[tenant] = :tenant AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[message_id] = :message_id AND [inbox].[tenant] = :tenant AND [inbox].[consumer] = :consumer AND ([inbox].[message_id] COLLATE Latin1_General_100_BIN2) = :message_id AND ([inbox].[tenant] COLLATE Latin1_General_100_BIN2) = :tenant;
 
 -- Used by: changes/add_key_column_to_alternate_key/2
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -341,61 +339,68 @@ WHERE [inbox].[tenant] = :tenant AND [inbox].[message_id] = :message_id AND [inb
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id], [inbox].[fingerprint], [inbox].[result]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND ([inbox].[message_id] COLLATE Latin1_General_100_BIN2) = :message_id;
 
--- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2, external
+-- Used by: changes/ascii_to_string/2, changes/external_to_transaction/settled, changes/remove_key_column/2,
+--   changes/remove_options/2, changes/replace_extra_column/2, kafka_fallback
+-- Read the marker after a rejected claim, in a separate transaction.
+SELECT [inbox].[id]
+FROM [inbox] WITH (READCOMMITTEDLOCK)
+WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND ([inbox].[message_id] COLLATE Latin1_General_100_BIN2) = :message_id;
+
+-- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id], [inbox].[received_at], [inbox].[state], [inbox].[token], [inbox].[leased_until], [inbox].[attempt], [inbox].[claim_idempotency_key], SYSUTCDATETIME() AS inbox__now
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND ([inbox].[message_id] COLLATE Latin1_General_100_BIN2) = :message_id;
 
--- Used by: changes/move_to_schema/2, schema
+-- Used by: changes/move_to_schema/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [messaging].[inbox].[id]
 FROM [messaging].[inbox] WITH (READCOMMITTEDLOCK)
-WHERE [messaging].[inbox].[message_id] = :message_id AND [messaging].[inbox].[consumer] = :consumer;
+WHERE [messaging].[inbox].[message_id] = :message_id AND [messaging].[inbox].[consumer] = :consumer AND ([messaging].[inbox].[message_id] COLLATE Latin1_General_100_BIN2) = :message_id;
 
 -- Used by: changes/rename_column/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox_next].[id]
 FROM [inbox_next] WITH (READCOMMITTEDLOCK)
-WHERE [inbox_next].[event_id] = :event_id AND [inbox_next].[consumer] = :consumer;
+WHERE [inbox_next].[event_id] = :event_id AND [inbox_next].[consumer] = :consumer AND ([inbox_next].[event_id] COLLATE Latin1_General_100_BIN2) = :event_id;
 
 -- Used by: changes/rename_column/settled
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer AND ([inbox].[event_id] COLLATE Latin1_General_100_BIN2) = :event_id;
 
 -- Used by: changes/rename_columns/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [<INBOX>_markers].[id]
 FROM [<INBOX>_markers] WITH (READCOMMITTEDLOCK)
-WHERE [<INBOX>_markers].[event_id] = :event_id AND [<INBOX>_markers].[tenant] = :tenant AND [<INBOX>_markers].[handler] = :consumer;
+WHERE [<INBOX>_markers].[event_id] = :event_id AND [<INBOX>_markers].[tenant] = :tenant AND [<INBOX>_markers].[handler] = :consumer AND ([<INBOX>_markers].[event_id] COLLATE Latin1_General_100_BIN2) = :event_id;
 
 -- Used by: changes/rename_table/2, changes/rename_table_with_alternate_key/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [<INBOX>_markers].[id]
 FROM [<INBOX>_markers] WITH (READCOMMITTEDLOCK)
-WHERE [<INBOX>_markers].[message_id] = :message_id AND [<INBOX>_markers].[consumer] = :consumer;
+WHERE [<INBOX>_markers].[message_id] = :message_id AND [<INBOX>_markers].[consumer] = :consumer AND ([<INBOX>_markers].[message_id] COLLATE Latin1_General_100_BIN2) = :message_id;
 
 -- Used by: changes/three_consumers/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[message_id] = :message_id AND [inbox].[source] = CAST(:source AS VARCHAR(8000)) AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[message_id] = :message_id AND [inbox].[source] = CAST(:source AS VARCHAR(8000)) AND [inbox].[consumer] = :consumer AND ([inbox].[source] COLLATE Latin1_General_100_BIN2) = :source;
 
 -- Used by: cloudevents
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[source] = :source AND [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[source] = :source AND [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer AND ([inbox].[source] COLLATE Latin1_General_100_BIN2) = :source AND ([inbox].[event_id] COLLATE Latin1_General_100_BIN2) = :event_id;
 
 -- Used by: custom_names
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [group].[order]
 FROM [group] WITH (READCOMMITTEDLOCK)
-WHERE [group].[from] = :from_ AND [group].[Event "Id"] = :event_id AND [group].[user] = :consumer;
+WHERE [group].[from] = :from_ AND [group].[Event "Id"] = :event_id AND [group].[user] = :consumer AND ([group].[from] COLLATE Latin1_General_100_BIN2) = :from_;
 
 -- Used by: dead_letters
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -413,7 +418,13 @@ WHERE [Inbox].[MessageId] = :message_id AND [Inbox].[Consumer] = :consumer;
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [processed_messages].[id]
 FROM [processed_messages] WITH (READCOMMITTEDLOCK)
-WHERE [processed_messages].[message_id] = :message_id AND [processed_messages].[handler] = :consumer;
+WHERE [processed_messages].[message_id] = :message_id AND [processed_messages].[handler] = :consumer AND ([processed_messages].[message_id] COLLATE Latin1_General_100_BIN2) = :message_id;
+
+-- Used by: external
+-- Read the marker after a rejected claim, in a separate transaction.
+SELECT [inbox].[id], [inbox].[received_at], [inbox].[state], [inbox].[token], [inbox].[leased_until], [inbox].[attempt], [inbox].[claim_idempotency_key], SYSUTCDATETIME() AS inbox__now
+FROM [inbox] WITH (READCOMMITTEDLOCK)
+WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
 
 -- Used by: fingerprint
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -425,7 +436,7 @@ WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[epoch] = CAST(:epoch AS VARCHAR(8000)) AND [inbox].[topic] = CAST(:topic AS VARCHAR(8000)) AND [inbox].[partition] = :partition AND [inbox].[offset] = :offset AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[epoch] = CAST(:epoch AS VARCHAR(8000)) AND [inbox].[topic] = CAST(:topic AS VARCHAR(8000)) AND [inbox].[partition] = :partition AND [inbox].[offset] = :offset AND [inbox].[consumer] = :consumer AND ([inbox].[epoch] COLLATE Latin1_General_100_BIN2) = :epoch AND ([inbox].[topic] COLLATE Latin1_General_100_BIN2) = :topic;
 
 -- Used by: result
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -433,12 +444,18 @@ SELECT [inbox].[id], [inbox].[result]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
 WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
 
--- Used by: batch_claim, standalone_managed, string_key
+-- Used by: schema
+-- Read the marker after a rejected claim, in a separate transaction.
+SELECT [messaging].[inbox].[id]
+FROM [messaging].[inbox] WITH (READCOMMITTEDLOCK)
+WHERE [messaging].[inbox].[message_id] = :message_id AND [messaging].[inbox].[consumer] = :consumer;
+
+-- Used by: batch_claim, standalone_managed
 -- Read the marker before the claim, and after a rejected one.
 --   A row: the message is a duplicate.
 --   No row, before the claim: the claim follows.
 --   No row, after it: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
 WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
@@ -448,10 +465,20 @@ WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer;
 --   A row: the message is a duplicate.
 --   No row, before the claim: the claim follows.
 --   No row, after it: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT [inbox].[id]
 FROM [inbox] WITH (READCOMMITTEDLOCK)
-WHERE [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer;
+WHERE [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer AND ([inbox].[event_id] COLLATE Latin1_General_100_BIN2) = :event_id;
+
+-- Used by: string_key
+-- Read the marker before the claim, and after a rejected one.
+--   A row: the message is a duplicate.
+--   No row, before the claim: the claim follows.
+--   No row, after it: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+SELECT [inbox].[id]
+FROM [inbox] WITH (READCOMMITTEDLOCK)
+WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND ([inbox].[message_id] COLLATE Latin1_General_100_BIN2) = :message_id;
 
 -- Used by: caller
 -- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.

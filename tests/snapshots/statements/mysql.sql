@@ -228,19 +228,19 @@ WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consume
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: bigint_key
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`producer` = UNHEX(:producer) AND `inbox`.`number` = :number AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`producer` = UNHEX(:producer) AND `inbox`.`number` = :number AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`producer`) = hex(UNHEX(:producer)) LOCK IN SHARE MODE;
 
 -- Used by: changes/add_key_column/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`tenant` = UNHEX(:tenant) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`tenant` = UNHEX(:tenant) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) AND hex(`inbox`.`tenant`) = hex(UNHEX(:tenant)) LOCK IN SHARE MODE;
 
 -- Used by: changes/add_key_column_to_alternate_key/2
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -252,55 +252,55 @@ WHERE `inbox`.`tenant` = :tenant AND `inbox`.`message_id` = :message_id AND `inb
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`, `inbox`.`fingerprint`, `inbox`.`result`
 FROM `inbox`
-WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`, `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS inbox__now
 FROM `inbox`
-WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/rename_column/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox_next`.`id`
 FROM `inbox_next`
-WHERE `inbox_next`.`event_id` = UNHEX(:event_id) AND `inbox_next`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox_next`.`event_id` = UNHEX(:event_id) AND `inbox_next`.`consumer` = UNHEX(:consumer) AND hex(`inbox_next`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/rename_column/settled
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`event_id` = UNHEX(:event_id) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`event_id` = UNHEX(:event_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/rename_columns/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `<INBOX>_markers`.`id`
 FROM `<INBOX>_markers`
-WHERE `<INBOX>_markers`.`event_id` = UNHEX(:event_id) AND `<INBOX>_markers`.`tenant` = :tenant AND `<INBOX>_markers`.`handler` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `<INBOX>_markers`.`event_id` = UNHEX(:event_id) AND `<INBOX>_markers`.`tenant` = :tenant AND `<INBOX>_markers`.`handler` = UNHEX(:consumer) AND hex(`<INBOX>_markers`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/rename_table/2, changes/rename_table_with_alternate_key/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `<INBOX>_markers`.`id`
 FROM `<INBOX>_markers`
-WHERE `<INBOX>_markers`.`message_id` = UNHEX(:message_id) AND `<INBOX>_markers`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `<INBOX>_markers`.`message_id` = UNHEX(:message_id) AND `<INBOX>_markers`.`consumer` = UNHEX(:consumer) AND hex(`<INBOX>_markers`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/three_consumers/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`message_id` = :message_id AND `inbox`.`source` = UNHEX(:source) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = :message_id AND `inbox`.`source` = UNHEX(:source) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`source`) = hex(UNHEX(:source)) LOCK IN SHARE MODE;
 
 -- Used by: cloudevents
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = UNHEX(:event_id) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = UNHEX(:event_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`source`) = hex(UNHEX(:source)) AND hex(`inbox`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
 
 -- Used by: custom_names
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `group`.`order`
 FROM `group`
-WHERE `group`.`from` = UNHEX(:from_) AND `group`.`Event "Id"` = :event_id AND `group`.`user` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `group`.`from` = UNHEX(:from_) AND `group`.`Event "Id"` = :event_id AND `group`.`user` = UNHEX(:consumer) AND hex(`group`.`from`) = hex(UNHEX(:from_)) LOCK IN SHARE MODE;
 
 -- Used by: dead_letters
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -312,7 +312,7 @@ WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consume
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `processed_messages`.`id`
 FROM `processed_messages`
-WHERE `processed_messages`.`message_id` = UNHEX(:message_id) AND `processed_messages`.`handler` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `processed_messages`.`message_id` = UNHEX(:message_id) AND `processed_messages`.`handler` = UNHEX(:consumer) AND hex(`processed_messages`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: external
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -330,7 +330,7 @@ WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consume
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`epoch` = UNHEX(:epoch) AND `inbox`.`topic` = UNHEX(:topic) AND `inbox`.`partition` = :partition AND `inbox`.`offset` = :offset AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`epoch` = UNHEX(:epoch) AND `inbox`.`topic` = UNHEX(:topic) AND `inbox`.`partition` = :partition AND `inbox`.`offset` = :offset AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`epoch`) = hex(UNHEX(:epoch)) AND hex(`inbox`.`topic`) = hex(UNHEX(:topic)) LOCK IN SHARE MODE;
 
 -- Used by: result
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -348,7 +348,7 @@ WHERE `messaging`.`inbox`.`message_id` = :message_id AND `messaging`.`inbox`.`co
 -- Read the marker after a rejected claim.
 --   A row: the message is a duplicate.
 --   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
@@ -357,10 +357,10 @@ WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consume
 -- Read the marker after a rejected claim.
 --   A row: the message is a duplicate.
 --   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: caller
 -- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.

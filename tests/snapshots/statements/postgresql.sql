@@ -6,13 +6,13 @@
 INSERT INTO "<INBOX>_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at")
 VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, statement_timestamp());
 
--- Used by: batch_claim, no_extras, standalone, standalone_managed, string_key
+-- Used by: batch_claim, no_extras, standalone, standalone_managed
 -- After a rejected claim, check that the marker exists, and that no trigger wrote it during the claim.
 --   true: the message is a duplicate. The marker is older than this transaction (age(xmin) > 0), or the table has
 --     no BEFORE INSERT row trigger. In tgtype, 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
 --   false: such a trigger may have written the marker, so the delivery fails.
 --   NULL: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 -- ONLY leaves out child tables, to which a trigger could have written. The last line matters only during a rename,
 -- when the table's name belongs to a view: it supplies the xmin and tableoid that a view lacks.
 SELECT
@@ -27,13 +27,28 @@ FROM (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults;
 --     no BEFORE INSERT row trigger. In tgtype, 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
 --   false: such a trigger may have written the marker, so the delivery fails.
 --   NULL: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 -- ONLY leaves out child tables, to which a trigger could have written. The last line matters only during a rename,
 -- when the table's name belongs to a view: it supplies the xmin and tableoid that a view lacks.
 SELECT
     (SELECT age(xmin) > 0 OR tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7) AS is_proven
      FROM ONLY "inbox"
-     WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer) AS is_proven
+     WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id) AS is_proven
+FROM (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults;
+
+-- Used by: string_key
+-- After a rejected claim, check that the marker exists, and that no trigger wrote it during the claim.
+--   true: the message is a duplicate. The marker is older than this transaction (age(xmin) > 0), or the table has
+--     no BEFORE INSERT row trigger. In tgtype, 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
+--   false: such a trigger may have written the marker, so the delivery fails.
+--   NULL: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+-- ONLY leaves out child tables, to which a trigger could have written. The last line matters only during a rename,
+-- when the table's name belongs to a view: it supplies the xmin and tableoid that a view lacks.
+SELECT
+    (SELECT age(xmin) > 0 OR tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7) AS is_proven
+     FROM ONLY "inbox"
+     WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id) AS is_proven
 FROM (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults;
 
 -- Used by: batch_claim
@@ -370,28 +385,33 @@ VALUES (:consumer, :message_key, :state, :reason, :attempts, statement_timestamp
 -- Lock the dead-letter row of a failed or redelivered message, in a separate transaction.
 UPDATE "<INBOX>_dead_letters" SET "last_at"=statement_timestamp() WHERE "<INBOX>_dead_letters"."identity" = :identity;
 
--- Used by: alternate_key, app_async, app_sessions, ascii_key, async_api, batch, bytes_key, celery,
---   changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
---   changes/replace_extra_column/2, digest_key, dramatiq, drivers, fast_path, ignore_older, kafka_async,
---   kafka_fallback, kafka_worker, library, nats, natural, outbox, outbox_async, package_path, per_tenant,
---   rabbitmq_async, redis, seeded, service_bus, service_bus_async, service_bus_sessions, smallest, sql_files_only,
---   stored_as, telemetry, three_consumers
+-- Used by: alternate_key, app_async, app_sessions, async_api, batch, bytes_key, celery, digest_key, dramatiq, drivers,
+--   fast_path, ignore_older, library, nats, natural, outbox, outbox_async, package_path, per_tenant, rabbitmq_async,
+--   redis, seeded, smallest, sql_files_only, stored_as, telemetry, three_consumers
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
 
+-- Used by: ascii_key, changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
+--   changes/replace_extra_column/2, kafka_async, kafka_fallback, kafka_worker, service_bus, service_bus_async,
+--   service_bus_sessions
+-- Look for a marker committed by another session, in the transaction of the rejected claim.
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
+FROM ONLY "inbox"
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id AND txid_current_if_assigned() IS NULL;
+
 -- Used by: bigint_key
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."producer" = :producer AND "inbox"."number" = :number AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."producer" = :producer AND "inbox"."number" = :number AND "inbox"."consumer" = :consumer AND (CAST("inbox"."producer" AS TEXT) COLLATE "C") = :producer AND txid_current_if_assigned() IS NULL;
 
 -- Used by: changes/add_key_column/2
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."tenant" = :tenant AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."tenant" = :tenant AND "inbox"."consumer" = :consumer AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id AND (CAST("inbox"."tenant" AS TEXT) COLLATE "C") = :tenant AND txid_current_if_assigned() IS NULL;
 
 -- Used by: changes/add_key_column_to_alternate_key/2, changes/scaling/distribute
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
@@ -403,43 +423,43 @@ WHERE "inbox"."tenant" = :tenant AND "inbox"."message_id" = :message_id AND "inb
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."result", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id AND txid_current_if_assigned() IS NULL;
 
--- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2, external
+-- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", statement_timestamp() AS inbox__now, current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id AND txid_current_if_assigned() IS NULL;
 
--- Used by: changes/move_to_schema/2, schema
+-- Used by: changes/move_to_schema/2
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "messaging"."inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "messaging"."inbox"
-WHERE "messaging"."inbox"."message_id" = :message_id AND "messaging"."inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "messaging"."inbox"."message_id" = :message_id AND "messaging"."inbox"."consumer" = :consumer AND (CAST("messaging"."inbox"."message_id" AS TEXT) COLLATE "C") = :message_id AND txid_current_if_assigned() IS NULL;
 
 -- Used by: changes/rename_column/2
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox_next"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox_next"
-WHERE "inbox_next"."event_id" = :event_id AND "inbox_next"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox_next"."event_id" = :event_id AND "inbox_next"."consumer" = :consumer AND (CAST("inbox_next"."event_id" AS TEXT) COLLATE "C") = :event_id AND txid_current_if_assigned() IS NULL;
 
--- Used by: changes/rename_column/settled, extra_columns_worker, github_flask, sqs, sqs_async, sqs_lambda
+-- Used by: changes/rename_column/settled, extra_columns_worker, github_flask, sqs_lambda
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id AND txid_current_if_assigned() IS NULL;
 
 -- Used by: changes/rename_columns/2
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "<INBOX>_markers"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "<INBOX>_markers"
-WHERE "<INBOX>_markers"."event_id" = :event_id AND "<INBOX>_markers"."tenant" = :tenant AND "<INBOX>_markers"."handler" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "<INBOX>_markers"."event_id" = :event_id AND "<INBOX>_markers"."tenant" = :tenant AND "<INBOX>_markers"."handler" = :consumer AND (CAST("<INBOX>_markers"."event_id" AS TEXT) COLLATE "C") = :event_id AND txid_current_if_assigned() IS NULL;
 
 -- Used by: changes/rename_table/2, changes/rename_table_with_alternate_key/2
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "<INBOX>_markers"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "<INBOX>_markers"
-WHERE "<INBOX>_markers"."message_id" = :message_id AND "<INBOX>_markers"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "<INBOX>_markers"."message_id" = :message_id AND "<INBOX>_markers"."consumer" = :consumer AND (CAST("<INBOX>_markers"."message_id" AS TEXT) COLLATE "C") = :message_id AND txid_current_if_assigned() IS NULL;
 
 -- Used by: changes/scaling/partition
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
@@ -451,19 +471,19 @@ WHERE "inbox"."tenant" = :tenant AND "inbox"."message_id" = :message_id AND "inb
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."source" = :source AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."source" = :source AND "inbox"."consumer" = :consumer AND (CAST("inbox"."source" AS TEXT) COLLATE "C") = :source AND txid_current_if_assigned() IS NULL;
 
 -- Used by: cloudevents
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."source" = :source AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."source" = :source AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."source" AS TEXT) COLLATE "C") = :source AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id AND txid_current_if_assigned() IS NULL;
 
 -- Used by: custom_names
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "group"."order", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "group"
-WHERE "group"."from" = :from_ AND "group"."Event ""Id""" = :event_id AND "group"."user" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "group"."from" = :from_ AND "group"."Event ""Id""" = :event_id AND "group"."user" = :consumer AND (CAST("group"."from" AS TEXT) COLLATE "C") = :from_ AND txid_current_if_assigned() IS NULL;
 
 -- Used by: dead_letters
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
@@ -475,25 +495,31 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND 
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."epoch" = :epoch AND "inbox"."topic" = :topic AND "inbox"."partition" = :partition AND "inbox"."offset" = :offset AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."epoch" = :epoch AND "inbox"."topic" = :topic AND "inbox"."partition" = :partition AND "inbox"."offset" = :offset AND "inbox"."consumer" = :consumer AND (CAST("inbox"."epoch" AS TEXT) COLLATE "C") = :epoch AND (CAST("inbox"."topic" AS TEXT) COLLATE "C") = :topic AND txid_current_if_assigned() IS NULL;
 
 -- Used by: each
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", statement_timestamp() AS inbox__now, current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id AND txid_current_if_assigned() IS NULL;
 
 -- Used by: existing_table
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "processed_messages"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "processed_messages"
-WHERE "processed_messages"."message_id" = :message_id AND "processed_messages"."handler" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "processed_messages"."message_id" = :message_id AND "processed_messages"."handler" = :consumer AND (CAST("processed_messages"."message_id" AS TEXT) COLLATE "C") = :message_id AND txid_current_if_assigned() IS NULL;
+
+-- Used by: external
+-- Look for a marker committed by another session, in the transaction of the rejected claim.
+SELECT "inbox"."id", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", statement_timestamp() AS inbox__now, current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
+FROM ONLY "inbox"
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
 
 -- Used by: fields
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."result", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id AND txid_current_if_assigned() IS NULL;
 
 -- Used by: fingerprint, reference
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
@@ -505,13 +531,25 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND 
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."account" = :account AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."account" = :account AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."account" AS TEXT) COLLATE "C") = :account AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id AND txid_current_if_assigned() IS NULL;
 
 -- Used by: result
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", "inbox"."result", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+
+-- Used by: schema
+-- Look for a marker committed by another session, in the transaction of the rejected claim.
+SELECT "messaging"."inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
+FROM ONLY "messaging"."inbox"
+WHERE "messaging"."inbox"."message_id" = :message_id AND "messaging"."inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+
+-- Used by: sqs, sqs_async
+-- Look for a marker committed by another session, in the transaction of the rejected claim.
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
+FROM ONLY "inbox"
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
 
 -- Used by: sqs_lambda_async
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
@@ -523,7 +561,7 @@ WHERE "inbox"."object" = :object AND "inbox"."version" = :version AND "inbox"."c
 -- Look for a marker committed by another session, in the transaction of the rejected claim.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM ONLY "inbox"
-WHERE "inbox"."<INBOX>_id" = :<INBOX>_id AND "inbox"."consumer" = :consumer AND txid_current_if_assigned() IS NULL;
+WHERE "inbox"."<INBOX>_id" = :<INBOX>_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."<INBOX>_id" AS TEXT) COLLATE "C") = :<INBOX>_id AND txid_current_if_assigned() IS NULL;
 
 -- Used by: changes/replace_extra_column/2, extra_columns_worker
 -- Only before an extra value that is not ASCII: can the database store every character?
@@ -559,28 +597,33 @@ SELECT "<INBOX>_dead_letters"."attempts", "<INBOX>_dead_letters"."state", "<INBO
 FROM "<INBOX>_dead_letters"
 WHERE "<INBOX>_dead_letters"."identity" = :identity FOR UPDATE;
 
--- Used by: alternate_key, app_async, app_sessions, ascii_key, async_api, batch, bytes_key, celery,
---   changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
---   changes/replace_extra_column/2, digest_key, dramatiq, drivers, fast_path, ignore_older, kafka_async,
---   kafka_fallback, kafka_worker, library, nats, natural, outbox, outbox_async, package_path, per_tenant,
---   rabbitmq_async, redis, seeded, service_bus, service_bus_async, service_bus_sessions, smallest, sql_files_only,
---   stored_as, telemetry, three_consumers
+-- Used by: alternate_key, app_async, app_sessions, async_api, batch, bytes_key, celery, digest_key, dramatiq, drivers,
+--   fast_path, ignore_older, library, nats, natural, outbox, outbox_async, package_path, per_tenant, rabbitmq_async,
+--   redis, seeded, smallest, sql_files_only, stored_as, telemetry, three_consumers
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 
+-- Used by: ascii_key, changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
+--   changes/replace_extra_column/2, kafka_async, kafka_fallback, kafka_worker, service_bus, service_bus_async,
+--   service_bus_sessions
+-- Read the marker after a rejected claim, in a separate transaction.
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
+FROM "inbox"
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id;
+
 -- Used by: bigint_key
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."producer" = :producer AND "inbox"."number" = :number AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."producer" = :producer AND "inbox"."number" = :number AND "inbox"."consumer" = :consumer AND (CAST("inbox"."producer" AS TEXT) COLLATE "C") = :producer;
 
 -- Used by: changes/add_key_column/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."tenant" = :tenant AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."tenant" = :tenant AND "inbox"."consumer" = :consumer AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id AND (CAST("inbox"."tenant" AS TEXT) COLLATE "C") = :tenant;
 
 -- Used by: changes/add_key_column_to_alternate_key/2, changes/scaling/distribute, changes/scaling/partition
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -592,61 +635,61 @@ WHERE "inbox"."tenant" = :tenant AND "inbox"."message_id" = :message_id AND "inb
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."result", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id;
 
--- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2, external
+-- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", statement_timestamp() AS inbox__now, current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id;
 
--- Used by: changes/move_to_schema/2, schema
+-- Used by: changes/move_to_schema/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "messaging"."inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "messaging"."inbox"
-WHERE "messaging"."inbox"."message_id" = :message_id AND "messaging"."inbox"."consumer" = :consumer;
+WHERE "messaging"."inbox"."message_id" = :message_id AND "messaging"."inbox"."consumer" = :consumer AND (CAST("messaging"."inbox"."message_id" AS TEXT) COLLATE "C") = :message_id;
 
 -- Used by: changes/rename_column/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox_next"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox_next"
-WHERE "inbox_next"."event_id" = :event_id AND "inbox_next"."consumer" = :consumer;
+WHERE "inbox_next"."event_id" = :event_id AND "inbox_next"."consumer" = :consumer AND (CAST("inbox_next"."event_id" AS TEXT) COLLATE "C") = :event_id;
 
--- Used by: changes/rename_column/settled, extra_columns_worker, github_flask, sqs, sqs_async, sqs_lambda
+-- Used by: changes/rename_column/settled, extra_columns_worker, github_flask, sqs_lambda
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id;
 
 -- Used by: changes/rename_columns/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "<INBOX>_markers"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "<INBOX>_markers"
-WHERE "<INBOX>_markers"."event_id" = :event_id AND "<INBOX>_markers"."tenant" = :tenant AND "<INBOX>_markers"."handler" = :consumer;
+WHERE "<INBOX>_markers"."event_id" = :event_id AND "<INBOX>_markers"."tenant" = :tenant AND "<INBOX>_markers"."handler" = :consumer AND (CAST("<INBOX>_markers"."event_id" AS TEXT) COLLATE "C") = :event_id;
 
 -- Used by: changes/rename_table/2, changes/rename_table_with_alternate_key/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "<INBOX>_markers"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "<INBOX>_markers"
-WHERE "<INBOX>_markers"."message_id" = :message_id AND "<INBOX>_markers"."consumer" = :consumer;
+WHERE "<INBOX>_markers"."message_id" = :message_id AND "<INBOX>_markers"."consumer" = :consumer AND (CAST("<INBOX>_markers"."message_id" AS TEXT) COLLATE "C") = :message_id;
 
 -- Used by: changes/three_consumers/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."source" = :source AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."source" = :source AND "inbox"."consumer" = :consumer AND (CAST("inbox"."source" AS TEXT) COLLATE "C") = :source;
 
 -- Used by: cloudevents
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."source" = :source AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."source" = :source AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."source" AS TEXT) COLLATE "C") = :source AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id;
 
 -- Used by: custom_names
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "group"."order", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "group"
-WHERE "group"."from" = :from_ AND "group"."Event ""Id""" = :event_id AND "group"."user" = :consumer;
+WHERE "group"."from" = :from_ AND "group"."Event ""Id""" = :event_id AND "group"."user" = :consumer AND (CAST("group"."from" AS TEXT) COLLATE "C") = :from_;
 
 -- Used by: dead_letters
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -658,25 +701,31 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."epoch" = :epoch AND "inbox"."topic" = :topic AND "inbox"."partition" = :partition AND "inbox"."offset" = :offset AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."epoch" = :epoch AND "inbox"."topic" = :topic AND "inbox"."partition" = :partition AND "inbox"."offset" = :offset AND "inbox"."consumer" = :consumer AND (CAST("inbox"."epoch" AS TEXT) COLLATE "C") = :epoch AND (CAST("inbox"."topic" AS TEXT) COLLATE "C") = :topic;
 
 -- Used by: each
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", statement_timestamp() AS inbox__now, current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id;
 
 -- Used by: existing_table
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "processed_messages"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "processed_messages"
-WHERE "processed_messages"."message_id" = :message_id AND "processed_messages"."handler" = :consumer;
+WHERE "processed_messages"."message_id" = :message_id AND "processed_messages"."handler" = :consumer AND (CAST("processed_messages"."message_id" AS TEXT) COLLATE "C") = :message_id;
+
+-- Used by: external
+-- Read the marker after a rejected claim, in a separate transaction.
+SELECT "inbox"."id", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", statement_timestamp() AS inbox__now, current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
+FROM "inbox"
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 
 -- Used by: fields
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."result", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id;
 
 -- Used by: fingerprint, reference
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -688,13 +737,25 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."account" = :account AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."account" = :account AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."account" AS TEXT) COLLATE "C") = :account AND (CAST("inbox"."event_id" AS TEXT) COLLATE "C") = :event_id;
 
 -- Used by: result
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."result", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
+
+-- Used by: schema
+-- Read the marker after a rejected claim, in a separate transaction.
+SELECT "messaging"."inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
+FROM "messaging"."inbox"
+WHERE "messaging"."inbox"."message_id" = :message_id AND "messaging"."inbox"."consumer" = :consumer;
+
+-- Used by: sqs, sqs_async
+-- Read the marker after a rejected claim, in a separate transaction.
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
+FROM "inbox"
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
 
 -- Used by: sqs_lambda_async
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -706,7 +767,7 @@ WHERE "inbox"."object" = :object AND "inbox"."version" = :version AND "inbox"."c
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
 FROM "inbox"
-WHERE "inbox"."<INBOX>_id" = :<INBOX>_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."<INBOX>_id" = :<INBOX>_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."<INBOX>_id" AS TEXT) COLLATE "C") = :<INBOX>_id;
 
 -- Used by: batch_claim_async, caller, caller_async, outbox_caller
 -- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.

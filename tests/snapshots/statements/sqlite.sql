@@ -227,28 +227,33 @@ SELECT "<INBOX>_dead_letters"."attempts", "<INBOX>_dead_letters"."state", "<INBO
 FROM "<INBOX>_dead_letters"
 WHERE "<INBOX>_dead_letters"."identity" = :identity;
 
--- Used by: alternate_key, app_async, app_flask, app_sessions, ascii_key, async_api, batch, bytes_key, celery,
---   changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
---   changes/replace_extra_column/2, digest_key, dramatiq, drivers, fast_path, ignore_older, kafka_async,
---   kafka_fallback, kafka_worker, library, nats, natural, outbox, outbox_async, own_decoder, package_path,
---   rabbitmq_async, redis, seeded, service_bus, service_bus_async, service_bus_sessions, smallest, sql_files_only,
---   stored_as, telemetry, three_consumers
+-- Used by: alternate_key, app_async, app_flask, app_sessions, async_api, batch, bytes_key, celery, digest_key,
+--   dramatiq, drivers, fast_path, ignore_older, library, nats, natural, outbox, outbox_async, own_decoder,
+--   package_path, rabbitmq_async, redis, seeded, smallest, sql_files_only, stored_as, telemetry, three_consumers
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 
+-- Used by: ascii_key, changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
+--   changes/replace_extra_column/2, kafka_async, kafka_fallback, kafka_worker, service_bus, service_bus_async,
+--   service_bus_sessions
+-- Read the marker after a rejected claim, in a separate transaction.
+SELECT "inbox"."id"
+FROM "inbox"
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND ("inbox"."message_id" COLLATE "BINARY") = :message_id;
+
 -- Used by: bigint_key
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
 FROM "inbox"
-WHERE "inbox"."producer" = :producer AND "inbox"."number" = :number AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."producer" = :producer AND "inbox"."number" = :number AND "inbox"."consumer" = :consumer AND ("inbox"."producer" COLLATE "BINARY") = :producer;
 
 -- Used by: changes/add_key_column/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
 FROM "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."tenant" = :tenant AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."tenant" = :tenant AND "inbox"."consumer" = :consumer AND ("inbox"."message_id" COLLATE "BINARY") = :message_id AND ("inbox"."tenant" COLLATE "BINARY") = :tenant;
 
 -- Used by: changes/add_key_column_to_alternate_key/2
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -260,55 +265,55 @@ WHERE "inbox"."tenant" = :tenant AND "inbox"."message_id" = :message_id AND "inb
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."result"
 FROM "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND ("inbox"."message_id" COLLATE "BINARY") = :message_id;
 
--- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2, external
+-- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", strftime('%Y-%m-%d %H:%M:%f000', 'now') AS inbox__now
 FROM "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND ("inbox"."message_id" COLLATE "BINARY") = :message_id;
 
 -- Used by: changes/rename_column/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox_next"."id"
 FROM "inbox_next"
-WHERE "inbox_next"."event_id" = :event_id AND "inbox_next"."consumer" = :consumer;
+WHERE "inbox_next"."event_id" = :event_id AND "inbox_next"."consumer" = :consumer AND ("inbox_next"."event_id" COLLATE "BINARY") = :event_id;
 
--- Used by: changes/rename_column/settled, github_flask, sqs, sqs_async
+-- Used by: changes/rename_column/settled, github_flask
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
 FROM "inbox"
-WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND ("inbox"."event_id" COLLATE "BINARY") = :event_id;
 
 -- Used by: changes/rename_columns/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "<INBOX>_markers"."id"
 FROM "<INBOX>_markers"
-WHERE "<INBOX>_markers"."event_id" = :event_id AND "<INBOX>_markers"."tenant" = :tenant AND "<INBOX>_markers"."handler" = :consumer;
+WHERE "<INBOX>_markers"."event_id" = :event_id AND "<INBOX>_markers"."tenant" = :tenant AND "<INBOX>_markers"."handler" = :consumer AND ("<INBOX>_markers"."event_id" COLLATE "BINARY") = :event_id;
 
 -- Used by: changes/rename_table/2, changes/rename_table_with_alternate_key/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "<INBOX>_markers"."id"
 FROM "<INBOX>_markers"
-WHERE "<INBOX>_markers"."message_id" = :message_id AND "<INBOX>_markers"."consumer" = :consumer;
+WHERE "<INBOX>_markers"."message_id" = :message_id AND "<INBOX>_markers"."consumer" = :consumer AND ("<INBOX>_markers"."message_id" COLLATE "BINARY") = :message_id;
 
 -- Used by: changes/three_consumers/2
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
 FROM "inbox"
-WHERE "inbox"."message_id" = :message_id AND "inbox"."source" = :source AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."message_id" = :message_id AND "inbox"."source" = :source AND "inbox"."consumer" = :consumer AND ("inbox"."source" COLLATE "BINARY") = :source;
 
 -- Used by: cloudevents, routing
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
 FROM "inbox"
-WHERE "inbox"."source" = :source AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."source" = :source AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND ("inbox"."source" COLLATE "BINARY") = :source AND ("inbox"."event_id" COLLATE "BINARY") = :event_id;
 
 -- Used by: custom_names
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "group"."order"
 FROM "group"
-WHERE "group"."from" = :from_ AND "group"."Event ""Id""" = :event_id AND "group"."user" = :consumer;
+WHERE "group"."from" = :from_ AND "group"."Event ""Id""" = :event_id AND "group"."user" = :consumer AND ("group"."from" COLLATE "BINARY") = :from_;
 
 -- Used by: dead_letters
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -320,13 +325,19 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "processed_messages"."id"
 FROM "processed_messages"
-WHERE "processed_messages"."message_id" = :message_id AND "processed_messages"."handler" = :consumer;
+WHERE "processed_messages"."message_id" = :message_id AND "processed_messages"."handler" = :consumer AND ("processed_messages"."message_id" COLLATE "BINARY") = :message_id;
+
+-- Used by: external
+-- Read the marker after a rejected claim, in a separate transaction.
+SELECT "inbox"."id", "inbox"."received_at", "inbox"."state", "inbox"."token", "inbox"."leased_until", "inbox"."attempt", "inbox"."claim_idempotency_key", strftime('%Y-%m-%d %H:%M:%f000', 'now') AS inbox__now
+FROM "inbox"
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 
 -- Used by: fields
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id", "inbox"."fingerprint", "inbox"."result"
 FROM "inbox"
-WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND ("inbox"."event_id" COLLATE "BINARY") = :event_id;
 
 -- Used by: fingerprint, reference
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -338,7 +349,7 @@ WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
 FROM "inbox"
-WHERE "inbox"."epoch" = :epoch AND "inbox"."topic" = :topic AND "inbox"."partition" = :partition AND "inbox"."offset" = :offset AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."epoch" = :epoch AND "inbox"."topic" = :topic AND "inbox"."partition" = :partition AND "inbox"."offset" = :offset AND "inbox"."consumer" = :consumer AND ("inbox"."epoch" COLLATE "BINARY") = :epoch AND ("inbox"."topic" COLLATE "BINARY") = :topic;
 
 -- Used by: result
 -- Read the marker after a rejected claim, in a separate transaction.
@@ -346,20 +357,35 @@ SELECT "inbox"."id", "inbox"."result"
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
 
+-- Used by: sqs, sqs_async
+-- Read the marker after a rejected claim, in a separate transaction.
+SELECT "inbox"."id"
+FROM "inbox"
+WHERE "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer;
+
 -- Used by: webhook
 -- Read the marker after a rejected claim, in a separate transaction.
 SELECT "inbox"."id"
 FROM "inbox"
-WHERE "inbox"."<INBOX>_id" = :<INBOX>_id AND "inbox"."consumer" = :consumer;
+WHERE "inbox"."<INBOX>_id" = :<INBOX>_id AND "inbox"."consumer" = :consumer AND ("inbox"."<INBOX>_id" COLLATE "BINARY") = :<INBOX>_id;
 
--- Used by: batch_claim, standalone_managed, string_key
+-- Used by: batch_claim, standalone_managed
 -- Read the marker after a rejected claim.
 --   A row: the message is a duplicate.
 --   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger or another unique key is rejecting the claim.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT "inbox"."id"
 FROM "inbox"
 WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer;
+
+-- Used by: string_key
+-- Read the marker after a rejected claim.
+--   A row: the message is a duplicate.
+--   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
+--     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+SELECT "inbox"."id"
+FROM "inbox"
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND ("inbox"."message_id" COLLATE "BINARY") = :message_id;
 
 -- Used by: batch_claim_async, caller, caller_async, outbox_caller
 -- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.

@@ -70,6 +70,6 @@ def claim_credit_batch(
 
     `new` has the new items in their order, with only the first of any copies. Write all
     of them inside the block, and commit after it. To fail an item, raise, because one
-    that you skip keeps its marker.
+    that you skip keeps its marker. An empty iterator raises ValueError.
     """
     return _BatchBlock(session, "credit", pairs)

@@ -71,7 +71,7 @@ def insert_marker(connection: sa.Connection, consumer: str, key: MessageKey) -> 
             return True
         if is_stored(connection, consumer, key):
             return False
-    raise RefusedWithoutMarker(f"{marker}: check for a trigger or another unique key")
+    raise RefusedWithoutMarker(f"{marker}: check the triggers, keys and collations")
 
 
 def _marker_values(consumer: str, key: object) -> dict[str, object]:
@@ -151,13 +151,14 @@ def _insert_on_mysql(connection: sa.Connection, marker: Mapping[str, object]) ->
 
 
 _SAME_KEY = [column == sa.bindparam(column.name) for column in _UNIQUE_KEY]
-# On MySQL and MariaDB, a read without a lock can use a snapshot that is too old.
-_FIND = (
+_FIND_ON_SQLITE = sa.select(TABLE.c["id"]).where(*_SAME_KEY)
+_FIND_ON_MSSQL = (
     sa.select(TABLE.c["id"])
     .where(*_SAME_KEY)
     .with_hint(TABLE, "WITH (READCOMMITTEDLOCK)", "mssql")
-    .with_for_update(read=True)
 )
+# On MySQL and MariaDB, a read without a lock can use a snapshot that is too old.
+_FIND_ON_MYSQL = sa.select(TABLE.c["id"]).where(*_SAME_KEY).with_for_update(read=True)
 
 
 def is_stored(connection: sa.Connection, consumer: str, key: MessageKey) -> bool:
@@ -169,7 +170,11 @@ def is_stored(connection: sa.Connection, consumer: str, key: MessageKey) -> bool
     marker = _marker_values(consumer, key)
     if connection.dialect.name == "postgresql":
         return _find_on_postgresql(connection, marker)
-    return connection.execute(_FIND, marker).first() is not None
+    if connection.dialect.name == "sqlite":
+        return connection.execute(_FIND_ON_SQLITE, marker).first() is not None
+    if connection.dialect.name == "mssql":
+        return connection.execute(_FIND_ON_MSSQL, marker).first() is not None
+    return connection.execute(_FIND_ON_MYSQL, marker).first() is not None
 
 
 def _is_unique_violation(error: Exception) -> bool:

@@ -16,7 +16,7 @@ The guard catches code that:
 import asyncio
 import re
 import sys
-from collections.abc import Generator, Iterable
+from collections.abc import Generator, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from types import TracebackType
@@ -142,6 +142,11 @@ def _first_of_each_key(pairs: Iterable[Any]) -> dict[MessageKey, Any]:
                     "claim_..._batch needs pairs of a key and an item, such as "
                     "`[(MessageKey(...), event) for event in events]`"
                 )
+    if not items and isinstance(pairs, Iterator):
+        raise ValueError(
+            "claim_..._batch got an empty iterator, which an earlier attempt may have "
+            "read. Build a list of the pairs once, before the first attempt."
+        )
     return items
 
 

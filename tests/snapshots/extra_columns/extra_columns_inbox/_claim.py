@@ -58,7 +58,7 @@ def insert_marker(connection: sa.Connection, consumer: str, key: MessageKey) -> 
             return True
         if is_stored(connection, consumer, key):
             return False
-    raise RefusedWithoutMarker(f"{marker}: check for a trigger or another unique key")
+    raise RefusedWithoutMarker(f"{marker}: check the triggers, keys and collations")
 
 
 def _marker_values(consumer: str, key: object) -> dict[str, object]:
@@ -106,9 +106,20 @@ def _insert_on_mssql(connection: sa.Connection, marker: Mapping[str, object]) ->
 
 
 _SAME_KEY = [column == sa.bindparam(column.name) for column in _UNIQUE_KEY]
-_FIND = (
+# A changed collation can match another id, so a lookup also compares these exactly.
+_TEXT_KEY = [
+    (TABLE.c[name], sa.bindparam(name, type_=TABLE.c[name].type))
+    for name in ("event_id",)
+]
+_FIND_ON_MSSQL = (
     sa.select(TABLE.c["id"])
     .where(*_SAME_KEY)
+    .where(
+        *(
+            column.collate("Latin1_General_100_BIN2") == value
+            for column, value in _TEXT_KEY
+        )
+    )
     .with_hint(TABLE, "WITH (READCOMMITTEDLOCK)", "mssql")
 )
 
@@ -122,7 +133,15 @@ def is_stored(connection: sa.Connection, consumer: str, key: MessageKey) -> bool
     marker = _marker_values(consumer, key)
     if connection.dialect.name == "postgresql":
         return _find_on_postgresql(connection, marker)
-    return connection.execute(_FIND, marker).first() is not None
+    return connection.execute(_FIND_ON_MSSQL, marker).first() is not None
+
+
+def _uses_utf8(connection: sa.Connection) -> bool:
+    query = (
+        "SELECT current_setting('server_encoding') = 'UTF8' "
+        "AND current_setting('client_encoding') = 'UTF8'"
+    )
+    return bool(connection.scalar(sa.text(query)))
 
 
 def _storable(connection: sa.Connection, value: object, max_length: int) -> str | None:
@@ -134,11 +153,7 @@ def _storable(connection: sa.Connection, value: object, max_length: int) -> str 
     except Exception:  # noqa: BLE001, RUF100
         return None
     may_be_rejected = connection.dialect.name == "postgresql" and not text.isascii()
-    uses_utf8 = (
-        "SELECT current_setting('server_encoding') = 'UTF8' "
-        "AND current_setting('client_encoding') = 'UTF8'"
-    )
-    if may_be_rejected and not connection.scalar(sa.text(uses_utf8)):
+    if may_be_rejected and not _uses_utf8(connection):
         text = text.encode("ascii", "backslashreplace").decode()
     text = text.replace("\0", r"\x00").encode(errors="backslashreplace").decode()
     if connection.dialect.name == "mssql":
@@ -173,6 +188,9 @@ _HAS_NO_TRIGGER = sa.text(  # 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4
 _CHECK_MARKER = (
     sa.select(sa.or_(_IS_OLDER, _HAS_NO_TRIGGER).label("is_proven"))
     .where(*_SAME_KEY)
+    .where(
+        *(sa.cast(column, sa.Text).collate("C") == value for column, value in _TEXT_KEY)
+    )
     .with_hint(TABLE, "ONLY")  # Omit child tables, to which a trigger could write.
 )
 # If you later rename the table or a column, that migration leaves this code a view. A

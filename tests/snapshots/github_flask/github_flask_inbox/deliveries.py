@@ -41,7 +41,7 @@ DISPATCHER = Pipeline(
     log=INBOX.log,
     processed_log=INBOX.log.getChild("processed"),
     decoder=DECODER,
-    rules=Rules(FAILURES.causes),
+    rules=Rules(FAILURES.causes, is_retried=False),
     attempts=_ATTEMPTS,
 )
 handle = DISPATCHER.handle

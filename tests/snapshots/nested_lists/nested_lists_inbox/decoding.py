@@ -20,6 +20,7 @@ from ._core.decoding.item_bodies import SeparateItems
 from ._core.decoding.items import Item
 from ._core.decoding.keys import invalid_key, key_string
 from ._core.decoding.lists import Each
+from ._core.decoding.routing import require_published_type
 from ._core.decoding.values import Value
 from .key import MessageKey
 
@@ -55,6 +56,7 @@ def key_of(delivery: Delivery | Item) -> MessageKey:
 def read_received(delivery: Delivery | Item) -> messages.Received:
     """Decode the message, or raise Undecodable with the path of the invalid value."""
     item = FORMAT.item_of(delivery)
+    require_published_type(item, "Received")
     return _build_received(item.body(), item)
 
 

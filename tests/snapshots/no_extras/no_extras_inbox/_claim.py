@@ -39,7 +39,7 @@ def insert_marker(connection: sa.Connection, consumer: str, key: MessageKey) -> 
             return True
         if is_stored(connection, consumer, key):
             return False
-    raise RefusedWithoutMarker(f"{marker}: check for a trigger or another unique key")
+    raise RefusedWithoutMarker(f"{marker}: check the triggers, keys and collations")
 
 
 def _marker_values(consumer: str, key: object) -> dict[str, object]:

@@ -23,6 +23,7 @@ from ._core.decoding.field_types import (
 from ._core.decoding.items import Format, Item
 from ._core.decoding.keys import invalid_key, key_string, sent_headers
 from ._core.decoding.request_keys import with_key_fields
+from ._core.decoding.routing import require_published_type
 from ._core.decoding.values import Value
 from .key import MessageKey
 
@@ -52,6 +53,7 @@ def key_of_request(item: Item) -> MessageKey:
 def read_credit_requested(delivery: Delivery | Item) -> messages.CreditRequested:
     """Decode the message, or raise Undecodable with the path of the invalid value."""
     item = FORMAT.item_of(delivery)
+    require_published_type(item, "CreditRequested")
     return _build_credit_requested(item.body())
 
 

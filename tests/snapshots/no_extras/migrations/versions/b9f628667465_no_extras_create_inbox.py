@@ -9,6 +9,8 @@ import logging
 
 import sqlalchemy as sa
 from alembic import op
+from alembic.autogenerate import comparators
+from alembic.autogenerate.api import AutogenContext
 from alembic.util import CommandError
 
 revision = "b9f628667465"
@@ -52,3 +54,17 @@ def downgrade() -> None:
                 "To drop it anyway, pass -x drop_inbox=inbox to Alembic."
             )
     op.drop_table("inbox")
+
+
+@comparators.dispatch_for("table")
+def keep_inbox(context: AutogenContext, *compared: object) -> None:
+    """Stop this Alembic environment's autogenerate before it drops the inbox."""
+    _, schema, name, _, model = compared
+    history = context.migration_context.script
+    is_inbox = name in ["inbox"] and schema is None
+    revisions = history.walk_revisions() if history and is_inbox else ()
+    if model is None and any(vars(each.module) is globals() for each in revisions):
+        raise CommandError(
+            f"autogenerate would drop {name}, because target_metadata lacks the inbox. "
+            "To add it, or to drop the table on purpose, see `inboxgen explain S308`."
+        )

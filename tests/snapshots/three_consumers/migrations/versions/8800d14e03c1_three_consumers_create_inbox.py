@@ -13,6 +13,9 @@ from contextlib import contextmanager
 from typing import Any
 
 from alembic import op
+from alembic.autogenerate import comparators
+from alembic.autogenerate.api import AutogenContext
+from alembic.util import CommandError
 from sqlalchemy.exc import DBAPIError
 
 revision = "8800d14e03c1"
@@ -309,6 +312,20 @@ CHECK_NAMES_2 = f"""
             {TABLE_DEFINITION}
         ) AS actual
     ) INTO @taken"""
+
+
+@comparators.dispatch_for("table")
+def keep_inbox(context: AutogenContext, *compared: object) -> None:
+    """Stop this Alembic environment's autogenerate before it drops the inbox."""
+    _, schema, name, _, model = compared
+    history = context.migration_context.script
+    is_inbox = name in ["inbox"] and schema is None
+    revisions = history.walk_revisions() if history and is_inbox else ()
+    if model is None and any(vars(each.module) is globals() for each in revisions):
+        raise CommandError(
+            f"autogenerate would drop {name}, because target_metadata lacks the inbox. "
+            "To add it, or to drop the table on purpose, see `inboxgen explain S308`."
+        )
 
 
 def has_x_argument(argument: str) -> bool:

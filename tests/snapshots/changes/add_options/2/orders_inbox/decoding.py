@@ -13,6 +13,7 @@ from ._core.decoding.delivery import Delivery as Delivery
 from ._core.decoding.errors import Undecodable as Undecodable
 from ._core.decoding.field_types import as_int, as_text, as_uuid
 from ._core.decoding.items import Format, Item
+from ._core.decoding.routing import require_published_type
 from ._core.decoding.values import Value
 from .key import MessageKey
 
@@ -22,6 +23,7 @@ FORMAT = Format()
 def read_credit(delivery: Delivery | Item) -> messages.Credit:
     """Decode the message, or raise Undecodable with the path of the invalid value."""
     item = FORMAT.item_of(delivery)
+    require_published_type(item, "Credit")
     return _build_credit(item.body())
 
 

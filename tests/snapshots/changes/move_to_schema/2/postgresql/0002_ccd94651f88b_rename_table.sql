@@ -29,6 +29,13 @@ ALTER TABLE "inbox" SET SCHEMA "messaging";
 
 DO $$ BEGIN
     IF current_schema() <> 'messaging' THEN
+        IF current_setting('server_version_num')::int < 150000
+        AND (SELECT relrowsecurity FROM pg_class WHERE oid = '"messaging"."inbox"'::regclass) THEN
+            RAISE 'Before PostgreSQL 15, the view that a rename needs '
+                  'would bypass row-level security. Upgrade the server, '
+                  'or see inboxgen explain '
+                  'docs/reference/migrations.md.';
+        END IF;
         CREATE VIEW "inbox" AS
         SELECT "id", "message_id", "consumer", "received_at", "processed_at" FROM "messaging"."inbox";
         DECLARE

@@ -27,6 +27,16 @@ ALTER TABLE "inbox_next" RENAME COLUMN "message_id" TO "event_id";
 
 ALTER INDEX "ix_inbox_message_id_consumer" RENAME TO "ix_inbox_event_id_consumer";
 
+DO $$ BEGIN
+    IF current_setting('server_version_num')::int < 150000
+    AND (SELECT relrowsecurity FROM pg_class WHERE oid = '"inbox_next"'::regclass) THEN
+        RAISE 'Before PostgreSQL 15, the view that a rename needs '
+              'would bypass row-level security. Upgrade the server, '
+              'or see inboxgen explain '
+              'docs/reference/migrations.md.';
+    END IF;
+END $$;
+
 CREATE VIEW "inbox" AS
 SELECT "id", "event_id" AS "message_id", "consumer", "received_at", "processed_at" FROM "inbox_next";
 

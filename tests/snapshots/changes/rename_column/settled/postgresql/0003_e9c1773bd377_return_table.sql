@@ -25,6 +25,16 @@ END $$;
 
 ALTER TABLE "inbox_next" RENAME TO "inbox";
 
+DO $$ BEGIN
+    IF current_setting('server_version_num')::int < 150000
+    AND (SELECT relrowsecurity FROM pg_class WHERE oid = '"inbox"'::regclass) THEN
+        RAISE 'Before PostgreSQL 15, the view that a rename needs '
+              'would bypass row-level security. Upgrade the server, '
+              'or see inboxgen explain '
+              'docs/reference/migrations.md.';
+    END IF;
+END $$;
+
 CREATE VIEW "inbox_next" AS
 SELECT "id", "event_id", "consumer", "received_at", "processed_at" FROM "inbox";
 

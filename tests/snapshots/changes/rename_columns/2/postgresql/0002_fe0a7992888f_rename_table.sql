@@ -42,6 +42,16 @@ END $$;
 
 ALTER INDEX "ix_inbox_message_id_tenant_consumer" RENAME TO "ix_orders_markers_event_id_tenant_handler";
 
+DO $$ BEGIN
+    IF current_setting('server_version_num')::int < 150000
+    AND (SELECT relrowsecurity FROM pg_class WHERE oid = '"orders_markers"'::regclass) THEN
+        RAISE 'Before PostgreSQL 15, the view that a rename needs '
+              'would bypass row-level security. Upgrade the server, '
+              'or see inboxgen explain '
+              'docs/reference/migrations.md.';
+    END IF;
+END $$;
+
 CREATE VIEW "inbox" AS
 SELECT "id", "event_id" AS "message_id", "tenant", "handler" AS "consumer", "received_at", "done_at" AS "processed_at"
     FROM "orders_markers";

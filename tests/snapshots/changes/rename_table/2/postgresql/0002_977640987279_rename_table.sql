@@ -36,6 +36,16 @@ END $$;
 
 ALTER INDEX "ix_inbox_message_id_consumer" RENAME TO "ix_orders_markers_message_id_consumer";
 
+DO $$ BEGIN
+    IF current_setting('server_version_num')::int < 150000
+    AND (SELECT relrowsecurity FROM pg_class WHERE oid = '"orders_markers"'::regclass) THEN
+        RAISE 'Before PostgreSQL 15, the view that a rename needs '
+              'would bypass row-level security. Upgrade the server, '
+              'or see inboxgen explain '
+              'docs/reference/migrations.md.';
+    END IF;
+END $$;
+
 CREATE VIEW "inbox" AS
 SELECT "id", "message_id", "consumer", "received_at", "processed_at" FROM "orders_markers";
 

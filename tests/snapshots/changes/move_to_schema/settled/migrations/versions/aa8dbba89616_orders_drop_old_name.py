@@ -15,6 +15,10 @@ from contextlib import contextmanager
 from typing import Any
 
 from alembic import op
+from alembic.autogenerate import comparators
+from alembic.autogenerate.api import AutogenContext
+from alembic.util import CommandError
+from sqlalchemy.exc import DBAPIError
 
 revision = "aa8dbba89616"
 down_revision = "ccd94651f88b"
@@ -39,10 +43,18 @@ def upgrade() -> None:
 def downgrade() -> None:
     dialect = op.get_context().dialect.name
     if dialect == "postgresql":
-        with short_lock_timeout():
+        with short_lock_timeout(), reason_last():
             op.execute("""
                 DO $$ BEGIN
                     IF current_schema() <> 'messaging' THEN
+                        IF current_setting('server_version_num')::int < 150000
+                        AND (SELECT relrowsecurity FROM pg_class
+                            WHERE oid = '"messaging"."inbox"'::regclass) THEN
+                            RAISE 'Before PostgreSQL 15, the view that a rename needs '
+                                  'would bypass row-level security. Upgrade the server, '
+                                  'or see inboxgen explain '
+                                  'docs/reference/migrations.md.';
+                        END IF;
                         CREATE VIEW "inbox" AS
                         SELECT "id", "message_id", "consumer", "received_at",
                             "processed_at" FROM "messaging"."inbox";
@@ -91,6 +103,31 @@ def downgrade() -> None:
                 );
                 EXEC (@grants);
             END""")
+
+
+@comparators.dispatch_for("table")
+def keep_inbox(context: AutogenContext, *compared: object) -> None:
+    """Stop this Alembic environment's autogenerate before it drops the inbox."""
+    _, schema, name, _, model = compared
+    history = context.migration_context.script
+    is_inbox = name in ["inbox"] and schema in [None, "messaging"]
+    revisions = history.walk_revisions() if history and is_inbox else ()
+    if model is None and any(vars(each.module) is globals() for each in revisions):
+        raise CommandError(
+            f"autogenerate would drop {name}, because target_metadata lacks the inbox. "
+            "To add it, or to drop the table on purpose, see `inboxgen explain S308`."
+        )
+
+
+@contextmanager
+def reason_last() -> Generator[None, Any, Any]:
+    """SQLAlchemy prints the SQL after an error, so repeat the reason below it."""
+    try:
+        yield
+    except DBAPIError as error:
+        reason = str(error.orig).partition("\nCONTEXT:")[0]
+        error.add_note(f"\nRevision {revision} stopped: {reason}")
+        raise
 
 
 @contextmanager

@@ -22,6 +22,16 @@ END $$;
 
 ALTER TABLE "inbox" RENAME TO "inbox_next";
 
+DO $$ BEGIN
+    IF current_setting('server_version_num')::int < 150000
+    AND (SELECT relrowsecurity FROM pg_class WHERE oid = '"inbox_next"'::regclass) THEN
+        RAISE 'Before PostgreSQL 15, the view that a rename needs '
+              'would bypass row-level security. Upgrade the server, '
+              'or see inboxgen explain '
+              'docs/reference/migrations.md.';
+    END IF;
+END $$;
+
 CREATE VIEW "inbox" AS
 SELECT "id", "event_id" AS "message_id", "consumer", "received_at", "processed_at" FROM "inbox_next";
 

@@ -13,6 +13,9 @@ from contextlib import contextmanager
 from typing import Any
 
 from alembic import op
+from alembic.autogenerate import comparators
+from alembic.autogenerate.api import AutogenContext
+from alembic.util import CommandError
 from sqlalchemy.exc import DBAPIError
 
 revision = "ea6469936bca"
@@ -215,6 +218,20 @@ KEEP_IN_CITUS = """
         EXECUTE 'COMMENT ON TABLE "inbox" IS ' || quote_nullable(description);
     END
     $inbox$"""
+
+
+@comparators.dispatch_for("table")
+def keep_inbox(context: AutogenContext, *compared: object) -> None:
+    """Stop this Alembic environment's autogenerate before it drops the inbox."""
+    _, schema, name, _, model = compared
+    history = context.migration_context.script
+    is_inbox = name in ["inbox"] and schema is None
+    revisions = history.walk_revisions() if history and is_inbox else ()
+    if model is None and any(vars(each.module) is globals() for each in revisions):
+        raise CommandError(
+            f"autogenerate would drop {name}, because target_metadata lacks the inbox. "
+            "To add it, or to drop the table on purpose, see `inboxgen explain S308`."
+        )
 
 
 @contextmanager
