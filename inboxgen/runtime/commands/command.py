@@ -30,6 +30,10 @@ class Command:
         """Return whether to check --url and create an engine for it."""
         return bool(options.url)
 
+    def runs_handlers(self, options: Namespace) -> bool:
+        """Return whether the command passes messages to the application's handlers."""
+        return False
+
     def engine_setup(self, options: Namespace) -> EngineSetup:
         """Return how to set up the engine that is created for --url."""
         return EngineSetup()

@@ -74,6 +74,10 @@ check         exit with status 1 if more than --max need review
             has_former_keys=bool(self._letters.keys.former_columns),
         )
 
+    def runs_handlers(self, options: Namespace) -> bool:
+        """Return whether this is a replay. Its dry run must predict a rejection too."""
+        return bool(options.action == "replay")
+
     def run(self, sessions: _S, options: Namespace) -> CommandResult:
         """Validate the arguments and run the action."""
         options.ids = list(dict.fromkeys(options.ids))
