@@ -15,7 +15,7 @@ from sqlalchemy import exc
 
 from inboxgen.dialects.drivers import DRIVERS
 from inboxgen.model import Dialect
-from inboxgen.runtime.database_urls import ESCAPE_AT, UnusableURL, checked_url
+from inboxgen.runtime.database_urls import UnusableURL, checked_url
 from inboxgen.runtime.shell import quote
 
 _T = TypeVar("_T")
@@ -109,9 +109,6 @@ def _parse(text: str) -> sa.URL:
         raise DatabaseError(str(error)) from None
     if url.get_backend_name() not in list(Dialect):
         raise DatabaseError(f"{url.get_backend_name()} is not supported. Use a URL for {', '.join(Dialect)}.")
-    # This is more likely the rest of a password than a database's name, and the driver's error would show it.
-    if url.host and "@" in (url.database or ""):
-        raise DatabaseError(ESCAPE_AT)
     return url
 
 

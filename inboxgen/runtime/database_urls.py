@@ -4,31 +4,10 @@ import re
 
 from sqlalchemy import Engine, exc, make_url
 
-# SQLAlchemy ends a password at its first @, and a driver would look up the rest as a
-# host. So if another @ follows, that rest must read as host/database?name=value.
-UNESCAPED_AT = re.compile(
-    r"[^/]*//[^:/]*:[^@]*@"  # up to the end of the password
-    r"(?=.+@)(?!"
-    r"@?[^@/?]*"  # a host, or the @name of an abstract socket
-    r"(/[^:/?]*)?"  # a database
-    r"(\?[^@=]*=|$))"  # a query
-)
-# A password setting that SQLAlchemy would read as part of a name or a keyword, which a
-# driver would look up or quote. Passwords, paths, SQL and connection strings can
-# contain the same text, so they are not searched.
-MISPLACED_PASSWORD = re.compile(
-    r"(?i)(?!sqlite)[\w+]+://(?:"
-    r"[^:/]*(:\d+/[^@]*)?[?&]password=[^@&]*@[^/]*$"  # an @ in the query's password
-    r"|(?>([^:/]*:[^@]*@)?)"  # Skip the user and the password.
-    r"([^?]*[&;, ]"  # in the host or the database's name
-    r"|[^?]*\?(.*&)?(user|host|port|dbname|ssl|sslmode|charset|connect_timeout)="
-    r"[^&]*[?;, ])"  # in a setting that is not free text
-    r"\w*(password|pwd)=)"
-)
-ESCAPE_AT = "the database URL has more than one @. Write an @ in the password as %40."
-MISPLACED = (
-    "the database URL has a password setting outside its query. Start the query with "
-    "?, separate its settings with &, and write an @ in a value as %40."
+AMBIGUOUS = (
+    "the database URL has a stray @ or password setting. Start its query with ? and "
+    "separate settings with &. In a password, name or value, write @ as %40 and = as "
+    "%3D."
 )
 MALFORMED = "the database URL is not of the form dialect+driver://user@host/database"
 
@@ -37,16 +16,29 @@ class UnusableURL(Exception):
     """The database URL must be corrected."""
 
 
+# env.py and the standalone test have a copy of this function, and a test compares them.
+def may_expose_password(text: str) -> bool:
+    """Detect a stray `password=` or @ that could put a URL's password in an error."""
+    url = make_url(text.replace("%", "%25"))  # An escaped character is no mistake.
+    free_text = ("odbc_connect", "dsn", "conninfo", "options", "init_command")
+    values = [value for key, value in url.query.items() if key not in free_text]
+    parts = f"{url.username} {url.password} {url.host} {url.database} {values}".lower()
+    if "password=" in parts or "passwd=" in parts or "pwd=" in parts:
+        return True  # As in db/shop;password=pass
+    # A second @ belongs in a user, an @abstract socket or a setting's value.
+    allowed = f"{url.username} {(url.host or '')[:1]} {url.query.values()}"
+    return url.password is not None and text.count("@") > 1 + allowed.count("@")
+
+
 def checked_url(url: str) -> str:
     """Return the URL as SQLAlchemy expects it, or raise UnusableURL."""
-    if UNESCAPED_AT.match(url):
-        raise UnusableURL(ESCAPE_AT)
     try:
         make_url(url)
+        is_ambiguous = may_expose_password(url)
     except (exc.ArgumentError, ValueError):
         raise UnusableURL(MALFORMED) from None
-    if MISPLACED_PASSWORD.match(url):
-        raise UnusableURL(MISPLACED)
+    if is_ambiguous:
+        raise UnusableURL(AMBIGUOUS)
     # Hosting platforms supply postgres://.
     return re.sub(r"^postgres\b", "postgresql", url)
 

@@ -1,19 +1,19 @@
 """Every place that takes a URL names the cause of a failure, and prints no part of the password."""
 
+import inspect
 import re
 import socket
 import subprocess
 import sys
 from functools import cache
-from itertools import product
-from urllib.parse import urlsplit
+from urllib.parse import unquote, urlsplit
 from uuid import uuid4
 
 import pytest
 import sqlalchemy
 from sqlalchemy import make_url
 
-from inboxgen.runtime.database_urls import UNESCAPED_AT, UnusableURL, checked_url
+from inboxgen.runtime.database_urls import UnusableURL, checked_url, may_expose_password
 from inboxgen.runtime.worker.split_password import hide_split_password
 from tests.brokers.transport import rabbitmq, redis
 from tests.conftest import missing
@@ -59,14 +59,11 @@ REFUSED = "refused|Connect call failed"
 STRAY = "stray @ or password setting.*%40.*%3D"
 WITHHELD = "error could show its password.*%40.*%3D"
 
-# The commands reject these before connecting.
+# Every program rejects these before connecting, because the driver's error could quote the password.
 MISPLACED_PASSWORDS = [
     "postgresql+{postgresql_driver}://{closed}/shop;Pwd=zq7",
     "postgresql+{postgresql_driver}://{closed}/shop?sslmode=disable?password=zq7",
     "postgresql+{postgresql_driver}://{closed}/shop?user=a@b&password=zq7",
-]
-# The commands try these, and the driver's error quotes the password.
-QUOTED_PASSWORDS = [
     "postgresql+psycopg://app@{closed}/shop?channel_binding=prefer?password=zq7",
     "mariadb+{mariadb_driver}://{mariadb}/shop?user=app;passwd=zq7",
 ]
@@ -98,10 +95,8 @@ TABLE = [
             ("postgresql+asyncpg://app:zq7@{closed}/shop", "synchronous driver"),
         ],
     ),
-    (MIGRATIONS, [(url, STRAY) for url in MISPLACED_PASSWORDS + QUOTED_PASSWORDS]),
-    (RUNTIME_PLACES + OWN_PLACES, [(url, "outside its query") for url in MISPLACED_PASSWORDS]),
-    (STANDALONE_TESTS, [(url, WITHHELD) for url in QUOTED_PASSWORDS]),
-    (STANDALONE_TESTS, [("postgresql+psycopg://{closed}/shop?sslmode=disable?password=zq7", WITHHELD)]),
+    (MIGRATIONS + RUNTIME_PLACES + OWN_PLACES, [(url, STRAY) for url in MISPLACED_PASSWORDS]),
+    (STANDALONE_TESTS, [(url, WITHHELD) for url in MISPLACED_PASSWORDS]),
     (STANDALONE_TESTS, [("postgresql+{postgresql_driver}://{one_connection}", "too many connections")]),
     (OWN_PLACES, [("postgresql://app:zq7a@{closed}/zq7b@db", "%40")]),
     (RABBITMQ_PLACES, [*broker_faults("amqp"), ("amqp://app:zq7@{rabbitmq}", "ACCESS_REFUSED")]),
@@ -258,28 +253,23 @@ def test_generated_files_pass_ruffs_check_for_passwords(project, folder_of):
     subprocess.run([*command, "migrations/env.py", "tests"], cwd=folder_of(project), check=True)
 
 
-def test_standalone_test_rejects_the_same_stray_at_as_the_commands(folder_of):
-    source = (folder_of("standalone") / "tests/test_orders_inbox.py").read_text()
-    names = {}
-    exec(source[source.index("def has_stray_at") :], names)
-    starts = ["postgresql://app:", "postgresql://a@b:", "sqlite:///C:"]
-    ends = ["@db", "@db:1/shop", "@db/shop@eu", "@/shop?host=/a@b", "@db/shop?a=R&D@eu"]
-    for parts in product(starts, *["x@/:?=&"] * 4, ends):
-        url = "".join(parts)
-        assert names["has_stray_at"](url) == bool(UNESCAPED_AT.match(url)), url
+@pytest.mark.parametrize("path", ["tests/test_orders_inbox.py", "migrations/env.py"])
+def test_generated_files_have_the_same_check_as_the_commands(path, folder_of):
+    assert inspect.getsource(may_expose_password) in (folder_of("standalone") / path).read_text()
 
 
 @pytest.mark.parametrize(
     ("value", "escaped"), [("a;password=b", "a;password%3Db"), ("R&D@eu", "R%26D%40eu")], ids=["setting", "at"]
 )
-def test_only_env_py_rejects_an_odd_url_that_connects(value, escaped, folder_of, postgresql_url):
+def test_an_odd_url_that_would_connect_must_be_escaped(value, escaped, folder_of, postgresql_url):
     server = postgresql_url.set(drivername="postgresql+psycopg", password=postgresql_url.password or SECRET)
     start = server.render_as_string(hide_password=False) + "?options=-clock_timeout=5s&application_name="
     folder = folder_of("standalone")
-    assert_reported(run(folder, ALEMBIC, start + value, server.host), STRAY)
-    assert_reported(run(folder_of("pika"), STATS, start + value, server.host), "does not exist")
-    for line, end in ((ALEMBIC, escaped), (PYTEST, value), (VERIFY, value)):
-        code, output = run(folder, line, start + end, server.host)
+    assert_reported(run(folder_of("pika"), STATS, start + value, server.host), STRAY)
+    assert_reported(run(folder_of("pika"), STATS, start + escaped, server.host), "does not exist")
+    for line, cause in ((ALEMBIC, STRAY), (PYTEST, WITHHELD), (VERIFY, STRAY)):
+        assert_reported(run(folder, line, start + value, server.host), cause)
+        code, output = run(folder, line, start + escaped, server.host)
         assert code == 0, output
 
 
@@ -295,7 +285,7 @@ def test_only_env_py_rejects_an_odd_url_that_connects(value, escaped, folder_of,
     ],
 )
 def test_misplaced_password_setting_is_rejected(rest):
-    with pytest.raises(UnusableURL, match="outside its query"):
+    with pytest.raises(UnusableURL, match=STRAY):
         checked_url(f"postgresql://host:5432/shop{rest}")
 
 
@@ -313,32 +303,44 @@ def test_unescaped_at_is_rejected(password, address):
         ("postgresql://app@server@host/shop", None),
         ("postgresql://app:p%40w@host/shop", "p@w"),
         ("postgresql://app:postgres://?@host/shop", "postgres://?"),
-        ("postgresql://app:pw@host/shop@eu", "pw"),
         ("postgresql://app:pw@/shop?host=/run/postgresql@16/main", "pw"),
+        ("postgresql://app:pw@host/shop?sslrootcert=/opt/homebrew/etc/openssl@3/cert.pem", "pw"),
         ("postgresql://app:pw@@abstract/shop", "pw"),
         ("mssql+pyodbc://app:pw@dsn?App+Name=a@b", "pw"),
         ("sqlite:///C:/a@b@c/shop.db", None),
         ("postgresql://host:5432/shop?user=a%40b&password=x&sslpassword=y", None),
         ("mssql+pyodbc:///?odbc_connect=DSN%3Dshop%3BPWD%3Dx", None),
         ("postgresql:///?dsn=host%3Dh+password%3Dx", None),
-        ("postgresql://app:a;pwd=b@host/shop", "a;pwd=b"),
         ("postgresql://app:a%20password%3Db@host/shop", "a password=b"),
-        ("postgresql://app:1/a?password=b@host/shop", "1/a?password=b"),
-        ("mssql+pyodbc://app:a&password=b@dsn", "a&password=b"),
-        ("postgresql://host/shop?user=app&password=a;pwd=b", None),
         ("postgresql://host/shop?password=a@b", None),
-        ("postgresql://host/shop?application_name=a;password=b", None),
         ("postgresql://host/shop?options=-c app.remote=host=h,password=b", None),
-        ("postgresql://host/shop?sslrootcert=/a,pwd=b/ca.pem", None),
         ("postgresql://host/a%3Bpwd%3Db", None),
         ("mysql://host/shop?init_command=SET @a='b;pwd=c'", None),
-        ("mssql+pyodbc://host/shop?driver=d&APP=a;PWD=b", None),
-        ("sqlite:////data/a,pwd=b/shop.db", None),
     ],
 )
 def test_other_urls_are_unchanged(url, password):
     assert checked_url(url) == url
     assert make_url(url).password == password
+
+
+@pytest.mark.parametrize(
+    ("url", "escaped"),
+    [
+        ("postgresql://app:pw@host/shop{}eu", "%40"),
+        ("postgresql://app:a;pwd{}b@host/shop", "%3D"),
+        ("postgresql://app:1/a?password{}b@host/shop", "%3D"),
+        ("mssql+pyodbc://app:a&password{}b@dsn", "%3D"),
+        ("postgresql://host/shop?user=app&password=a;pwd{}b", "%3D"),
+        ("postgresql://host/shop?application_name=a;password{}b", "%3D"),
+        ("postgresql://host/shop?sslrootcert=/a,pwd{}b/ca.pem", "%3D"),
+        ("mssql+pyodbc://host/shop?driver=d&APP=a;PWD{}b", "%3D"),
+        ("sqlite:////data/a,pwd{}b/shop.db", "%3D"),
+    ],
+)
+def test_text_that_looks_like_a_mistake_is_accepted_once_it_is_escaped(url, escaped):
+    with pytest.raises(UnusableURL, match=STRAY):
+        checked_url(url.format(unquote(escaped)))
+    assert checked_url(url.format(escaped)) == url.format(escaped)
 
 
 @pytest.mark.parametrize(("project", "line"), SYNC_PLACES)

@@ -22,7 +22,7 @@ broker: {kind: rabbitmq, client: pika}
 dead_letters: {max_failures: 1}
 """
 ASYNC_SPEC = SPEC.replace("pika", "faststream") + "api: async\n"
-ASYNC_DRIVERS = {"postgresql": "asyncpg", "mysql": "aiomysql", "mariadb": "aiomysql"}
+ASYNC_DRIVERS = {"postgresql": "asyncpg", "mysql": "asyncmy", "mariadb": "asyncmy"}
 PAY = sa.text("INSERT INTO payment VALUES (:cents)")
 each_database = pytest.mark.parametrize("tenants", list(ASYNC_DRIVERS), indirect=True)
 
