@@ -4,7 +4,7 @@ An operator decides by that error whether to repeat an external call. Each sched
 
 1. An attempt that was counted in advance, or replayed, has erased any error from before the race.
 2. `list` shows NotApplied only if no attempt has reached the provider, also one that erases nothing.
-3. `replay --all --error NotApplied --not-done` repeats no call.
+3. `replay ID --not-done` repeats no call for an id that `list --error NotApplied` prints.
 """
 
 from functools import cache, partial
@@ -99,7 +99,8 @@ class WatchedShop(OperatedShop):
         self._check_listed_errors()
         self.redeliver()
         self._check_listed_errors()
-        self._run("dead-letters", "replay", "--all", "--error", "NotApplied", "--not-done")
+        for row in self._run("dead-letters", "list", "--error", "NotApplied", "--json").data:
+            self._run("dead-letters", "replay", str(row["id"]), "--not-done")
         super().check()
 
     def _check_listed_errors(self):

@@ -100,8 +100,14 @@ class Service:
             delivery = delivery.retried(decision.headers)
         return actions
 
+    def command(self, *arguments):
+        return self.call(self.harness.package, self.url or self.engine.url, "dead-letters", *arguments)
+
     def replay(self, *flags):
-        return self.call(self.harness.package, self.url or self.engine.url, "dead-letters", "replay", "--all", *flags)
+        """Replay every dead letter. --not-done needs their ids."""
+        if "--not-done" not in flags:
+            return self.command("replay", "--all", *flags)
+        return self.command("replay", *(str(row["id"]) for row in self.command("list", "--json").data), *flags)
 
     def read(self, selected):
         with Session(self.engine) as session:

@@ -118,27 +118,27 @@ def test_no_result_is_shown_after_a_crash(letter_table, is_counted):
         assert (row["error"], row["error_class"], row["location"]) == (None, None, None)
 
 
-@each_database
-def test_an_outdated_error_does_not_select_a_call_to_repeat(letter_table):
+@sqlite_only
+@pytest.mark.parametrize("selection", ["--all", "--all --error NotApplied"])
+def test_not_done_needs_the_id_of_a_checked_message(letter_table, selection):
     letter = park_after_crash(letter_table, is_counted=False)
     calls = []
     letter_table.harness.set_handler("mail", lambda message, claim: calls.append(message))
-    skipped = letter_table.run("replay --all --error NotApplied --not-done")
-    assert (skipped.code, calls) == (1, [])
-    assert "replay it by its id, with --not-done" in skipped.out
+    rejected = letter_table.run(f"replay {selection} --not-done")
+    assert (rejected.code, calls) == (2, [])
+    assert "Pass the ID of each message" in rejected.err
     assert letter_table.run(f"replay {letter} --not-done").code == 0
     assert len(calls) == 1
 
 
 @sqlite_only
-@pytest.mark.parametrize("flag", ["", "--not-done"])
-def test_a_current_error_is_shown_and_selects_its_message(letter_table, flag):
+def test_a_current_error_is_shown_and_selects_its_message(letter_table):
     harness = letter_table.harness
     refuse(harness)
     letter_table.change(harness.letters[0].id, state="dead", reason="expired")
     assert "NotApplied: connection refused" in letter_table.run("list").out
     harness.set_handler("mail", harness.apply)
-    assert letter_table.run(f"replay --all --error NotApplied {flag}").code == 0
+    assert letter_table.run("replay --all --error NotApplied").code == 0
     assert harness.letters == []
 
 
@@ -148,7 +148,7 @@ def test_an_interrupted_replay_no_longer_matches_its_filter(letter_table):
     message.set_handler("mail", crash)
     assert letter_table.listed("--error LookupError") == [letter]
     with pytest.raises(Killed):
-        letter_table.run("replay --all --error LookupError --not-done")
+        letter_table.run(f"replay {letter} --not-done")
     assert letter_table.listed("--error LookupError") == []
 
 

@@ -113,7 +113,7 @@ def test_a_dry_run_predicts_rejections_and_changes_nothing(letter_table):
     assert "--yes" in result.data[str(old)]
     assert "--not-done" in result.data[str(parked)]
     assert (result.code, result.err) == (1, "Dry run: checked 3 of 3 dead letters: 1 can be replayed, 2 cannot.\n")
-    assert letter_table.run("replay --all --dry-run --yes --not-done").code == 0
+    assert letter_table.run(f"replay {ready} {old} {parked} --dry-run --yes --not-done").code == 0
     assert letter_table.run("list --json").data == before
 
 

@@ -53,7 +53,7 @@ def add_letter_arguments(
         )
     if has_claims:
         flags["--not-done"] = (
-            "replay: retry a parked message whose effect did not happen"
+            "replay ID: retry a parked message whose effect did not happen"
         )
     if has_former_keys:
         flags["--ignore-former-key"] = (
@@ -125,6 +125,11 @@ def check_letter_arguments(options: Namespace) -> None:
     _check_selection(options)
     if options.dry_run and options.action not in ("replay", "drop"):
         raise UsageError("--dry-run is an option of `replay` and `drop`")
+    if options.not_done and options.all:
+        raise UsageError(
+            "--not-done with --all would repeat effects that nobody has checked. "
+            "Pass the ID of each message whose effect did not happen."
+        )
     if options.max < 0:
         raise UsageError(f"--max must be 0 or more, got {options.max}")
     for letter_id in options.ids:

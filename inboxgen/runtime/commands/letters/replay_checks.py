@@ -12,7 +12,6 @@ from .replays import (
     FORMER_KEY,
     INCOMPARABLE,
     OUTCOME_RESULTS,
-    OUTDATED_ERROR,
     UNACCEPTABLE_MISMATCH,
     UNVERIFIED,
     ReplayOptions,
@@ -62,8 +61,6 @@ def check_replayable(
         return OUTCOME_RESULTS["mismatch"]
     if status.may_repeat_former_key and options.all and not options.ignore_former_key:
         return FORMER_KEY
-    if options.by_error and options.not_done_at and status.has_outdated_error:
-        return OUTDATED_ERROR
     if _may_be_purged(row, letter, status, retention) and not options.yes:
         return ReplayResult(
             "older than the retention period, so it may have been processed and its "

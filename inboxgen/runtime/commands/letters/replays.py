@@ -16,7 +16,6 @@ class ReplayOptions(NamedTuple):
     not_done_at: datetime | None = None
     dry_run: bool = False
     ignore_former_key: bool = False
-    by_error: bool = False  # The operator has selected the dead letters with --error.
 
 
 class ReplayResult(NamedTuple):
@@ -79,10 +78,6 @@ FORMER_KEY = ReplayResult(
 ATTEMPTED_SINCE = ReplayResult(
     "still parked, because an attempt ended after this command began. "
     "Check again whether the effect happened."
-)
-OUTDATED_ERROR = ReplayResult(
-    "skipped: its error is NotApplied, but another attempt has an unknown result. "
-    "If the effect happened, drop it. Otherwise replay it by its id, with --not-done."
 )
 # By the value of the consumer's Outcome.
 OUTCOME_RESULTS = {

@@ -133,7 +133,6 @@ check         exit with status 1 if more than --max need review
             not_done_at=not_done_at,
             dry_run=options.dry_run,
             ignore_former_key=options.ignore_former_key,
-            by_error=bool(options.error),
         )
 
     def _import_handlers(self, stored_names: set[str]) -> None:
