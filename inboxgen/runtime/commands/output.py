@@ -107,6 +107,4 @@ def table(rows: Sequence[Mapping[str, object]]) -> str:
 def _format_cell(value: object) -> str:
     if isinstance(value, datetime):
         return f"{value:%Y-%m-%d %H:%M}"
-    if isinstance(value, int):
-        return f"{value:,}"
     return "-" if value is None else printable(value)

@@ -112,3 +112,10 @@ def test_an_interrupted_drop_changes_nothing(letter_table, before_statement):
     before_statement("DELETE", interrupt)
     assert letter_table.run("drop --consumer mail --yes").code == 130
     assert [row["status"] for row in letter_table.run("list --json").data] == ["parked"]
+
+
+@sqlite_only
+def test_a_listed_id_of_four_digits_can_be_pasted(letter_table):
+    letter_table.change(letter_table.add(), id=2362)
+    printed = letter_table.run("list").out.splitlines()[1].split()[0]
+    assert letter_table.run(f"drop {printed} --json").data == {"dropped": [2362]}
