@@ -9,7 +9,7 @@ from ..results import UsageError
 from ..times import parse_time
 
 _ACTIONS = ("summary", "list", "show", "replay", "drop", "check")
-_FILTERS = ("consumer", "error", "since", "until")
+_FILTERS = ("consumer", "error", "since", "until", "ignored")
 _MAX_ID = 2**63 - 1
 
 
@@ -97,6 +97,12 @@ def _add_filters(parser: ArgumentParser) -> None:
     filters.add_argument(
         "--until", type=parse_time, metavar="TIME", help="last attempted before TIME"
     )
+    filters.add_argument(
+        "--ignored",
+        action="store_true",
+        default=None,  # like the other filters
+        help="drop only: messages whose type the consumer now ignores",
+    )
 
 
 def _add_show_arguments(parser: ArgumentParser) -> None:
@@ -146,6 +152,8 @@ def given_filters(options: Namespace) -> list[str]:
 
 def _check_selection(options: Namespace) -> None:
     action = options.action
+    if options.ignored and action != "drop":
+        raise UsageError("--ignored is an option of `drop`")
     filters = given_filters(options)
     if filters and action in ("show", "check"):
         raise UsageError(

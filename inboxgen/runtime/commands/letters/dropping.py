@@ -1,16 +1,20 @@
 """The action `drop`, which deletes dead letters without processing them."""
 
 from argparse import Namespace
+from collections import Counter
 from collections.abc import Iterable, Sequence
+from typing import Any
 
 import sqlalchemy as sa
 
+from ...decoding.decoder import Decoder
 from ...letters.letter import Row
 from ...letters.status import DEAD, IN_FLIGHT
 from ...text import printable
 from ..results import CommandError, CommandResult
 from ..status.state import MarkerRow, State, Status
 from ..status.with_letters import MessagesWithLetters
+from .ignored import find_ignored
 from .replay_steps import ClaimResolver
 from .selection import Selection, pages
 
@@ -19,10 +23,14 @@ class Dropper:
     """Deletes dead letters, and closes the claims of their external effects."""
 
     def __init__(
-        self, messages: MessagesWithLetters, claims: ClaimResolver | None
+        self,
+        messages: MessagesWithLetters,
+        claims: ClaimResolver | None,
+        decoder: Decoder[Any],
     ) -> None:
         self._messages = messages
         self._claims = claims
+        self._decoder = decoder
         self._store = messages.letters.store
 
     def drop(self, connection: sa.Connection, options: Namespace) -> CommandResult:
@@ -50,11 +58,18 @@ class Dropper:
     ) -> CommandResult:
         selection = Selection(connection, self._messages, options)
         matching = selection.ids(connection)
+        types: dict[int, str] = {}
+        if options.ignored:
+            letters = self._messages.letters
+            types = find_ignored(connection, letters, self._decoder, matching)
+            matching = list(types)
         ids = _dead_ids(selection.statuses(connection, matching))
-        if options.dry_run:
-            return self._preview(connection, ids, skipped=len(matching) - len(ids))
-        if ids and not options.yes:
+        if options.dry_run or (ids and not options.yes):
             preview = self._preview(connection, ids, skipped=len(matching) - len(ids))
+            if options.ignored:
+                preview = _with_type_counts(preview, [types[id_] for id_ in ids])
+            if options.dry_run:
+                return preview
             raise CommandError(
                 f"{preview.text}\nNothing was changed. Pass --yes to drop them."
             )
@@ -123,6 +138,12 @@ def _report(
         ],
     }
     return CommandResult(data, "\n".join(lines))
+
+
+def _with_type_counts(preview: CommandResult, types: Sequence[str]) -> CommandResult:
+    counts = Counter(types).most_common()
+    lines = [f"{count:,} of type {printable(name)}" for name, count in counts]
+    return preview._replace(text="\n".join([preview.text, *lines]))
 
 
 def _describe_letter(row: Row) -> str:

@@ -88,7 +88,8 @@ OUTCOME_RESULTS = {
     ),
     "ignored": ReplayResult(
         "kept, because its type matches `ignore` or it is an ignored tombstone or "
-        "test event. Change the spec to handle it, or drop this dead letter."
+        "test event. Change the spec to handle it, or drop this dead letter. "
+        "`drop` with --ignored selects all such messages."
     ),
     "in progress": ReplayResult("another worker is processing it. Try again later."),
     "mismatch": ReplayResult(

@@ -141,7 +141,7 @@ check         exit with status 1 if more than --max need review
         self._wiring.import_handlers(sorted(names & self._wiring.handlers.keys()))
 
     def _drop(self, sessions: _S, options: Namespace) -> CommandResult:
-        dropper = Dropper(self._messages, self._replayer.claims)
+        dropper = Dropper(self._messages, self._replayer.claims, self._replayer.decoder)
         drop = partial(dropper.drop, options=options)
         result = write_with_retries(self._letters.inbox, sessions, drop)
         if not options.dry_run:
