@@ -9,7 +9,10 @@ AMBIGUOUS = (
     "separate settings with &. In a password, name or value, write @ as %40 and = as "
     "%3D."
 )
-MALFORMED = "the database URL is not of the form dialect+driver://user@host/database"
+MALFORMED = (
+    "the database URL is not of the form dialect+driver://user@host/database. "
+    "Write an @ in the password as %40."
+)
 
 
 class UnusableURL(Exception):
