@@ -23,7 +23,6 @@ WAITING = "waiting"  # it was stored with its batch, and no attempt has started
 TOO_LARGE = "too large"  # the row has no body, so the broker keeps the message
 
 # The ends of a stored `error_class`.
-NOT_APPLIED_ERROR = ".NotApplied"
 UNDECODABLE_ERROR = ".decoding.Undecodable"
 OLD_RECORD_ERROR = ".old_records.OlderThanRetention"
 # After these errors, a marker may have been committed without its effect.

@@ -5,6 +5,7 @@ An operator decides by that error whether to repeat an external call. Each sched
 1. An attempt that was counted in advance, or replayed, has erased any error from before the race.
 2. `list` shows NotApplied only if no attempt has reached the provider, also one that erases nothing.
 3. `replay ID --not-done` repeats no call for an id that `list --error NotApplied` prints.
+4. While the claim has a lease, `list` shows no error but that of the attempt that began last.
 """
 
 from functools import cache, partial
@@ -45,6 +46,7 @@ class WatchedShop(OperatedShop):
         super().__init__(database, changes)
         import_module(f"{self._package_020}.handlers.mail").handle = partial(self._call_provider, "mail")
         self._must_have_erased = False
+        self._latest_error = None  # The name of the class that the latest attempt raises.
         self.letter = None
         self.waiting_copy = None
 
@@ -107,6 +109,9 @@ class WatchedShop(OperatedShop):
         classes = [row["error_class"] or "" for row in self._run("dead-letters", "list", "--json").data]
         is_not_applied = any(name.endswith(".NotApplied") for name in classes)
         assert not (is_not_applied and self.calls), "`list` shows NotApplied after a call"
+        if any(marker.leased_until for marker in self.read(self.tables["inbox"])):
+            shown = {name.rpartition(".")[2] for name in classes if name}
+            assert shown <= {self._latest_error}, "`list` shows the error of an earlier attempt"
 
     def _run(self, *arguments):
         command_line = self.module("__main__").COMMAND_LINE
@@ -125,7 +130,9 @@ class WatchedShop(OperatedShop):
 
     def _call_provider(self, consumer, paid, claim):
         self._must_have_erased |= getattr(self.current, "erases", False)
-        if getattr(self.current, "error", None) is REFUSED:
+        error = getattr(self.current, "error", None)
+        self._latest_error = getattr(error, "__name__", None)
+        if error is REFUSED:
             self._pause("find the provider down", PRIVATE)
             raise self.module("external").NotApplied("connection refused")
         super()._call_provider(consumer, paid, claim)
@@ -144,9 +151,11 @@ def actor_named(name, shop):
         "retry on 0.20": lambda: shop.on_020(shop.retry),
         "copy": lambda: shop.worker(MAIL),
         "refused copy": lambda: shop.worker(MAIL, error=REFUSED),
+        "failing copy": lambda: shop.worker(MAIL, error=LookupError),
         "copy on 0.20": lambda: shop.on_020(lambda: shop.worker(MAIL, error=TimeoutError)),
         "other bytes": lambda: shop.worker(OTHER_BYTES),
         "replay": lambda: shop.erasing(replay()),
+        "failing replay": lambda: shop.erasing(replay(error=LookupError)),
         "refused replay": lambda: shop.erasing(replay(error=REFUSED)),
         "replay on 0.20": lambda: shop.on_020(replay),
         # A filter makes it lock the dead letter before the claim.
@@ -165,6 +174,8 @@ RACES = [
     *(("expired", "replay", other) for other in ("refused replay", "copy on 0.20", "drop", "sweep")),
     *(("expired", "refused replay", other) for other in ("copy", "other bytes", "replay on 0.20")),
     *(("parked", "replay", other) for other in ("refused replay", "drop")),
+    ("retrying", "failing copy", "refused retry"),
+    ("parked", "failing replay", "copy"),
 ]
 
 
@@ -186,8 +197,8 @@ def test_no_earlier_error_is_shown(explore, race):
 
 
 NO_ERASING = Change("consumers", "before_work=past.forget_error", "before_work=None")
-NO_HIDING = Change("_core/commands/letters/views", "if status.has_outdated_error:", "if False:")
-NO_SKIPPING = Change("_core/commands/letters/replay_checks", "and status.has_outdated_error", "and False")
+NO_HIDING = Change("_core/commands/letters/views", "if is_unconfirmed(row, status.marker):", "if False:")
+NO_FILTERING = Change("_core/commands/letters/selection", 'if row["id"] in unconfirmed:', "if False:")
 
 
 @pytest.mark.parametrize(
@@ -195,9 +206,9 @@ NO_SKIPPING = Change("_core/commands/letters/replay_checks", "and status.has_out
     [
         (NO_ERASING, ("parked", "replay"), "without erasing"),
         (NO_HIDING, ("retrying", "copy"), "shows NotApplied"),
-        (NO_SKIPPING, ("retrying", "retry on 0.20"), "applied twice"),
+        (NO_FILTERING, ("retrying", "retry on 0.20"), "applied twice"),
     ],
-    ids=["erasing", "hiding", "skipping"],
+    ids=["erasing", "hiding", "filtering"],
 )
 def test_finds_a_missing_precaution(open_database, change, race, violation):
     with pytest.raises(Violation, match=violation):

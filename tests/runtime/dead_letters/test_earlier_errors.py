@@ -1,6 +1,7 @@
-"""An attempt at an external effect erases the error of an earlier one, which is not its result."""
+"""The error of an earlier attempt at an external effect is not reported as the result of a later one."""
 
 from importlib import import_module
+from unittest.mock import Mock
 
 import pytest
 import sqlalchemy as sa
@@ -158,3 +159,88 @@ def test_a_row_without_an_unfinished_attempt_lacks_no_result(letter_table, reaso
     letter = letter_table.add()
     letter_table.change(letter, reason=reason, error=None, error_class=None)
     assert "no result" not in letter_table.run("list").out + letter_table.run(f"show {letter}").out
+
+
+def assert_unconfirmed(letter_table, letter, error_class):
+    """Assert that only `show` mentions the stored error, and not as the result."""
+    for command in ("list", "summary"):
+        assert error_class not in letter_table.run(command).out
+    assert letter not in letter_table.listed(f"--error {error_class}")
+    assert letter_table.run(f"drop --error {error_class} --yes").out == "0 dropped\n"
+    (row,) = letter_table.run(f"show {letter} --json").data
+    assert (row["error"], row["error_class"]) == (None, None)
+    assert f".{error_class}: " in row["unconfirmed_error"]
+    assert letter in letter_table.listed(f"--error {row['reason']}")
+
+
+def release(message, letter_table):
+    """Declare that the effect did not happen, and leave the dead letter as it is."""
+    marker = message.package.Marker
+    letter_table.execute(
+        sa.update(marker).filter_by(message_id=message.id).values(state="in progress", leased_until=None)
+    )
+
+
+@each_database
+def test_the_error_of_the_latest_attempt_is_its_result(letter_table):
+    _, letter = letter_table.park()
+    (row,) = letter_table.run(f"show {letter} --json").data
+    assert (row["error_class"], "unconfirmed_error" in row) == ("builtins.LookupError", False)
+    assert ("Claim token" in row["error"], bool(row["location"])) == (False, True)
+    assert [row["error"] for row in letter_table.run("summary --json").data] == ["LookupError"]
+    assert letter_table.listed("--error LookupError") == [letter]
+
+
+@each_database
+def test_an_attempt_that_was_not_counted_outdates_any_error(letter_table):
+    message, letter = letter_table.park()
+    release(message, letter_table)
+    assert letter_table.listed("--error LookupError") == [letter]
+    with pytest.raises(Killed):
+        message.consume("mail", crash)
+    assert_unconfirmed(letter_table, letter, "LookupError")
+
+
+@sqlite_only
+def test_a_subclass_of_not_applied_is_outdated_too(letter_table):
+    harness = letter_table.harness
+
+    class Refused(harness.package.NotApplied):
+        pass
+
+    assert harness.deliver("mail", Mock(side_effect=Refused("no connection"))) == "again"
+    with pytest.raises(Killed):
+        harness.deliver("mail", crash)
+    assert_unconfirmed(letter_table, harness.letters[0].id, "Refused")
+
+
+@sqlite_only
+def test_an_error_that_is_written_after_the_next_attempt_began_is_not_its_result(letter_table):
+    harness = letter_table.harness
+    with pytest.raises(LookupError) as first:
+        harness.consume("mail", Mock(side_effect=LookupError("no route")))
+    release(harness, letter_table)
+    with pytest.raises(Killed):
+        harness.consume("mail", crash)
+    harness.record(first.value, "mail")
+    assert_unconfirmed(letter_table, harness.letters[0].id, "LookupError")
+
+
+@sqlite_only
+def test_an_error_that_the_caller_has_wrapped_is_still_the_result(letter_table):
+    harness = letter_table.harness
+    with pytest.raises(LookupError) as raised:
+        harness.consume("mail", Mock(side_effect=LookupError("no route")))
+    wrapped = RuntimeError("mail failed")
+    wrapped.__cause__ = raised.value
+    harness.record(wrapped, "mail")
+    assert letter_table.listed("--error RuntimeError") == [harness.letters[0].id]
+
+
+@sqlite_only
+def test_an_error_from_an_earlier_release_is_readable_but_unconfirmed(letter_table):
+    _, letter = letter_table.park()
+    letter_table.change(letter, error="no route\nRaised at mail.py:7 in handle")
+    assert_unconfirmed(letter_table, letter, "LookupError")
+    shown = "unconfirmed_error: builtins.LookupError: no route (at mail.py:7 in handle)\n"
+    assert shown in letter_table.run(f"show {letter}").out

@@ -66,8 +66,9 @@ class PastFailures(Generic[_K]):
         """Erase the row's error, because an attempt at an external effect begins.
 
         If that attempt never reports back, an operator must not mistake an earlier
-        "connection refused" for its result. In the claim's transaction, this could
-        deadlock with `drop`, which locks the row before the claim.
+        "connection refused" for its result. The commands compare the error with the
+        claim, but cannot find that of a row without a current key. In the claim's
+        transaction, this could deadlock with `drop`, which locks the row first.
         """
         if self._noted is None:
             return

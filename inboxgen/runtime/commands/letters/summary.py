@@ -9,14 +9,13 @@ import sqlalchemy as sa
 
 from ...letters.letter import Row
 from ...letters.status import DEAD
-from ...queries import read, skip_uncommitted
 from ..output import table
 from ..results import CommandResult
 from ..status.with_letters import MessagesWithLetters
 from .selection import Selection
 from .views import describe_empty
 
-_GROUPED_FIELDS = ("consumer", "error_class", "reason", "state")
+_FIELDS = ("consumer", "error_class", "reason", "state", "last_at")
 
 
 def summarize(
@@ -24,37 +23,23 @@ def summarize(
 ) -> CommandResult:
     """Count the rows that match the filters. The largest group comes first."""
     groups: defaultdict[tuple[str, str], list[Row]] = defaultdict(list)
-    for count in _read_counts(connection, messages, options):
+    for letter in Selection(connection, messages, options).rows(connection, _FIELDS):
         # A crash or a mismatch has no exception.
-        error = (count["error_class"] or count["reason"]).removeprefix("builtins.")
-        groups[count["consumer"], error].append(count)
+        error = (letter["error_class"] or letter["reason"]).removeprefix("builtins.")
+        groups[letter["consumer"], error].append(letter)
     rows = [
-        {"consumer": consumer, "error": error} | _add_up(counts)
-        for (consumer, error), counts in sorted(groups.items())
+        {"consumer": consumer, "error": error} | _add_up(letters)
+        for (consumer, error), letters in sorted(groups.items())
     ]
     rows.sort(key=lambda row: row["dead"] + row["failing"], reverse=True)
     return CommandResult(rows, table(rows) or describe_empty(options))
 
 
-def _read_counts(
-    connection: sa.Connection, messages: MessagesWithLetters, options: Namespace
-) -> Sequence[Row]:
-    store = messages.letters.store
-    grouped = [store.column[field].label(field) for field in _GROUPED_FIELDS]
-    query = sa.select(
-        *grouped,
-        sa.func.count().label("letters"),
-        sa.func.min(store.column.last_at).label("oldest"),
-        sa.func.max(store.column.last_at).label("newest"),
-    )
-    query = query.where(Selection(connection, messages, options).condition)
-    return read(connection, skip_uncommitted(query.group_by(*grouped), store.table))
-
-
-def _add_up(counts: Sequence[Row]) -> dict[str, Any]:
+def _add_up(letters: Sequence[Row]) -> dict[str, Any]:
+    dead = sum(letter["state"] == DEAD for letter in letters)
     return {
-        "dead": sum(count["letters"] for count in counts if count["state"] == DEAD),
-        "failing": sum(count["letters"] for count in counts if count["state"] != DEAD),
-        "oldest": min(count["oldest"] for count in counts),
-        "newest": max(count["newest"] for count in counts),
+        "dead": dead,
+        "failing": len(letters) - dead,
+        "oldest": min(letter["last_at"] for letter in letters),
+        "newest": max(letter["last_at"] for letter in letters),
     }

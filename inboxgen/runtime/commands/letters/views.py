@@ -19,6 +19,7 @@ from ..output import is_terminal, print_note, table
 from ..results import EXIT_UNHEALTHY, CommandError, CommandResult
 from ..status.with_letters import MessagesWithLetters
 from .arguments import given_filters
+from .errors import is_unconfirmed
 from .redaction import Redactor
 from .selection import Selection, pages
 
@@ -77,7 +78,7 @@ class LetterViews:
     def show(self, connection: sa.Connection, options: Namespace) -> CommandResult:
         """Return the details of the selected dead letters."""
         fields = _SHOWN_FIELDS + _CONTENT_FIELDS if options.body else _SHOWN_FIELDS
-        rows = self._find(connection, fields, options.ids)
+        rows = self._find(connection, fields, options.ids, in_detail=True)
         if options.body:
             for row in rows:
                 self._decode_content(row, options.redact)
@@ -97,7 +98,12 @@ class LetterViews:
         return CommandResult(data, "", raw=rows[0]["body"])
 
     def _find(
-        self, connection: sa.Connection, fields: Sequence[str], ids: Sequence[int]
+        self,
+        connection: sa.Connection,
+        fields: Sequence[str],
+        ids: Sequence[int],
+        *,
+        in_detail: bool = False,
     ) -> list[dict[str, Any]]:
         """Read `fields`, the error's location and the status of these rows."""
         rows = self._messages.letters.select(connection, fields, ids)
@@ -106,7 +112,9 @@ class LetterViews:
         rows = [row for row in rows if row["id"] in statuses]
         for row in rows:
             status = statuses[row["id"]]
-            if status.has_outdated_error:
+            if is_unconfirmed(row, status.marker):
+                if in_detail:
+                    row["unconfirmed_error"] = _describe_error(row)
                 row["error"] = row["error_class"] = None
             row["error"], row["location"] = split_location(row["error"])
             row["status"] = status.state
@@ -156,6 +164,12 @@ def _as_listed(row: Row) -> Row:
     error = ": ".join(part for part in parts if part)
     cells["error"] = _NO_RESULT if _lacks_result(row) else error
     return cells
+
+
+def _describe_error(row: Row) -> str:
+    text, location = split_location(row["error"])
+    description = ": ".join(part for part in (row["error_class"], text) if part)
+    return f"{description} (at {location})" if location else description
 
 
 def _format_details(row: Row) -> str:
