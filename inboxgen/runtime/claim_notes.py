@@ -1,4 +1,4 @@
-"""Passes what became of an external effect's claim to the log line for its error.
+"""Passes what became of an external effect's claim to the records of its error.
 
 The note travels on the exception, so a delivery that succeeds does no work for it.
 """
@@ -7,6 +7,7 @@ from logging import Logger
 from typing import Any
 
 _ATTRIBUTE = "inbox_claim_notes"
+_TOKEN_ATTRIBUTE = "inbox_claim_token"
 
 
 def set_claim_note(
@@ -29,3 +30,16 @@ def claim_note(error: BaseException | None, log: Logger, consumer: str) -> str |
         if note := notes.get(f"{log.name} {consumer}"):
             return note
     return None
+
+
+def set_claim_token(error: BaseException, token: str) -> None:
+    """Record that `error` is the result of the attempt with this fencing token."""
+    vars(error)[_TOKEN_ATTRIBUTE] = token
+
+
+def claim_token(error: BaseException) -> str | None:
+    """Return the token on an error, or on its cause if a caller has wrapped it."""
+    token: str | None = vars(error).get(_TOKEN_ATTRIBUTE)
+    if token is None and error.__cause__ is not None:
+        token = vars(error.__cause__).get(_TOKEN_ATTRIBUTE)
+    return token

@@ -28,7 +28,7 @@ class Claims(Markers):
     """The markers of a table that has the columns of external effects.
 
     `policies` is empty if the spec no longer has a consumer with such an effect. The
-    four arguments after it name columns. For the others, see Markers.
+    five arguments after it name columns. For the others, see Markers.
     """
 
     def __init__(
@@ -38,6 +38,7 @@ class Claims(Markers):
         policies: Mapping[str, Policy] | None = None,
         state: str = "state",
         attempt: str = "attempt",
+        token: str = "token",
         leased_until: str = "leased_until",
         reason: str = "reason",
         retention: int | None = None,
@@ -50,6 +51,7 @@ class Claims(Markers):
         self.policies = policies or {}
         self.state = self._state = inbox.table.c[state]
         self._attempt = inbox.table.c[attempt]
+        self._token = inbox.table.c[token]
         self._leased_until = inbox.table.c[leased_until]
         self._reason = inbox.table.c[reason]
 
@@ -138,6 +140,7 @@ class Claims(Markers):
         return super()._columns() | {
             "state": self._state,
             "attempt": self._attempt,
+            "token": self._token,
             "leased_until": self._leased_until,
             "reason": self._reason,
         }

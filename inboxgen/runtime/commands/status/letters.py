@@ -12,7 +12,6 @@ from ...letters.shared_bodies import read_shared_body
 from ...letters.status import (
     HANDLER_FAILED,
     IN_FLIGHT,
-    NOT_APPLIED_ERROR,
     OLD_RECORD_ERROR,
     RETRYING,
     UNDECODABLE_ERROR,
@@ -116,5 +115,4 @@ class Letters:
             is_abandoned=has_failed and not self._is_retried,
             was_undecodable=error_class.endswith(UNDECODABLE_ERROR),
             was_too_old=error_class.endswith(OLD_RECORD_ERROR),
-            was_not_applied=error_class.endswith(NOT_APPLIED_ERROR),
         )

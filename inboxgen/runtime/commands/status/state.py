@@ -44,6 +44,7 @@ class MarkerRow(NamedTuple):
     processed_at: datetime | None
     state: str = "done"
     attempt: int | None = None
+    token: str | None = None  # It changes whenever a delivery takes the claim over.
     leased_until: datetime | None = None
     reason: str | None = None
     fingerprint: str | None = None
@@ -88,7 +89,6 @@ class LetterRow(NamedTuple):
     is_abandoned: bool = False  # It has failed, and its sender never retries.
     was_undecodable: bool = False  # Its body could not be decoded at the last attempt.
     was_too_old: bool = False  # A worker held it back as older than the retention.
-    was_not_applied: bool = False  # Its error is NotApplied.
 
     @property
     def lacks_fingerprint(self) -> bool:
@@ -114,17 +114,6 @@ class Status(NamedTuple):
         if self.state in FINISHED_STATES:
             return False  # Its own marker stops the handler.
         return any(not marker.is_released for marker in self.former_markers)
-
-    @property
-    def has_outdated_error(self) -> bool:
-        """Whether its error is NotApplied, but another attempt may have had an effect.
-
-        NotApplied clears the lease, and each attempt sets it. That includes the
-        attempts that do not erase the error, such as another copy's first delivery.
-        """
-        if self.letter is None or self.marker is None:
-            return False
-        return self.letter.was_not_applied and self.marker.leased_until is not None
 
     @property
     def alerts(self) -> bool:

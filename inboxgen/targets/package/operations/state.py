@@ -10,7 +10,7 @@ from inboxgen.model import Inbox
 from inboxgen.targets.rendering.render import python_literal
 
 # The columns of a claim that the commands read. By default, each is named after its field.
-_CLAIM_FIELDS = ("state", "attempt", "leased_until", "reason")
+_CLAIM_FIELDS = ("state", "attempt", "token", "leased_until", "reason")
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,7 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
 """Acquires a claim before the handler runs, and releases it if the handler fails."""
 
-from ....claim_notes import set_claim_note
+from ....claim_notes import set_claim_note, set_claim_token
 from ....features.external.leases import Found
 from ....outcomes import Report
 from ....text import describe
@@ -41,6 +41,8 @@ class Attempt:
             state = "in progress"
             if not self._may_be_done:
                 seconds = None
+        else:
+            set_claim_token(error, self._lease.token)
         change = self._effects.statements.change
         try:
             report = self._lease.write(change, seconds, {"inbox__new_state": state})
