@@ -61,9 +61,9 @@ def connect() -> Engine:
     """Return an engine for URL, or skip the test if it is not set."""
     if not URL:
         pytest.skip("STANDALONE_INBOX_TEST_URL is not set")
-    if has_stray_at(URL):
-        pytest.fail("Write an @ in the URL's password as %40.", pytrace=False)
     try:
+        if may_expose_password(URL):
+            pytest.fail(WITHHELD, pytrace=False)
         engine = create_engine(URL, poolclass=NullPool)
         if engine.dialect.is_async and "async_fallback" not in URL:
             pytest.fail("Name a synchronous driver in the URL.", pytrace=False)
@@ -72,34 +72,19 @@ def connect() -> Engine:
     except Exception as error:  # noqa: BLE001, RUF100
         # Fail without a traceback, which would show the password.
         may_quote_url = type(error) in (ArgumentError, ValueError)
-        is_unsafe = may_quote_url or may_expose_password(URL)
-        reason = WITHHELD if is_unsafe else str(error)
+        reason = WITHHELD if may_quote_url else str(error)
         raise pytest.fail.Exception(reason or repr(error), pytrace=False) from None
     return engine
-
-
-def has_stray_at(text: str) -> bool:
-    """Detect an @ in a URL's password, whose rest would be looked up as the host."""
-    user, _, after_user = text.partition("://")[2].partition(":")
-    after_password = after_user.partition("@")[2].removeprefix("@")
-    if "/" in user or "@" not in after_password:
-        return False
-    address, _, query = after_password.partition("?")
-    host, _, database = address.partition("/")
-    setting = query.partition("=")[0]
-    return "@" in host or "@" in setting or "/" in database or ":" in database
 
 
 def may_expose_password(text: str) -> bool:
     """Detect a stray `password=` or @ that could put a URL's password in an error."""
     url = make_url(text.replace("%", "%25"))  # An escaped character is no mistake.
-    host, database = url.host or "", url.database or ""
     free_text = ("odbc_connect", "dsn", "conninfo", "options", "init_command")
     values = [value for key, value in url.query.items() if key not in free_text]
-    parts = f"{url.username} {url.password} {host} {database} {values}".lower()
+    parts = f"{url.username} {url.password} {url.host} {url.database} {values}".lower()
     if "password=" in parts or "passwd=" in parts or "pwd=" in parts:
         return True  # As in db/shop;password=pass
-    # A second @ belongs in a user, an @abstract socket, a plain name or a value.
-    name = "" if "/" in database or ":" in database else database
-    allowed = f"{url.username} {host[:1]} {name} {url.query.values()}"
+    # A second @ belongs in a user, an @abstract socket or a setting's value.
+    allowed = f"{url.username} {(url.host or '')[:1]} {url.query.values()}"
     return url.password is not None and text.count("@") > 1 + allowed.count("@")
