@@ -1,8 +1,8 @@
 """Generate packages from spec text, importable in this process and in subprocesses.
 
 Each spec is generated once per run, under a unique package name. Most tests are about code that the default package
-lacks, so a spec is read as in a project that has the runtime: it gets `runtime: copy` and every extra, unless it has its
-own values.
+lacks, so a spec is read as in a project that has the runtime: it gets `runtime: copy` and every extra, unless it has
+its own values.
 """
 
 from __future__ import annotations

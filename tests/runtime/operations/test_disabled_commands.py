@@ -43,7 +43,7 @@ def test_a_package_without_commands_lists_what_enables_them(call, arguments, cod
 @pytest.mark.slow
 def test_the_printed_steps_enable_the_command(tmp_path):
     spec = tmp_path / "orders.yaml"
-    spec.write_text(SMALLEST + "migrations: none\n")
+    spec.write_text(SMALLEST + "runtime: copy\nmigrations: none\n")
     run_command("inboxgen new orders.yaml", cwd=tmp_path)
     purge = "python -m orders_inbox purge --plan 1/s"
     error = run_command(f"! {purge}", cwd=tmp_path)

@@ -72,7 +72,8 @@ def schema_files(root, specs):
     "specs", [[SPECS["schema"]], [ADOPTED], CASES["remove_key_column"].specs], ids=["schema", "adopted", "key change"]
 )
 def test_revisions_and_schema_equal_those_with_the_runtime(tmp_path, specs):
-    expected = schema_files(tmp_path / "copy", specs)
+    specs = [spec.replace("runtime: copy\n", "") for spec in specs]
+    expected = schema_files(tmp_path / "copy", [f"{spec}runtime: copy\n" for spec in specs])
     assert {path.rpartition(".")[2] for path in expected} == {"py", "sql"}
     found = schema_files(tmp_path / "none", [spec + STANDALONE for spec in specs])
     if specs != [ADOPTED]:

@@ -32,7 +32,7 @@ def default_race(full_default_race, package_for):
 
 
 test_violation_is_raised = reused(test_business_key.test_violation_is_raised)
-test_lock_timeout_returns_in_progress = reused(test_lock_timeout.test_lock_timeout_returns_in_progress)
+test_lock_timeout_applies_nothing = reused(test_lock_timeout.test_lock_timeout_applies_nothing)
 test_two_consumers_of_one_message_both_run = reused(test_winner_commits.test_two_consumers_of_one_message_both_run)
 test_failed_instance_processes_the_redelivery = reused(test_winner_fails.test_failed_instance_processes_the_redelivery)
 test_waiting_consumer_processes_the_message = reused(test_winner_fails.test_waiting_consumer_processes_the_message)
