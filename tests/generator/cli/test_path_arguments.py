@@ -29,12 +29,14 @@ def test_pattern_without_a_match_is_an_error(inboxgen: Run) -> None:
 
 def test_spec_in_another_case_keeps_its_lock_file(inboxgen: Run, monkeypatch: pytest.MonkeyPatch) -> None:
     if not Path("ORDERS.YAML").exists():  # Imitate a file system that ignores case.
-        read_bytes = Path.read_bytes
+        open_path = Path.open
 
-        def read_stored(path: Path) -> bytes:
-            return read_bytes(path.with_name("orders.yaml") if path.name == "ORDERS.YAML" else path)
+        def open_stored(path: Path, *arguments, **options):
+            return open_path(
+                path.with_name("orders.yaml") if path.name == "ORDERS.YAML" else path, *arguments, **options
+            )
 
-        monkeypatch.setattr(Path, "read_bytes", read_stored)
+        monkeypatch.setattr(Path, "open", open_stored)
     answer = inboxgen("check", "ORDERS.YAML")
     assert answer.code == 0, answer
 

@@ -52,16 +52,18 @@ def _last_tasks(signature: Mapping[str, Any]) -> set[str]:
     if parts is None:
         return {signature["task"]}
     if signature["subtask_type"] == "group":
-        return set().union(*map(_last_tasks, parts))
-    # Celery skips an empty step.
-    return next(filter(None, map(_last_tasks, reversed(parts))), set())
+        return set[str]().union(*map(_last_tasks, parts))
+    for part in reversed(parts):
+        if names := _last_tasks(part):  # Celery skips an empty step.
+            return names
+    return set()
 
 
 def _all_tasks(signature: Mapping[str, Any]) -> set[str]:
     parts = _parts(signature)
     if parts is None:
         return {signature["task"]}
-    return set().union(*map(_all_tasks, parts))
+    return set[str]().union(*map(_all_tasks, parts))
 
 
 def _parts(signature: Mapping[str, Any]) -> list[Any] | None:
@@ -72,7 +74,8 @@ def _parts(signature: Mapping[str, Any]) -> list[Any] | None:
         case "chord":
             header, body = signature["kwargs"]["header"], signature["kwargs"]["body"]
             return [*_as_list(header), *_as_list(body or ())]
-    return None
+        case _:
+            return None
 
 
 def _as_list(signatures: Any) -> list[Any]:

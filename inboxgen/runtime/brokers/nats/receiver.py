@@ -113,7 +113,7 @@ class NatsReceiver(Receiver[Msg]):
         pulled = await self._connection.pull(
             durable.stream, durable.name, count, seconds
         )
-        messages = []
+        messages: list[Message[Msg]] = []
         for raw in pulled:
             if self._removals and raw.metadata.num_delivered == 1:
                 sequence = raw.metadata.sequence

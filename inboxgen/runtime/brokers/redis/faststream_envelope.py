@@ -6,6 +6,7 @@ and cuts off the end of a header that is not ASCII.
 
 import json
 from contextlib import suppress
+from typing import Any, cast
 
 # The format's mark and version. The offsets of the headers and the body follow it.
 _BINARY = b"\x89BIN\r\n\x1a\n\x00\x01"
@@ -23,10 +24,18 @@ def unwrap(value: bytes) -> tuple[bytes, dict[str, object]]:
             raise ValueError("the envelope ends within its headers")
         return value[end:], _read_headers(value[start:end])
     with suppress(ValueError, RecursionError):
-        match json.loads(value):  # the format before FastStream 0.6
-            case {"data": str(body), "headers": dict(headers), **rest} if not rest:
-                return body.encode(), headers
+        envelope: Any = json.loads(value)  # the format before FastStream 0.6
+        if _is_json_envelope(envelope):
+            return envelope["data"].encode(), envelope["headers"]
     return value, {}
+
+
+def _is_json_envelope(document: Any) -> bool:
+    if not isinstance(document, dict):
+        return False
+    fields = cast("dict[str, object]", document)
+    kinds = {name: type(value) for name, value in fields.items()}
+    return kinds == {"data": str, "headers": dict}
 
 
 def _read_headers(block: bytes) -> dict[str, object]:
