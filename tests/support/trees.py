@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import importlib
 import io
+import re
 import shutil
 import sys
 from functools import cache, partial
@@ -53,7 +54,7 @@ def tree_with_scripts(example: str) -> Path:
 
 
 def _amend_to_standalone(spec: Path, folder: Path) -> None:
-    settings = spec.read_bytes().replace(b"runtime: none\n", b"")
+    settings = re.sub(rb"(?m)^runtime: none.*\n", b"", spec.read_bytes())
     generate(settings + b"runtime: copy\n", spec.name, folder)
     generate(settings + b"runtime: none\n", spec.name, folder, "--amend")
     shutil.rmtree(folder / REPLACED_FOLDER, ignore_errors=True)

@@ -60,11 +60,10 @@ def test_the_hook_hides_side_tables_and_partitions(tmp_path, postgresql_url):
     tree = application(tmp_path, url)
     tree.generate(spec=EVERY_TABLE)
     (hook,) = printed_hooks(tree.generate(spec=EVERY_TABLE + NONE))
-    tree.migrate(url, "upgrade head", "revision --autogenerate -m unhidden")
-    (revision,) = tmp_path.glob("migrations/versions/*_unhidden.py")
-    assert revision.read_text().count("op.drop_table") == 5
-    assert "drops the inbox's table inbox (S309)" in tree.inboxgen("check").output
-    revision.unlink()
+    tree.migrate(url, "upgrade head")
+    unhidden = tree.alembic(url, "revision --autogenerate -m unhidden")
+    assert "autogenerate would drop" in unhidden.stdout + unhidden.stderr
+    assert list(tmp_path.glob("migrations/versions/*_unhidden.py")) == []
 
     env = tmp_path / "migrations/env.py"
     env.write_text(env.read_text().replace("target_metadata=", f"{hook}, target_metadata="))

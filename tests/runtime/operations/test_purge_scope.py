@@ -25,6 +25,7 @@ pytestmark = pytest.mark.slow
 
 PLAIN = """
 inbox: orders
+runtime: copy
 dialects: [postgresql, sqlite, mysql, mariadb]
 consumers: [credit]
 retention: 30d
