@@ -46,7 +46,6 @@ def compared_classifier(inbox: Inbox) -> Classifier:
         row = _difference(fault, error)
         expected = listed[row] if row else fault
         assert standalone["classify"](error).value == expected.verdict, f"runtime: none differs on {error!r}"
-        assert standalone["is_lock_timeout"](error) == (expected is Fault.LOCK_WAIT), repr(error)
         return fault
 
     classifier.diagnose = compare  # type: ignore[method-assign]

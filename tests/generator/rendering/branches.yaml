@@ -270,4 +270,4 @@
           shop: uuid, ref: digest}, extra_columns: {kind: string(50), source: string(50)}}]}
 - {steps: [{transaction: caller, consumers: {credit: {batch: whole}, email: {}}}, {api: async}]}
 - {steps: [{dialects: [sqlite], messages: {Paid: {amount: int}}, consumers: {credit: {handles: Paid, fingerprint: all}}, broker: {
-          kind: kafka, client: confluent-kafka, lock_duration: 5m}}]}
+          kind: kafka, client: confluent-kafka, lock_duration: 10m}}]}

@@ -5,7 +5,7 @@ import pytest
 from inboxgen.diagnostics import SpecError
 from inboxgen.spec import from_normal_form, load, normal_form
 
-START = "inbox: orders\nruntime: copy\ndialects: [postgresql]\nkey: {event_id: string(100)}\n"
+START = "inbox: orders\ndialects: [postgresql]\nkey: {event_id: string(100)}\n"
 PLAIN = "consumers: [credit]\n"
 EXTERNAL = "consumers: {mail: {effect: external, lease: 1m}}\nbroker: {kind: sqs, lock_duration: 30m}\nretention: 30d\n"
 
