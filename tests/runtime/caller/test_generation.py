@@ -15,7 +15,15 @@ from tests.runtime.caller.application import SPEC, with_one_dialect
 from tests.support.generated import generated, package_sources
 from tests.support.trees import files, generate, inbox
 
-MANAGED = "inbox: orders\ndialects: [sqlite]\nkey: {message_id: string(9)}\nretention: 30d\nconsumers:\n  credit: {}\n"
+MANAGED = """\
+inbox: orders
+runtime: copy
+dialects: [sqlite]
+key: {message_id: string(9)}
+retention: 30d
+consumers:
+  credit: {}
+"""
 CALLER = MANAGED + "transaction: caller\n"
 POSTGRESQL = CALLER.replace("sqlite", "postgresql").replace("retention: 30d\n", "")
 ALL_DATABASES = SPEC.replace("sqlite", "sqlite, mssql")

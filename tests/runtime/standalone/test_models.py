@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from alembic.migration import MigrationContext
 from alembic.operations import Operations
 
-from tests.generator.changes.adopted_table import SPEC as ADOPTED
+from tests.generator.changes.adopted_table import SPEC as ADOPTED_WITH_RUNTIME
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import DRIVERS, url_of
 from tests.generator.changes.upgrading import SILENT, up
@@ -18,6 +18,7 @@ from tests.support.repositories import Repository, execute
 from tests.support.scripts import without_table_description
 
 STANDALONE = "runtime: none\n"
+ADOPTED = ADOPTED_WITH_RUNTIME.replace("runtime: copy\n", "")
 REVISION_ID = re.compile(r"\b[0-9a-f]{12}(?![0-9a-f])")
 RENAMED = """\
 inbox: orders
