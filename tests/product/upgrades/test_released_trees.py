@@ -392,7 +392,7 @@ def test_modules_that_moved_are_removed_unless_edited(released, tmp_path):
 @pytest.mark.parametrize("url", ["postgresql", "mariadb"], indirect=True)
 @pytest.mark.parametrize(("is_new", "start"), [(False, "A handled message"), (True, "Processed messages")])
 def test_only_a_new_tree_gets_the_plain_comment(is_new, start, url, tmp_path):
-    spec = Tree(released_tree(CALLER)).spec
+    spec = Tree(released_tree(CALLER)).spec + "runtime: copy\n"
     tree = Tree(tmp_path) if is_new else Tree.copy_of(CALLER, tmp_path)
     tree.generate("--init-alembic", spec=spec)
     tree.generate(spec=spec.replace("postgresql, ", "").replace(", mariadb", ""))
