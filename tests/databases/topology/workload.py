@@ -7,6 +7,7 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.support.command_line import command_engine
 from tests.support.generated import generated
+from tests.support.outcomes import outcome_name
 from tests.support.servers import autocommit_engine
 
 SPEC = """
@@ -55,7 +56,8 @@ class Workload:
         if consumer == "batched":
             (outcome,) = self.deliver_batch(sessions, [name])
             return outcome
-        return getattr(self.package, f"consume_{consumer}")(sessions, *self._delivery(name)).outcome.name
+        consume = getattr(self.package, f"consume_{consumer}")
+        return outcome_name(self.package, lambda: consume(sessions, *self._delivery(name)))
 
     def deliver_batch(self, sessions, names):
         """Deliver these messages together to the consumer `batched`, and return the outcomes' names."""
