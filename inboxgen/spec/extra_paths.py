@@ -55,7 +55,8 @@ def _check_type_columns(spec: shape.Spec, report: Report, inbox: Inbox) -> None:
                 "E325",
                 f"the extra column `{name}` requires `from`",
                 f"the message's type is in `{producer.type}`, but the column would read a field of the content",
-                f"add `from: {path}` next to the column's `type`, or `from: {name}` if you mean that field",
+                f"add `from: {path}`, or `from: {name}` if you mean that field; "
+                f"the column then has the form `{name}: {{type: string(N), from: PATH}}`",
             )
 
 
