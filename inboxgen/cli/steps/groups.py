@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from inboxgen.cli.steps.consumers import added_consumers
 from inboxgen.model import Inbox
 from inboxgen.repository.plan.planner import Plan
 from inboxgen.runtime.shell import quote
@@ -33,11 +34,9 @@ def group_steps(inbox: Inbox, plan: Plan) -> list[str]:
         return []
     broker = inbox.transport.broker
     command, takeover = _POSITIONING[broker]
-    known = {consumer.stored_name for consumer in previous.consumers} if previous.name_rule == rule else set()
     steps = []
-    for consumer in inbox.consumers:
-        if consumer.stored_name in known:
-            continue
+    # On another kind of broker, every group is new.
+    for consumer in added_consumers(inbox, previous if previous.name_rule == rule else None):
         group = inbox.broker_name(consumer)
         filters = " Add a `--filter` for each subject that you pass to `run`." if broker == "nats" else ""
         lines = (

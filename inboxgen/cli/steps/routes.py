@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from inboxgen.cli.steps.consumers import added_consumers
 from inboxgen.model import Inbox
 
 
 def route_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
     """Name each new route. Until the provider knows its URL, the consumer is healthy but receives nothing."""
-    known = {consumer.stored_name for consumer in previous.consumers} if previous and previous.is_webhook else set()
-    paths = [f"/{consumer.name}" for consumer in inbox.consumers if consumer.stored_name not in known]
+    previous_webhook = previous if previous and previous.is_webhook else None
+    paths = [f"/{consumer.name}" for consumer in added_consumers(inbox, previous_webhook)]
     if not paths:
         return []
     subject = paths[0] if len(paths) == 1 else f"each of {', '.join(paths)}"
