@@ -1,6 +1,7 @@
 """Correct code passes, and the test itself neither logs nor warns."""
 
 import random
+import sys
 import threading
 import time
 
@@ -125,6 +126,27 @@ def test_a_crash_releases_sqlites_lock_although_a_cursor_is_open(shop):
         session.commit()
 
     assert shop.check(handle, skip=["race"]) == 11
+
+
+@on("sqlite3")
+def test_a_second_copy_may_open_connections_while_it_is_watched(shop):
+    messages, connections = set(), []
+
+    def handle(session, message):
+        if message in messages:
+            for _ in range(300):
+                with shop.observer.connect() as connection:
+                    connection.execute(sa.select(1))
+                connections.append(connection)  # The test forgets a connection that nothing refers to.
+        messages.add(message)
+        handlers.claim_first(session, message)
+
+    interval = sys.getswitchinterval()
+    sys.setswitchinterval(1e-6)
+    try:
+        assert shop.check(handle, skip=["twice", "error", "exception", "crash", "late crash"]) == 3
+    finally:
+        sys.setswitchinterval(interval)
 
 
 @on("sqlite3")

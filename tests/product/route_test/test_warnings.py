@@ -89,6 +89,28 @@ def test_the_answer_of_a_copy_that_waits_for_the_killed_one_is_not_judged(shop, 
     assert "threading.Lock, does not protect two processes" in doubt
 
 
+@on("sqlite3")
+def test_a_kill_leaves_the_connection_of_a_running_redelivery_open(shop, doubts, monkeypatch):
+    """A driver can crash the process if one thread closes a connection that another is using."""
+    monkeypatch.setattr("inboxgen.testing._SILENT_SECONDS", 0.05)
+    lock = threading.Lock()
+    was_closed = []
+
+    def handle(session, message):
+        session.execute(sa.select(1))
+        connection, has_to_wait = session.connection(), lock.locked()
+        with lock:
+            if has_to_wait:
+                time.sleep(0.2)  # Outlast the test's wait for the redelivery.
+                was_closed.append(connection.invalidated)
+            handlers.claim_first(session, message)
+
+    assert shop.check(handle) == 21
+    assert set(was_closed) == {False}
+    (doubt,) = doubts
+    assert "threading.Lock, does not protect two processes" in doubt
+
+
 @on("psycopg")
 def test_a_copy_that_waits_in_its_commit_gets_no_warning(shop, doubts):
     with shop.observer.begin() as connection:
