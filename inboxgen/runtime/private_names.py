@@ -1,6 +1,7 @@
 """Check that another library still has the private names that the inbox relies on."""
 
 from inspect import get_annotations
+from types import CodeType
 
 
 class UnsupportedLibrary(RuntimeError):
@@ -8,13 +9,13 @@ class UnsupportedLibrary(RuntimeError):
 
 
 def require_names(owner: object, *names: str, library: str, purpose: str) -> None:
-    """Raise `UnsupportedLibrary` unless the module, class or instance has every name.
+    """Raise `UnsupportedLibrary` unless the object has, or the code uses, every name.
 
     Assigning to a renamed attribute, or overriding a renamed method, raises nothing.
     Call this at startup, so that the error never counts as a message's failure.
     `purpose` completes the phrase "which the inbox needs to".
     """
-    prefix = getattr(owner, "__name__", type(owner).__name__)
+    prefix = getattr(owner, "co_name", getattr(owner, "__name__", type(owner).__name__))
     missing = [f"{prefix}.{name}" for name in names if not _has_name(owner, name)]
     if missing:
         raise UnsupportedLibrary(
@@ -25,6 +26,8 @@ def require_names(owner: object, *names: str, library: str, purpose: str) -> Non
 
 
 def _has_name(owner: object, name: str) -> bool:
+    if isinstance(owner, CodeType):
+        return name in (*owner.co_names, *owner.co_varnames, *owner.co_consts)
     # A class's annotations name the attributes of its instances. Creating an instance
     # could connect, or call the application's listeners.
     classes = owner.__mro__ if isinstance(owner, type) else ()

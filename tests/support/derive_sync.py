@@ -14,7 +14,7 @@ from inboxgen.targets.rendering.sync_variant import to_sync
 ASYNC = RUNTIME / "aio"
 SYNC = RUNTIME / "sync"
 HEADER = "# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit."
-HAND_WRITTEN = "flavor.py"
+HAND_WRITTEN = ("api.py", "flavor.py")
 
 
 def derived() -> dict[Path, str]:
@@ -35,7 +35,7 @@ def committed() -> dict[Path, str]:
 
 
 def _modules(folder: Path) -> list[Path]:
-    return [path for path in sorted(folder.rglob("*.py")) if path.name != HAND_WRITTEN]
+    return [path for path in sorted(folder.rglob("*.py")) if path.name not in HAND_WRITTEN]
 
 
 def main() -> None:

@@ -11,7 +11,6 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 from ..text import error_text
 
 IS_ASYNC = True
-API_NEEDS = "`api: async` needs an"  # starts the error for a session of another kind
 _IS_WINDOWS = sys.platform == "win32"
 
 _T = TypeVar("_T")

@@ -7,6 +7,3 @@ PENDING_KEY = "inbox_pending_callbacks"
 DELIVERY_KEY = "inbox_delivery_callbacks"
 # While one of the session's callbacks runs, its FollowUps.
 FOLLOW_UPS_KEY = "inbox_callback_follow_ups"
-
-# The execution option of a connection under `testing.simulate_commits`.
-SIMULATED_OPTION = "inbox_simulates_commits"

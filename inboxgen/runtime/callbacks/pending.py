@@ -7,9 +7,10 @@ the list when it begins, and its rollback cuts the list back to that length.
 from sqlalchemy import Connection, Engine, RootTransaction, event
 from sqlalchemy.orm import Session, SessionTransaction
 
+from ..claims.simulated import SIMULATED_OPTION
 from ..definition import InboxDefinition
 from ..errors import AtomicityError
-from . import DELIVERY_KEY, FOLLOW_UPS_KEY, PENDING_KEY, SIMULATED_OPTION
+from . import DELIVERY_KEY, FOLLOW_UPS_KEY, PENDING_KEY
 from .callback import Callback
 from .connections import ConnectionWatch
 from .follow_ups import note_follow_up

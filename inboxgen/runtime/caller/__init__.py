@@ -1,4 +1,4 @@
-"""`transaction: caller`: deduplicates messages inside the application's transaction.
+"""Implements `deduplicate_*`, a block inside the application's transaction.
 
 Nothing here listens to every engine or session of the process.
 """

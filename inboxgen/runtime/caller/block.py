@@ -10,11 +10,15 @@ from typing import cast
 from sqlalchemy import exc
 from sqlalchemy.orm import Session, SessionTransaction
 
+from ..claims.claim import connection_of, insert_marker
+from ..claims.event_loop import claim_without_freezing
+from ..claims.zope_sessions import mark_changed_for_zope
 from ..definition import Key
 from ..errors import AtomicityError
 from ..faults import Fault
+from ..holds.hold import hold_of
 from ..translated_errors import is_database_error, raise_hidden_violation
-from .claim import Claim, Deduplicator, connection_of
+from .claim import Deduplicator
 from .guard import TRANSACTION_ENDED, Guard
 from .loaded_objects import loaded_values, restore_objects
 from .lost_work_internals import (
@@ -23,7 +27,6 @@ from .lost_work_internals import (
     restore_as_failed,
 )
 from .nesting import innermost_block
-from .zope_sessions import mark_changed_for_zope
 
 
 class Block:
@@ -33,17 +36,18 @@ class Block:
         self,
         deduplicator: Deduplicator,
         session: Session,
-        marker: dict[str, object],
+        consumer: str,
         key: Key,
     ) -> None:
         self._inbox = deduplicator.inbox
         self._session = session
-        self._marker = marker
+        self._consumer = consumer
         self._key = key
         with ExitStack() as cleanup:
             cleanup.enter_context(innermost_block(session))
             self._begin(session, deduplicator.guards)
             cleanup.callback(self._guard.close)
+            cleanup.callback(self._leave_hold)
             self._cleanup = cleanup.pop_all()
 
     def _begin(self, session: Session, guards: Mapping[str, type[Guard]]) -> None:
@@ -58,22 +62,45 @@ class Block:
         self._loaded_values = loaded_values(session)
         guard_class = guards.get(connection.dialect.name, Guard)
         self._guard = guard_class(self._inbox, self._savepoint, connection)
+        self._begins_hold = hold_of(connection) is None
+        self._hold = self._inbox.hold(connection)
+        self._hold.is_temporary |= self._begins_hold
+        self._hold.open_work += 1
         self._guard.open()
+
+    def _ends_hold(self) -> bool:
+        """Return False if an enclosing block, or a `claim_*`, needs the hold too."""
+        return self._begins_hold and self._hold.is_temporary
+
+    def _leave_hold(self) -> None:
+        self._hold.open_work -= 1
+        if self._ends_hold():
+            self._hold.end(keeps_transaction=True)
 
     def enter(self) -> bool:
         """Claim the message, and return whether it is new."""
         try:
             mark_changed_for_zope(self._session)
-            return Claim(self._guard, self._marker, self._key).execute(self._session)
+            marker = self._inbox.values(self._consumer, self._key)
+            table = self._inbox.table
+            return claim_without_freezing(self._connection, table, marker, self._claim)
         except BaseException as error:
             self.exit(error)
             raise
+
+    def _claim(self) -> bool:
+        session, hold = self._session, self._hold
+        is_new = insert_marker(self._inbox, session, hold, self._consumer, self._key)
+        self._guard.errors.clear()  # A duplicate's claim can fail.
+        return is_new
 
     def exit(self, error: BaseException | None) -> None:
         """Keep the marker and the block's writes, or undo both after an error."""
         with self._cleanup:
             if error is not None:
                 self._undo(error)
+                if explained := self._hold.explain(error):
+                    raise explained
                 raise_hidden_violation(error)
                 return
             try:
@@ -113,7 +140,9 @@ class Block:
         try:
             if not self._is_intact():
                 raise AtomicityError(TRANSACTION_ENDED)
-            self._guard.confirm_release(self._marker)
+            self._hold.check()
+            if self._ends_hold():
+                self._hold.release()
             self._guard.may_release = True
             self._savepoint.commit()
             self._guard.raise_violation()  # from the session's commit listeners
@@ -153,6 +182,9 @@ class Block:
 
     def _abort(self) -> None:
         """Discard the transaction, so that commit() fails until the next rollback()."""
+        with suppress(Exception):  # it must not hide the block's error
+            if not self._connection.closed and not self._connection.invalidated:
+                self._hold.rollback()  # This deletes a marker that has escaped.
         if self._session.get_transaction() is not self._root:
             restore_as_failed(self._root, AtomicityError(TRANSACTION_ENDED))
         fail_session_commit(self._root)

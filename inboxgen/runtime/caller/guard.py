@@ -1,6 +1,6 @@
-"""Watches one session and its connection during a claim or a `deduplicate_*` block."""
+"""Watches one session and its connection during a `deduplicate_*` block."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any, NoReturn
 from weakref import WeakSet, ref
@@ -12,7 +12,6 @@ from ..classifier import Verdict
 from ..databases.savepoints import parse_savepoint
 from ..definition import InboxDefinition
 from ..errors import AtomicityError
-from ..row_counts import writes_rows
 
 _COMMIT_IN_BLOCK = (
     "commit() was called inside the block. Commit after the block. Run a service that "
@@ -21,12 +20,6 @@ _COMMIT_IN_BLOCK = (
 TRANSACTION_ENDED = (
     "the transaction failed or ended inside the block. Roll back, and retry the "
     "transaction. To undo the block's work, raise instead of calling rollback()."
-)
-CAUGHT_ERROR = (
-    "a database error was caught outside a savepoint, after a claim. Roll back, and "
-    "retry the transaction. Only if the message is complete without the failed work, "
-    "catch the error around `with session.begin_nested():`. Tasks or threads that use "
-    "the session at once, as with asyncio.gather, get this error too."
 )
 
 # The references are weak because an exception from a signal handler can skip close().
@@ -39,9 +32,6 @@ class Guard:
 
     A subclass describes a database on which an error affects more than its statement.
     """
-
-    # Whether to look for the marker before inserting it.
-    reads_first = False
 
     def __init__(
         self,
@@ -61,15 +51,12 @@ class Guard:
         # Whether the last statement was such a rollback.
         self.has_rolled_back = False
         self.may_release = False
-        # Whether a statement has succeeded, so that the driver is in a transaction.
-        self._has_begun = False
-        self._driver = inbox.drivers[connection.dialect.driver]
         self._savepoint = savepoint
         self._errors_before_savepoint: dict[str, int] = {}
         self._listeners = ExitStack()
 
     def open(self) -> None:
-        """Add the listeners for a block. `claim_*` uses those of watch.py instead."""
+        """Add the listeners."""
         session, connection = self._savepoint.session, self.connection
         self._listen(session, "before_commit", self.before_session_commit)
         # After a rollback, the session continues on a new connection.
@@ -94,10 +81,6 @@ class Guard:
         if self.violation:
             raise AtomicityError(self.violation)
 
-    def insert_marker(self, marker: Mapping[str, object]) -> bool:
-        """Execute the claim, and return whether it inserted a row."""
-        return writes_rows(self.connection, self.backend.claim, marker)
-
     def original_error(self) -> exc.DBAPIError | None:
         """Return the error that ended the transaction, rather than its consequences."""
         for error in self.errors:
@@ -113,20 +96,9 @@ class Guard:
         """Return whether the transaction may continue once the block is undone."""
         return True
 
-    def confirm_release(self, marker: Mapping[str, object]) -> None:
-        """Raise AtomicityError for a loss that releasing the savepoint would hide."""
-
     def confirm_rollback(self) -> bool:
         """Return whether the rollback to the savepoint has undone the whole block."""
         return True
-
-    @staticmethod
-    def raise_pending_error(cursor: Any, context: Any) -> None:
-        """Raise a statement's error that the driver has not reported yet."""
-
-    @staticmethod
-    def confirm_commit(connection: Connection) -> None:
-        """Raise AtomicityError if a COMMIT would succeed without storing anything."""
 
     def before_session_commit(self, session: Session) -> None:
         """Reject the session's commit."""
@@ -142,18 +114,18 @@ class Guard:
         self._reject(_COMMIT_IN_BLOCK)
 
     def before_statement(self, conn: Connection, statement: str, **_: object) -> None:
-        """Reject a statement that ends the transaction, or that follows its end."""
+        """Reject a statement that ends the transaction or outlasts it."""
         self.has_rolled_back = False
-        if command := self.backend.database.syntax.forbidden_command(statement):
+        database = self.backend.database
+        if command := database.ending_command(statement) or database.lasting_command(
+            statement
+        ):
             self._reject(
                 f"{command} ends or outlasts the transaction. Run it outside the block."
             )
-        if self._has_begun and self._driver.has_left_transaction(conn):
-            self._reject(TRANSACTION_ENDED)
 
     def after_statement(self, statement: str, **_: Any) -> None:
         """Forget the errors that a rollback to a savepoint has recovered from."""
-        self._has_begun = True
         savepoint = parse_savepoint(statement)
         if savepoint is None:
             return
@@ -183,15 +155,6 @@ class Guard:
     def _reject(self, message: str) -> NoReturn:
         self.violation = message
         raise AtomicityError(message)
-
-
-def has_open_block(connection: Connection) -> bool:
-    """Return whether a block of any inbox is open on the connection."""
-    return any(
-        guards
-        for key, guards in connection.info.items()
-        if str(key).endswith(".caller.guard")
-    )
 
 
 def _record_error(context: ExceptionContext) -> None:

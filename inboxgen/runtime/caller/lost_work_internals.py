@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from sqlalchemy import Connection, RootTransaction, TwoPhaseTransaction
+from sqlalchemy import Connection, RootTransaction
 from sqlalchemy.orm.session import Session, SessionTransaction, SessionTransactionState
 
 from ..private_names import require_names
@@ -39,17 +39,6 @@ def restore_as_failed(root: SessionTransaction, reason: Exception) -> None:
     private._state = SessionTransactionState.DEACTIVE
     private._rollback_exception = reason
     private.session._transaction = root
-
-
-def reopen(transaction: RootTransaction) -> bool:
-    """Make a rolled-back transaction fire its commit event. Return whether it will."""
-    connection: Any = transaction.connection
-    # A second rollback of a two-phase transaction would fail.
-    if connection.get_transaction() or isinstance(transaction, TwoPhaseTransaction):
-        return False
-    connection._transaction = transaction
-    transaction.is_active = True
-    return True
 
 
 def fail_connection_commit(transaction: RootTransaction) -> None:

@@ -6,10 +6,7 @@ from contextvars import ContextVar
 
 from sqlalchemy.orm import Session
 
-from ..errors import AtomicityError
-
-# The key in Session.info. All inboxes share it, because their blocks can nest.
-_OPEN_BLOCKS = "inbox_open_blocks"
+from ..claims.caller import OPEN_BLOCKS, reject_foreign_block
 
 
 @contextmanager
@@ -18,14 +15,8 @@ def innermost_block(session: Session) -> Generator[None, None, None]:
 
     Otherwise one block's rollback would undo the other's writes, but not its marker.
     """
-    # Each variable is true inside its block, and in the tasks that the block starts.
-    open_blocks: list[ContextVar[bool]] = session.info.setdefault(_OPEN_BLOCKS, [])
-    if open_blocks and not open_blocks[-1].get():
-        raise AtomicityError(
-            "another task or thread has an open block on this session. Give each one "
-            "its own session.",
-            misconfigured=True,
-        )
+    reject_foreign_block(session)
+    open_blocks: list[ContextVar[bool]] = session.info.setdefault(OPEN_BLOCKS, [])
     is_inside = ContextVar("is_inside_block", default=False)
     token = is_inside.set(True)
     open_blocks.append(is_inside)

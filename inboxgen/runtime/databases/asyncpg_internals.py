@@ -1,9 +1,53 @@
-"""Finds an asyncpg connection that can no longer commit. No public name shows that."""
+"""What the inbox knows about asyncpg beyond its documentation."""
 
+import sys
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from functools import cache
 from typing import Any
 
 
 def has_failed_begin(connection: Any) -> bool:
     """After an interrupted BEGIN, asyncpg turns each transaction into a savepoint."""
     outermost = getattr(connection.driver_connection, "_top_xact", None)
-    return "state:failed" in repr(outermost)
+    return outermost is not None and "state:failed" in repr(outermost)
+
+
+def is_extendable(driver: Any) -> bool:
+    """Exclude the proxy of asyncpg's own pool, whose transactions bypass it."""
+    return issubclass(driver.__class__, sys.modules["asyncpg"].Connection)
+
+
+@contextmanager
+def extending(
+    driver: Any, command: str, template: str
+) -> Generator[Callable[[], bool], None, None]:
+    """Extend asyncpg's next BEGIN or COMMIT. Yield a test of whether that happened.
+
+    asyncpg sends both through execute(). If it stopped doing so, the hold would be
+    taken after the claim, and the COMMIT would fail loudly.
+    """
+    ordinary = driver.__class__
+    driver.__class__ = extended = _extended_class(ordinary, command, template)
+    was_extended = False
+    try:
+        yield lambda: was_extended
+    finally:
+        was_extended = driver.__class__ is not extended
+        driver.__class__ = ordinary
+
+
+@cache
+def _extended_class(ordinary: Any, command: str, template: str) -> type:
+    async def execute(driver: Any, query: str, *args: object, **options: object) -> Any:
+        if not query.startswith(command):
+            return await ordinary.execute(driver, query, *args, **options)
+        driver.__class__ = ordinary
+        try:
+            return await driver.execute(template.format(query))
+        except Exception:
+            if not driver.is_closed() and driver.is_in_transaction():
+                await driver.execute("ROLLBACK")  # SQLAlchemy would not send one.
+            raise
+
+    return type(ordinary.__name__, (ordinary,), {"__slots__": (), "execute": execute})

@@ -7,10 +7,11 @@ from typing import Any, ClassVar
 import sqlalchemy as sa
 from sqlalchemy.ext.compiler import compiles
 
-from . import Database, Driver, Syntax
+from . import Database, Driver, KeyParameter, Syntax
 
 # Selects the number of COMMITs that SQL Server needs to make the transaction durable.
 TRANCOUNT = sa.select(sa.literal_column("@@TRANCOUNT", sa.Integer))
+XACT_ABORT = "SELECT @@OPTIONS & 16384"  # the bit for SET XACT_ABORT ON
 
 # Transact-SQL needs no semicolons, so a command counts anywhere. Two statements are
 # allowed when sent alone, because SQLAlchemy uses them for savepoints: a conditional
@@ -20,12 +21,13 @@ _SYNTAX = Syntax(
     ignored=r"""(?isx)
     '(?:[^']|'')*' | "(?:[^"]|"")*" | --[^\r\n]* | /\*.*?(?:\*/|\Z)
     | \[(?:[^\]]|\]\])*\]""",
-    forbidden=r"""(?ix)
+    ending=r"""(?ix)
     \A(?!\s*(?:ROLLBACK\s+TRAN(?:SACTION)?\s+[\w@#$]+
     |IF\s+@@TRANCOUNT\s*=\s*0\s+BEGIN\s+TRANSACTION)\s*;?\s*\Z)
     [\s\S]*?(?<![\w@#$])
     (COMMIT|ROLLBACK|BEGIN\s+(?:DISTRIBUTED\s+)?TRAN(?:SACTION)?
-    |SET\s+IMPLICIT_TRANSACTIONS|USE(?!\s+(?:HINT|PLAN)\b)|EXEC(?:UTE)?\s+AS)\b""",
+    |SET\s+IMPLICIT_TRANSACTIONS)\b""",
+    lasting=r"(?i)(?<![\w@#$])(USE(?!\s+(?:HINT|PLAN)\b)|EXEC(?:UTE)?\s+AS)\b",
 )
 
 
@@ -52,17 +54,20 @@ class SQLServer(Database):
         "DATEADD(second, CAST(:inbox__seconds AS int), SYSUTCDATETIME())"
     )
     lookup_takes_locks = True
+    # With XACT_ABORT ON, a rejected INSERT would end the transaction. The savepoint
+    # undoes a row that the claim cannot recognize as its own.
+    claims_cautiously = True
 
     def insert(self, table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
         """Select the id of the new row."""
-        return _InsertSelectingId(table).execution_options(selects_marker_id=True)
+        return _InsertSelectingId(table)
 
     def lookup(self, query: sa.Select[Any], table: sa.Table) -> sa.Select[Any]:
         """Take a lock, or READ UNCOMMITTED could return an uncommitted marker."""
         return query.with_hint(table, "WITH (READCOMMITTEDLOCK)", "mssql")
 
     def same_text(
-        self, column: sa.Column[str], value: sa.BindParameter[str]
+        self, column: sa.Column[str], value: sa.ColumnElement[str]
     ) -> sa.ColumnElement[bool]:
         """Use a binary collation. It ignores trailing spaces, which no key has."""
         return column.collate("Latin1_General_100_BIN2") == value
@@ -98,3 +103,26 @@ def _compile_insert(insert: _InsertSelectingId, compiler: Any, **options: Any) -
         "SELECT SCOPE_IDENTITY()\n"
         "WHERE @@ROWCOUNT = 1 AND SCOPE_IDENTITY() <> COALESCE(@last, 0)"
     )
+
+
+class CastVarchar(sa.TypeDecorator[str]):
+    """Casts a parameter. No key is this long, so the cast truncates none."""
+
+    impl = sa.VARCHAR
+    cache_ok = True
+
+    def bind_expression(self, bindparam: Any) -> sa.ColumnElement[str]:
+        return sa.cast(bindparam, sa.VARCHAR(8000))
+
+
+@compiles(KeyParameter, "mssql")
+def _compile_key(parameter: KeyParameter, compiler: Any, **options: Any) -> str:
+    # pymssql sends text as nvarchar, and SQL Server would convert a varchar column.
+    if not parameter.type.compile(compiler.dialect).startswith("VARCHAR"):
+        return str(compiler.visit_bindparam(parameter, **options))
+    if not parameter.expanding:
+        return (
+            f"CAST({compiler.visit_bindparam(parameter, **options)} AS VARCHAR(8000))"
+        )
+    each_cast = sa.bindparam(parameter.key, type_=CastVarchar(), expanding=True)
+    return str(compiler.visit_bindparam(each_cast, **options))

@@ -3,8 +3,7 @@
 If pg8000 cannot encode a parameter, it leaves a reply unread. It then misreads the
 transaction status and skips BEGIN, so a later marker could commit without its writes.
 
-Other drivers never run this listener. To omit it, list the spec's `drivers` without
-pg8000, and regenerate.
+Other drivers never run this listener.
 """
 
 from functools import cache
@@ -24,6 +23,8 @@ def watch_pg8000() -> None:
 def _recover(context: Any) -> None:
     if context.sqlalchemy_exception or context.is_disconnect:
         return  # pg8000 has read the server's reply, or the connection is gone.
+    if context.connection is not None and context.connection.invalidated:
+        return
     frames = walk_tb(context.original_exception.__traceback__)
     functions = {
         frame.f_code.co_name

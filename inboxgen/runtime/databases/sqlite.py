@@ -17,7 +17,7 @@ _SYNTAX = Syntax(
     ignored=r"""(?isx)
     \A\s*CREATE(?:\s+\w+){0,3}\s+(?:FUNCTION|PROCEDURE|TRIGGER)\b.*?\bBEGIN\b.*\bEND\b
     | '(?:[^']|'')*' | "(?:[^"]|"")*" | --[^\r\n]* | /\*.*?(?:\*/|\Z)""",
-    forbidden=r"""(?ix)
+    ending=r"""(?ix)
     (?:^|;|\*/)[\s\ufeff]*(COMMIT|END|ABORT|PREPARE\s+TRANSACTION
     |ROLLBACK(?!\s+((WORK|TRANSACTION)\s+)?TO\b))\b""",
 )
@@ -57,13 +57,14 @@ class SQLite(Database):
         "strftime('%Y-%m-%d %H:%M:%f000', 'now', :inbox__seconds || ' seconds')"
     )
     has_read_committed = False
+    is_local = True
 
     def insert(self, table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
         """Add ON CONFLICT DO NOTHING."""
         return insert_if_new(table, key)
 
     def same_text(
-        self, column: sa.Column[str], value: sa.BindParameter[str]
+        self, column: sa.Column[str], value: sa.ColumnElement[str]
     ) -> sa.ColumnElement[bool]:
         """Override NOCASE and RTRIM."""
         return column.collate("BINARY") == value

@@ -1,17 +1,13 @@
 """Prevent a marker and its effect from being committed separately.
 
-guard.py watches the transaction of a delivery, with the help of a module for each
-database. other_sessions.py watches the other sessions that a handler uses. Importing
-those modules registers listeners in the whole process. Importing this one does not.
+The runtime adds modules here that register listeners in the whole process. Importing
+this one does not.
 """
 
 
 # Dead letters store this class's name, and releases match ".guards.AtomicityError".
 class AtomicityError(Exception):
     """The marker and the effect cannot be committed together. Do not acknowledge.
-
-    If the handler managed to commit, a redelivery is reported as a DUPLICATE. Check the
-    effect, and complete it manually if necessary.
 
     If `misconfigured` is true, the session, engine or table was rejected before the
     handler ran. Redeliver the message later, and do not count it as a failure.

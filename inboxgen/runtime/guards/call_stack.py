@@ -10,29 +10,21 @@ from inspect import currentframe
 from types import FrameType
 from typing import Any
 
-# The modules that write, or that run a handler or a callback, in a copied or the
-# installed runtime.
+# The modules that write, or that run a handler or a callback, in a package's `_core` or
+# in the installed runtime. A standalone package has its own `_purge`.
 _WRITING_MODULE = re.compile(r"""(?x)
     (?: \._core | ^inboxgen[._]runtime ) \. (?: (?:aio|sync) \. )?
-    (?: consume | transactions | caller | callbacks | maintenance | letters
-      | features\.external | outbox\.relay ) \b""")
-# Those of a standalone package, apart from its `__init__`.
-_STANDALONE_MODULE = re.compile(r"\._(?:claim|delivery|guard|purge)$")
+    (?: consume | delivery | transactions | claims | caller | callbacks | maintenance
+      | letters | features\.external | outbox\.relay ) \b
+    | \._purge$""")
 
 
 def is_in_called_inbox(watch: object) -> bool:
     """Return whether an inbox is running inside the handler that `watch` surrounds."""
     for frame in _frames():
-        module = str(frame.f_globals.get("__name__"))
-        if _WRITING_MODULE.search(module):
+        if _WRITING_MODULE.search(str(frame.f_globals.get("__name__"))):
             # The function that has called the handler holds the watch in a variable.
             return not any(value is watch for value in frame.f_locals.values())
-        package = _STANDALONE_MODULE.sub("", module)
-        names = frame.f_globals
-        if package != module and (imported := sys.modules.get(package)):
-            names = vars(imported)
-        if getattr(names.get("RefusedWithoutMarker"), "__module__", None) == package:
-            return True  # a package without a runtime defines its own errors
     return False
 
 

@@ -5,9 +5,9 @@ from typing import Any
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session
 
+from ..claims.simulated import SimulatedCommit
 from ..definition import InboxDefinition
-from . import AtomicityError
-from .guard import COMMIT_BY_HANDLER, GUARD_KEY, TRANSACTION_ENDED, Guard
+from .guard import GUARD_KEY, Guard
 
 _SAVEPOINT_ENDS = ("release_savepoint", "rollback_savepoint")
 
@@ -27,16 +27,31 @@ class SavepointGuard(Guard):
     can_nest = True  # its commit only releases the savepoint
 
     def __init__(self, session: Session, inbox: InboxDefinition) -> None:
-        super().__init__(inbox, session, session.connection())
-        self._savepoint = self.connection.get_nested_transaction()
-        event.listen(session, "before_commit", self._before_commit)
-        event.listen(session, "after_commit", self._after_commit)
+        connection = session.connection()
+        self._commit = SimulatedCommit(inbox, session, connection)
+        try:
+            super().__init__(inbox, session, connection)
+        except BaseException:
+            self._commit.close()
+            raise
+        self._savepoint = connection.get_nested_transaction()
+        self._start = self.hold.savepoints.now
         for name in _SAVEPOINT_ENDS:
             event.listen(self.connection, name, self._end_inner_savepoints)
+
+    @property
+    def committed(self) -> bool:
+        """Whether the session has released the savepoint."""
+        return self._commit.is_committed
+
+    def allow_commit(self) -> None:
+        """Let the session release the savepoint. A real COMMIT stays forbidden."""
+        self._commit.may_commit = True
 
     def close(self) -> None:
         """Stop monitoring the test's connection."""
         super().close()
+        self._commit.close()
         for name in _SAVEPOINT_ENDS:
             if event.contains(self.connection, name, self._end_inner_savepoints):
                 event.remove(self.connection, name, self._end_inner_savepoints)
@@ -44,15 +59,7 @@ class SavepointGuard(Guard):
     def check(self) -> None:
         """Raise AtomicityError unless the savepoint is still intact."""
         super().check()
-        if not (self._savepoint and self._savepoint.is_active):
-            raise AtomicityError(TRANSACTION_ENDED)
-
-    def _before_commit(self, session: Session) -> None:
-        if not self.may_commit and not session.in_nested_transaction():
-            self.reject(COMMIT_BY_HANDLER)
-
-    def _after_commit(self, _session: Session) -> None:
-        self.committed = self.may_commit
+        self._commit.check()
 
     def _end_inner_savepoints(
         self, connection: Connection, name: str, _: object
@@ -60,12 +67,12 @@ class SavepointGuard(Guard):
         """End the savepoints inside ours first, as the end of a transaction would."""
         if self.connection_info.get(GUARD_KEY) is not self:
             return  # a nested delivery has the connection, and ends its own savepoints
-        if name in self.unfinished_at_savepoint:  # this is an inner one
+        if self.hold.savepoints.time_of(name) > self._start:  # this is an inner one
             return
         while (
             inner := connection.get_nested_transaction()
         ) and inner is not self._savepoint:
-            if self.unfinished:
+            if self.hold.failure or self.hold.mistake:
                 inner.rollback()
             else:
                 inner.commit()

@@ -12,6 +12,7 @@ from typing import Any, Generic, NamedTuple, TypeVar
 from sqlalchemy import Connection, Insert, Select, Update
 from sqlalchemy.orm import Session
 
+from ..databases import HAS_WRITTEN
 from ..definition import Aliased, Codec, InboxDefinition, Key, Step
 from ..errors import NO_MARKER, AtomicityError, RefusedWithoutMarker
 from ..faults import Fault
@@ -42,6 +43,7 @@ class _Conflict(NamedTuple):
 
     error: Exception
     timed_out: bool = False  # while it waited for the lock of another delivery
+    is_readable: bool = False  # whether its transaction can look for the marker
 
 
 class Marking(Generic[_S, _R]):
@@ -130,10 +132,8 @@ class Marking(Generic[_S, _R]):
                         # Roll back. The redelivery finds the other delivery's marker.
                         return Report("in progress")
                 return self._process(begun, message, handler)
-            # Unless the claim raised, some databases need no second transaction.
-            lookup = guard.backend.find_after_claim
-            if lookup is not None and not guard.unfinished:
-                existing = self._read(begun, lookup)
+            if conflict.is_readable:
+                existing = self._read(begun, guard.backend.find_in_transaction)
                 if existing is not None:
                     return existing
         if conflict.timed_out:
@@ -150,26 +150,39 @@ class Marking(Generic[_S, _R]):
         """Write the marker. Return None on success, or the conflict that stopped it."""
         if not self.consumer:
             return None  # a naturally idempotent consumer needs no marker
-        guard.marker = {**values}
+        row = {**values}
         if self.inbox.fingerprint:
-            guard.marker[self.inbox.fingerprint] = self.fingerprint
+            row[self.inbox.fingerprint] = self.fingerprint
         statement: Insert | Update = guard.backend.claim
         if step:
             statement = step.statement[guard.database]
-            guard.marker |= step.values
+            row |= step.values
         # Only an INSERT stores the extra columns, so the first copy's values stay.
         if self.inbox.extra and isinstance(statement, Insert):
             [extra] = self.inbox.extra.values(connection, [self.key])
-            guard.marker |= extra
+            row |= extra
         try:
-            wrote = guard.database.claim(connection, guard, statement)
+            wrote = self._execute_claim(connection, guard, statement, row)
         except Exception as error:  # a handle_error listener can replace the DBAPIError
             fault = self.inbox.classifier.diagnose(error)
             if fault in _CONFLICTS:
                 return _Conflict(error, timed_out=fault is Fault.LOCK_WAIT)
             raise
         guard.has_claimed |= wrote
-        return None if wrote else _Conflict(RefusedWithoutMarker())
+        if wrote:
+            return None
+        is_readable = not guard.database.claims_cautiously
+        return _Conflict(RefusedWithoutMarker(), is_readable=is_readable)
+
+    def _execute_claim(
+        self,
+        connection: Connection,
+        guard: Guard,
+        statement: Insert | Update,
+        row: dict[str, object],
+    ) -> bool:
+        self.inbox.check_table(connection)
+        return guard.hold.claim(self.inbox, statement, row)
 
     def _process(
         self,
@@ -179,8 +192,8 @@ class Marking(Generic[_S, _R]):
     ) -> Report[_R]:
         """Run the handler of a claimed message, and commit."""
         session, connection, guard = begun
-        if guard.uses_savepoint:
-            guard.database.set_savepoint(connection)
+        if not guard.hold.is_taken:  # the consumer needs no marker
+            self._take_hold(connection, guard)
         forbid_restart()
         author = (self.consumer, self.key)
         others = OtherSessions(
@@ -199,6 +212,9 @@ class Marking(Generic[_S, _R]):
             connection.execute(store_result(self.inbox, self._values, text))
         commit(session, guard)
         return Report("processed", result)
+
+    def _take_hold(self, _connection: Connection, guard: Guard) -> None:
+        guard.hold.take()
 
     def _roll_back(self, _session: Session, others: OtherSessions) -> None:
         others.roll_back()
@@ -225,7 +241,8 @@ class Marking(Generic[_S, _R]):
         session, connection, guard = begun
         rows = connection.execute(lookup, self._values)
         marker = rows.mappings().first()
-        if marker is None:
+        # If this transaction has written, a trigger may have written the marker.
+        if marker is None or marker.get(HAS_WRITTEN):
             return None
         forbid_restart()  # waiting for a standby commits
         wait_for_standby(session, guard, marker)

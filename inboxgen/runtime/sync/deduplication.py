@@ -29,7 +29,8 @@ class Deduplication:
         if isinstance(session, scoped_session):
             self._scoped = session
         self._deduplicator = deduplicator
-        self._marker = deduplicator.marker(consumer, key)
+        deduplicator.inbox.check_key(key)
+        self._consumer = consumer
         self._key = key
 
     def __bool__(self) -> NoReturn:
@@ -51,7 +52,7 @@ class Deduplication:
                 self._scoped.registry.set(self._session)
 
     def _enter(self, session: Session) -> bool:
-        self._block = Block(self._deduplicator, session, self._marker, self._key)
+        self._block = Block(self._deduplicator, session, self._consumer, self._key)
         return self._block.enter()
 
     def _exit(self, _session: Session, error: BaseException | None) -> None:

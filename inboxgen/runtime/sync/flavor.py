@@ -9,7 +9,6 @@ from sqlalchemy import Connection, Engine
 from sqlalchemy.orm import Session
 
 IS_ASYNC = False
-API_NEEDS = "`api: sync` needs a"  # starts the error for a session of another kind
 
 _T = TypeVar("_T")
 FindEngine = Callable[[], Engine | None]

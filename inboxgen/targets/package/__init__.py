@@ -64,8 +64,6 @@ def package_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
 
 def _runtime_files(inbox: Inbox, modules: dict[str, str]) -> dict[str, str]:
     """Return the copy of the runtime that `modules` need, or the module that checks the installed one."""
-    if inbox.standalone:
-        return {}
     if not inbox.installed_runtime:
         return core_files(modules)
     check = render("package/_requires.py.j2", inbox=inbox, distribution=RUNTIME_DISTRIBUTION, version=exact_version())

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from inboxgen.model import Dialect, Inbox
@@ -13,7 +13,7 @@ from inboxgen.targets.package.messages import MessagesContext
 from inboxgen.targets.package.models import model_modules
 from inboxgen.targets.package.operations import maintenance_modules
 from inboxgen.targets.package.outbox import OutboxContext
-from inboxgen.targets.package.runtime import DatabaseWiring, RuntimeContext
+from inboxgen.targets.package.runtime import RuntimeContext
 from inboxgen.targets.package.shared import SharedContext
 
 if TYPE_CHECKING:
@@ -37,11 +37,6 @@ class CallerContext(RuntimeContext):
     def functions(self) -> list[str]:
         """The names of the consumers' functions."""
         return sorted(f"deduplicate_{consumer.identifier}" for consumer in self.inbox.consumers)
-
-    @property
-    def databases(self) -> list[DatabaseWiring]:
-        """The runtime's databases. Without the managed mode's guards, MariaDB is the same as MySQL."""
-        return [replace(item, name="MySQL") if item.module == "mysql" else item for item in super().databases]
 
     @property
     def guards(self) -> list[str]:

@@ -46,11 +46,6 @@ class KeyContext:
         databases = databases_of(self.inbox.dialects)
         return next((database.title for database in databases if database.ignores_trailing_spaces & kinds), None)
 
-    @property
-    def checks(self) -> set[str]:
-        """The checks that the key's columns need."""
-        return {self.check_for(column) for column in self.inbox.key}
-
     def check_for(self, column: KeyColumn) -> str:
         """Return the method of `KeyChecks` that validates `column`."""
         if self.is_kafka_position and column.field in ("partition", "offset") and column.type.kind is Kind.BIGINT:

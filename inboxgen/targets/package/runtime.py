@@ -1,32 +1,57 @@
-"""The context of `package/runtime.py.j2`."""
+"""The context of `package/runtime.py.j2`, and of the other templates that describe the inbox to the runtime."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Any
+
+import sqlalchemy as sa
 
 from inboxgen.dialects.drivers import DRIVERS, drivers_for
-from inboxgen.model import Dialect
+from inboxgen.model import Dialect, Inbox, Kind
 from inboxgen.targets.package.decoding import DecodingContext
 from inboxgen.targets.package.shared import SharedContext
 from inboxgen.targets.rendering.render import python_literal
 
-# The module and the class of each database in the runtime. MariaDB's class includes MySQL's, so it comes after it.
+# The module and the class of each database in the runtime, and then those of its hold.
 _CLASSES = {
-    Dialect.POSTGRESQL: ("postgresql", "PostgreSQL"),
-    Dialect.MYSQL: ("mysql", "MySQL"),
-    Dialect.MARIADB: ("mysql", "MariaDB"),
-    Dialect.MSSQL: ("mssql", "SQLServer"),
-    Dialect.SQLITE: ("sqlite", "SQLite"),
+    Dialect.POSTGRESQL: ("postgresql", "PostgreSQL", "postgresql", "CursorHold"),
+    Dialect.MYSQL: ("mysql", "MySQL", "checked", "CheckedHold"),
+    Dialect.MARIADB: ("mysql", "MySQL", "checked", "CheckedHold"),
+    Dialect.MSSQL: ("mssql", "SQLServer", "mssql", "SQLServerHold"),
+    Dialect.SQLITE: ("sqlite", "SQLite", "sqlite", "SQLiteHold"),
+}
+_WITHOUT_CURSOR = ("postgresql", "PostgreSQL", "postgresql_checked", "CursorlessHold")
+# pg8000 sends the string "null" in an array as NULL.
+_ARRAY_DRIVERS = {"psycopg", "psycopg2", "asyncpg"}
+_ELEMENT_TYPES: dict[Kind, type[Any]] = {
+    Kind.UUID: sa.Uuid,
+    Kind.BIGINT: sa.BigInteger,
+    Kind.STRING: sa.Text,
+    Kind.ASCII: sa.Text,
+    Kind.BYTES: sa.LargeBinary,
+    Kind.DIGEST: sa.LargeBinary,
 }
 
 
 @dataclass(frozen=True)
 class DatabaseWiring:
-    """The module and the name of a database's class in the runtime, and the source of its arguments."""
+    """Where the classes of a database and of its hold are in the runtime, and the source of the former's arguments."""
 
     module: str
     name: str
+    hold_module: str
+    hold: str
     arguments: str
+
+
+def array_types(inbox: Inbox) -> dict[str, type[Any]]:
+    """Return the elements' type for each key column, if `claim_*_batch` can claim with one INSERT."""
+    has_arrays = inbox.hold_cursor and _ARRAY_DRIVERS.intersection(inbox.drivers)
+    # Citus would run that INSERT on each shard separately, and only a single claim reads an external effect's state.
+    if not (inbox.batch_claims and has_arrays) or inbox.table.distribution or inbox.claim_columns:
+        return {}
+    return {column.column: _ELEMENT_TYPES[column.type.kind] for column in inbox.key}
 
 
 @dataclass(frozen=True)
@@ -45,6 +70,11 @@ class RuntimeContext(SharedContext):
         return [self._wiring(dialect) for dialect in by_module.values()]
 
     @property
+    def array_types(self) -> dict[str, type[Any]]:
+        """The arguments of `ArrayClaims`, or nothing if a batch is claimed one message at a time."""
+        return array_types(self.inbox)
+
+    @property
     def column_names(self) -> dict[str, str]:
         """The arguments of `Inbox` that name a column, without those that have their default."""
         table = self.table
@@ -60,12 +90,15 @@ class RuntimeContext(SharedContext):
     def _wiring(self, dialect: Dialect) -> DatabaseWiring:
         drivers = tuple(DRIVERS[name].sqlalchemy for name in drivers_for(dialect, self.inbox.drivers))
         arguments: dict[str, object] = {"drivers": drivers}
-        if (grants := self.required_grants[dialect]) and not self.inbox.caller_transaction:
+        if (grants := self.required_grants[dialect]) and not (self.inbox.caller_transaction or self.inbox.standalone):
             arguments["grants"] = grants
         if dialect is Dialect.POSTGRESQL and self.table.partitioning:
             arguments["partitioned"] = True
+        if dialect is Dialect.POSTGRESQL and self.table.distribution:
+            arguments["distributed"] = True
+        omits_cursor = dialect is Dialect.POSTGRESQL and not self.inbox.hold_cursor
         source = ", ".join(f"{name}={python_literal(value)}" for name, value in arguments.items())
-        return DatabaseWiring(*_CLASSES[dialect], source)
+        return DatabaseWiring(*(_WITHOUT_CURSOR if omits_cursor else _CLASSES[dialect]), source)
 
     @property
     def lease_arguments(self) -> dict[str, object]:

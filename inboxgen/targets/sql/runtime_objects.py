@@ -33,6 +33,8 @@ def build_inbox(inbox: Inbox, dialect: Dialect) -> definition.InboxDefinition:
         inbox.name,
         logger=__name__,
         marker=marker,
+        key_class=definition.Key,
+        holds={},
         unique_key=inbox.dedup_columns,
         databases=[_database(inbox, dialect)],
         classifier=Classifier(tables=()),
@@ -65,7 +67,11 @@ def build_letters(
 
 def _database(inbox: Inbox, dialect: Dialect) -> Database:
     if dialect is Dialect.POSTGRESQL:
-        return PostgreSQL(drivers=list(PostgreSQL.known_drivers), partitioned=bool(inbox.table.partitioning))
+        return PostgreSQL(
+            drivers=list(PostgreSQL.known_drivers),
+            partitioned=bool(inbox.table.partitioning),
+            distributed=bool(inbox.table.distribution),
+        )
     database = {Dialect.SQLITE: SQLite, Dialect.MSSQL: SQLServer}.get(dialect, MySQL)
     return database(drivers=list(database.known_drivers))
 

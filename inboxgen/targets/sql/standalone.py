@@ -3,21 +3,9 @@
 from __future__ import annotations
 
 import re
-from typing import Any
 
-import sqlalchemy as sa
-from sqlalchemy.dialects import postgresql
-
-from inboxgen.dialects.drivers import TransactionCheck, drivers_checked_by, drivers_for
 from inboxgen.dialects.layout import INDENT
-from inboxgen.dialects.mssql.standalone import XACT_ABORT
-from inboxgen.dialects.postgresql.standalone import HAS_NO_TRIGGER, IS_OLDER, VIEW_DEFAULTS
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
-from inboxgen.runtime.databases.mssql import TRANCOUNT
-from inboxgen.runtime.features.extra_columns import USES_UTF8
-from inboxgen.runtime.parameters import KeyParameter
-from inboxgen.targets.package.standalone.batches import BatchContext
-from inboxgen.targets.package.standalone.claim import ClaimContext
 from inboxgen.targets.sql.compiler import readable_sql
 from inboxgen.targets.sql.runtime_objects import build_inbox
 
@@ -92,76 +80,15 @@ _BEFORE_MSSQL_CLAUSE = re.compile(r"(\[(?:[^\]]|\]\])*\])| (?=OUTPUT |VALUES )")
 def standalone_statements(inbox: Inbox, dialect: Dialect) -> dict[str, str]:
     """Return each statement's SQL by its comment."""
     core = build_inbox(inbox, dialect)
-    table, names = core.table, inbox.table
-    database = core.backends[dialect].database
-    key = [table.c[name] for name in inbox.dedup_columns]
+    backend, names = core.backends[dialect], inbox.table
     fields = {column.column: column.field for column in inbox.key} | {names.consumer: "consumer"}
     extra = {column.column: column.field for column in names.extra}
-
-    insert = sa.insert(table).returning(table.c[names.id]) if dialect is Dialect.MSSQL else database.insert(table, key)
-    insert = insert.values({names.received_at: database.now(), names.processed_at: database.now()}).inline()
-    claim = readable_sql(insert, dialect, fields | extra, [*inbox.dedup_columns, *extra])
-    parameter = KeyParameter if "pymssql" in inbox.drivers else sa.BindParameter
-    matches = [column == parameter(column.name, required=True) for column in key]
-    query: sa.Select[Any] = sa.select(table.c[names.id]).where(*matches, *core.matches_exactly(database))
-    if dialect is Dialect.POSTGRESQL:
-        is_proven = sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER)).label("is_proven")
-        query = query.with_only_columns(is_proven).with_hint(table, "ONLY")
-        query = sa.select(query.label("is_proven")).select_from(sa.text(VIEW_DEFAULTS))
-    else:
-        query = database.lookup(query, table)
-    find = readable_sql(query, dialect, fields)
-
-    if dialect is Dialect.MSSQL:
-        confirm = TRANCOUNT.where(*matches, table.c[names.id] == sa.bindparam(names.id))
-        statements = {
-            _MSSQL_FIND: find,
-            _MSSQL_CLAIM: _BEFORE_MSSQL_CLAUSE.sub(lambda match: match[1] or "\n", claim),
-            _MSSQL_XACT_ABORT: XACT_ABORT,
-            _MSSQL_CONFIRM: readable_sql(confirm, dialect, fields | {names.id: "id"}),
-        }
-        if inbox.caller_transaction:
-            statements[_MSSQL_DEPTH] = "SELECT @@TRANCOUNT"
-        return statements
     rejection = "A duplicate-key error (1062)" if dialect in MYSQL_DIALECTS else "No row inserted"
-    statements = {_CLAIM.format(rejection=rejection): claim}
-    if dialect is not Dialect.POSTGRESQL:
-        return statements | {_FIND: find}
-    statements[_PROVE] = _indent_subquery(find)
-    if BatchContext(inbox).array_drivers:
-        statements |= _batch_statements(inbox, table, database.now(), fields | extra)
-    if names.extra:
-        statements[_ENCODINGS] = USES_UTF8
-    if drivers := drivers_checked_by(TransactionCheck.SAVEPOINT, drivers_for(dialect, inbox.drivers)):
-        statements[_IS_ABORTED.format(drivers=" and ".join(drivers))] = "SELECT 1"
-    return statements
-
-
-def _batch_statements(inbox: Inbox, table: sa.Table, now: Any, fields: dict[str, str]) -> dict[str, str]:
-    """Return the statements of `batches/claim.j2`."""
-    names, key_types = inbox.table, BatchContext(inbox).key_types
-    row_types = key_types | {column.column: sa.Text for column in names.extra}
-    rows, keys = _unnest(row_types), _unnest(key_types)
-    consumer: sa.BindParameter[str] = sa.bindparam(names.consumer)
-
-    values: dict[str, Any] = {name: rows.c[name] for name in row_types}
-    values |= {names.consumer: consumer.label(names.consumer), names.received_at: now, names.processed_at: now}
-    insert = postgresql.insert(table).from_select([*values], sa.select(*values.values()).order_by(rows.c.ordinality))
-    insert = insert.on_conflict_do_nothing(index_elements=[table.c[name] for name in inbox.dedup_columns])
-    claim = readable_sql(insert.returning(*(table.c[name] for name in key_types)), Dialect.POSTGRESQL, fields)
-
-    check = sa.select(sa.or_(sa.text(IS_OLDER), sa.text(HAS_NO_TRIGGER)).label("is_proven")).with_hint(table, "ONLY")
-    check = check.where(*(table.c[name] == keys.c[name] for name in key_types), table.c[names.consumer] == consumer)
-    text_key = ClaimContext(inbox).text_key
-    check = check.where(*(sa.cast(table.c[name], sa.Text).collate("C") == keys.c[name] for name in text_key))
-    query = sa.select(check.label("is_proven")).select_from(keys, sa.text(VIEW_DEFAULTS)).order_by(keys.c.ordinality)
-    find = _indent_subquery(readable_sql(query, Dialect.POSTGRESQL, fields))
-    return {_CLAIM_BATCH: _BEFORE_BATCH_CLAUSE.sub("\n", claim), _PROVE_BATCH: _BEFORE_BATCH_CLAUSE.sub("\n", find)}
-
-
-def _unnest(types: dict[str, type[Any]]) -> sa.FromClause:
-    arrays = [sa.cast(sa.bindparam(name), sa.ARRAY(types[name])) for name in types]
-    return sa.func.unnest(*arrays).table_valued(*types, with_ordinality="ordinality").render_derived(name="unnested")
+    claim = readable_sql(backend.claim, dialect, fields | extra, [*inbox.dedup_columns, *extra])
+    return {
+        _CLAIM.format(rejection=rejection): claim,
+        _FIND: readable_sql(backend.find_in_transaction, dialect, fields),
+    }
 
 
 def _indent_subquery(sql: str) -> str:

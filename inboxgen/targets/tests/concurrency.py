@@ -6,11 +6,11 @@ import posixpath
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 
+from inboxgen.dialects import databases_of
 from inboxgen.model import Effect, FileKind, Inbox, RenderedFile
 from inboxgen.targets.package.core import core_files
 from inboxgen.targets.package.samples import samples
 from inboxgen.targets.package.shared import SharedContext
-from inboxgen.targets.package.standalone.databases import rules_by_database
 from inboxgen.targets.rendering.render import render
 
 
@@ -38,8 +38,8 @@ class ConcurrencyContext(SharedContext):
 
     @property
     def databases(self) -> tuple[str, ...]:
-        """The spec's databases, as the standalone templates name them."""
-        return tuple(rules_by_database(self.inbox))
+        """The spec's databases. "mysql" stands for MariaDB too."""
+        return tuple(dict.fromkeys(database.fault_module for database in databases_of(self.inbox.dialects)))
 
     @property
     def sqlite_scheme(self) -> str:

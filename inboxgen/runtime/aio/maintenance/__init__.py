@@ -7,6 +7,7 @@ from sqlalchemy import Connection
 
 from ...definition import InboxDefinition
 from ...failover import leaving_read_only_server
+from ...holds.hold import Hold, hold_of
 from ..flavor import core_connection
 from ..restart import forbid_restart, run_restartable
 from ..sessions import Factory, open_session
@@ -38,8 +39,12 @@ async def _run_and_commit(
         with leaving_read_only_server(inbox, core_connection(connection).engine):
             result = await connection.run_sync(work)
             forbid_restart()
-            with database.confirming_commit(
-                session.sync_session, core_connection(connection)
-            ):
-                await session.commit()
+            await connection.run_sync(_confirm_commit, inbox)
+            await session.commit()
         return result
+
+
+def _confirm_commit(connection: Connection, inbox: InboxDefinition) -> None:
+    """Make the COMMIT raise if a standby has not confirmed it. Any hold does that."""
+    if hold_of(connection) is None:
+        Hold(inbox, connection)

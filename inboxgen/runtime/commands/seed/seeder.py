@@ -8,8 +8,8 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
+from ...databases import KeyParameter
 from ...definition import InboxDefinition, Key
-from ...parameters import KeyParameter
 from ...queries import ago
 from .source import Position, Source
 from .values import to_string, to_time

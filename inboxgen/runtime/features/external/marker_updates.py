@@ -31,7 +31,7 @@ def update_marker(inbox: InboxDefinition) -> sa.Update:
     was_changed = sa.literal_column("@@ROWCOUNT") == sa.literal_column("1")
     select_id = sa.select(inbox.table.c[inbox.id])
     update.select_id = select_id.where(*inbox.matches_key, was_changed)
-    return update.where(*inbox.matches_key).execution_options(selects_marker_id=True)
+    return update.where(*inbox.matches_key)
 
 
 @compiles(ExplicitUpdate)

@@ -11,7 +11,6 @@ from ...commands.probe.execution import Checks, find_missing, find_problems
 from ...commands.probe.findings import Findings
 from ...commands.probe.trial import Trial
 from ...commands.results import CommandResult
-from ...guards.guard import GuardedDatabase
 from ..maintenance import in_transaction
 from ..sessions import Factory
 from .command import SessionCommand
@@ -74,9 +73,15 @@ it finds a problem. `inboxgen explain probe` lists the checks.
         return findings.report()
 
     def _describe_claim(self, connection: Connection) -> str | None:
-        database = self._inbox.backend(connection.dialect).database
-        assert isinstance(database, GuardedDatabase)
-        return database.describe_claim(connection)
+        """Say whether the claim has a round trip of its own, if it need not."""
+        if connection.dialect.name != "postgresql":
+            return None
+        if not self._inbox.hold_class(connection.dialect).saves_round_trips:
+            return "sent after BEGIN, because the spec has `hold_cursor: false`"
+        if connection.dialect.driver == "psycopg":
+            return "sent together with BEGIN"
+        driver = connection.dialect.driver
+        return f"sent after BEGIN, because the driver is {driver}, not psycopg"
 
     def _check_other_tables(self, sessions: Factory, findings: Findings) -> None:
         """Report the inbox's other tables that are missing or lack columns."""

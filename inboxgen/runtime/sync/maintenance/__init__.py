@@ -8,6 +8,7 @@ from sqlalchemy import Connection
 
 from ...definition import InboxDefinition
 from ...failover import leaving_read_only_server
+from ...holds.hold import Hold, hold_of
 from ..flavor import core_connection
 from ..restart import forbid_restart, run_restartable
 from ..sessions import Factory, open_session
@@ -37,6 +38,12 @@ def _run_and_commit(
         with leaving_read_only_server(inbox, core_connection(connection).engine):
             result = work(connection)
             forbid_restart()
-            with database.confirming_commit(session, core_connection(connection)):
-                session.commit()
+            _confirm_commit(connection, inbox)
+            session.commit()
         return result
+
+
+def _confirm_commit(connection: Connection, inbox: InboxDefinition) -> None:
+    """Make the COMMIT raise if a standby has not confirmed it. Any hold does that."""
+    if hold_of(connection) is None:
+        Hold(inbox, connection)

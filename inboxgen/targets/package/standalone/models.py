@@ -6,7 +6,6 @@ from dataclasses import dataclass, replace
 
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
 from inboxgen.targets.package.models import Column, ModelsContext
-from inboxgen.targets.package.standalone.copied import CopiedContext
 
 
 @dataclass(frozen=True)
@@ -37,14 +36,7 @@ class StandaloneModelsContext(ModelsContext):
         return self.has_identity and (self.keeps_existing_objects or not all_have_identities)
 
 
-def model_modules(inbox: Inbox) -> dict[str, StandaloneModelsContext | CopiedContext]:
-    """Return the context of `models.py`, and of each module that it needs."""
+def model_modules(inbox: Inbox) -> dict[str, ModelsContext]:
+    """Return the context of `models.py`, and of the module that revisions import its types from."""
     models = StandaloneModelsContext(inbox)
-    modules: dict[str, StandaloneModelsContext | CopiedContext] = {"models": models}
-    if models.custom_types:
-        # A squashed revision can use a class that the models no longer need.
-        modules["column_types"] = CopiedContext("tables/mysql_types", ())
-    if models.keeps_existing_objects:
-        unused = () if models.table_comment else ("keep_existing_comment",)
-        modules["_adopted"] = CopiedContext("tables/adopted", unused)
-    return modules
+    return {"models": models} | ({"column_types": ModelsContext(inbox)} if models.custom_types else {})

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from inboxgen.dialects import databases_of
 from inboxgen.runtime.queries import ago
 from inboxgen.targets.package.operations.purge import PurgeContext
-from inboxgen.targets.package.standalone.databases import database_by_dialect
 
 
 @dataclass(frozen=True)
@@ -18,4 +18,5 @@ class StandalonePurgeContext(PurgeContext):
         """The SQL for the start of the retention period, by SQLAlchemy's `dialect.name`."""
         assert self.inbox.retention is not None
         seconds = int(self.inbox.retention.window.total_seconds())
-        return {name: str(ago(name, seconds)) for name in database_by_dialect(self.inbox)}
+        names = (name for database in databases_of(self.inbox.dialects) for name in database.url_names)
+        return {name: str(ago(name, seconds)) for name in names}

@@ -3,6 +3,7 @@
 from abc import ABC, abstractmethod
 from typing import Generic, TypeVar
 
+from sqlalchemy import Connection
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 from sqlalchemy.orm import Session
 
@@ -13,6 +14,7 @@ from ....features.batches import PROCESSED
 from ....features.batches.progress import Outcomes, Progress
 from ....features.batches.statements import STILL_OPEN, BatchStatements
 from ....guards.other_sessions import OtherSessions, current_watch
+from ....holds.hold import hold_of
 from ....text import describe
 from ...flavor import core_connection
 
@@ -130,6 +132,15 @@ class Chunk(Generic[_M]):
         claim_all = self._statements.claim_all
         if rows and not await connection.run_sync(claim_all, progress.consumer, rows):
             raise RefusedWithoutMarker
+        await connection.run_sync(self._hold_others)
+
+    def _hold_others(self, connection: Connection) -> None:
+        progress = self.progress
+        keys = (progress.keys[index] for index in self._others)
+        if hold := hold_of(connection):
+            hold.add_companions(
+                self.inbox.values(progress.consumer, key) for key in keys
+            )
 
     def _has_left_transaction(self, connection: AsyncConnection) -> bool:
         if connection.closed or connection.invalidated:

@@ -1,0 +1,52 @@
+"""One delivery without the runtime: claim, run the handler, and commit both."""
+
+from collections.abc import Awaitable, Callable
+
+from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
+
+from ..claims.delivery import Delivery
+from ..inbox import Inbox, Key
+from .api import API_NEEDS
+
+
+async def consume(
+    inbox: Inbox,
+    sessions: Callable[[], AsyncSession],
+    consumer: str,
+    key: Key,
+    handle: Callable[[AsyncSession], Awaitable[object]],
+) -> bool:
+    """Call `handle` in the marker's transaction. Return False for a duplicate."""
+    inbox.check_key(key)
+    session = _new_session(inbox, sessions)
+    delivery = Delivery(inbox, session.sync_session)
+    try:
+        # Leaving this block commits, or rolls back after an exception.
+        async with session, session.begin():
+            is_new = await session.run_sync(delivery.claim, consumer, key)
+            if is_new and (result := await handle(session)) is not None:
+                raise TypeError(f"the handler must return None, got {result!r}")
+            delivery.allow_commit()
+    finally:
+        delivery.close()
+    if is_new:
+        delivery.confirm_commit()
+    return is_new
+
+
+def _new_session(inbox: Inbox, sessions: object) -> AsyncSession:
+    if isinstance(sessions, async_scoped_session):
+        reject_missing_scopes(inbox)
+    session = sessions() if callable(sessions) else None
+    if not isinstance(session, AsyncSession):
+        raise TypeError(
+            f"{API_NEEDS} async_sessionmaker, got {sessions!r}. A function that "
+            "returns a session works too."
+        )
+    return session
+
+
+def reject_missing_scopes(inbox: Inbox) -> None:
+    """Raise if the package cannot keep deliveries from sharing a scoped session."""
+    if needs := inbox.needs("scoped_session"):
+        raise TypeError(f"this is a scoped session{needs}. Add that, and regenerate.")

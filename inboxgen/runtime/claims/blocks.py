@@ -1,0 +1,72 @@
+"""Makes `with session.begin():` commit a claim only at its end, and never skip that."""
+
+from collections.abc import Callable
+from typing import NoReturn
+
+from sqlalchemy.orm import SessionTransaction
+
+from ..errors import AtomicityError
+from ..holds.hold import ENDED, Hold
+from ..sqlalchemy_internals import intercept_end, is_in_with_statement
+
+_WATCHER = "inboxgen_watcher"  # An attribute that all inboxes of a process share.
+SKIPPED_COMMIT = (
+    "session.commit() did not commit the transaction. Check for a session subclass or "
+    "an event listener that skips the commit or hides its error, such as one for "
+    "engine_connect that runs SQL and does not call connection.commit()."
+)
+
+
+def watch_session(root: SessionTransaction, hold: Hold, *, has_marker: bool) -> None:
+    """Tie a hold to the session's transaction in which a claim has run."""
+    watcher: _Watcher | None = vars(root).get(_WATCHER)
+    if watcher is None:
+        watcher = vars(root)[_WATCHER] = _Watcher()
+        intercept_end(root, watcher)
+    if hold not in watcher.holds:
+        watcher.holds.append(hold)
+    if has_marker and is_in_with_statement(root):
+        watcher.has_marker = hold.knows_end_of_work = True
+        hold.session_transactions.add(root)
+
+
+class _Watcher:
+    """Sees the end of one session's transaction, which can span several databases."""
+
+    def __init__(self) -> None:
+        self.holds: list[Hold] = []
+        self.has_marker = False  # Only then does the `with` statement have rules.
+
+    def commit(
+        self, root: SessionTransaction, commit: Callable[[], None], is_early: bool
+    ) -> None:
+        """Raise before any database commits, and in a session that sends no COMMIT."""
+        if is_early and self.has_marker:
+            early_commit = self.holds[0].inbox.early_commit
+            root.rollback()  # So the block also fails if the work catches this error.
+            raise AtomicityError(early_commit)
+        for hold in self.holds if root.is_active else ():
+            if hold.is_current():
+                hold.check()
+        commit()
+        for hold in self.holds:
+            # The application may own the connection, and commit it in its own way.
+            hold.knows_end_of_work = False
+
+    def after_skipped_commit(self, flush_error: BaseException | None) -> None:
+        """Fail a `with` statement that would succeed, although nothing is stored."""
+        if flush_error:
+            raise flush_error
+        if self.has_marker:
+            self._raise_ended()
+
+    def after_error(self, error: BaseException | None) -> None:
+        """Replace an error that does not show its cause."""
+        for hold in self.holds if error else ():
+            if error and (explained := hold.explain(error)):
+                raise explained
+
+    def _raise_ended(self) -> NoReturn:
+        ended = AtomicityError(self.holds[0].mistake or ENDED)
+        self.after_error(ended)
+        raise ended

@@ -1,0 +1,108 @@
+"""Implements `claim_*`, which runs inside the application's own transaction."""
+
+from contextvars import ContextVar
+from typing import cast
+from weakref import WeakKeyDictionary
+
+from sqlalchemy import Connection, event
+from sqlalchemy.orm import Session, SessionTransaction
+
+from ..errors import AtomicityError
+from ..holds.hold import CAUGHT_ERROR, Hold
+from ..inbox import Inbox, Key
+from ..sqlalchemy_internals import is_in_with_statement, reopen
+from .blocks import watch_session
+from .claim import connection_of, insert_marker
+from .event_loop import claim_without_freezing
+from .zope_sessions import mark_changed_for_zope
+
+# In `Session.info`: a variable for each open `deduplicate_*` block, of any inbox. It is
+# true inside its block, and in the tasks that the block starts.
+OPEN_BLOCKS = "inbox_open_blocks"
+# The messages that each session's transaction has claimed.
+_claimed = WeakKeyDictionary[SessionTransaction, set[tuple[str, Key]]]()
+# The holds of the sessions that are bound to one of the application's connections.
+_on_own_connection = WeakKeyDictionary[SessionTransaction, Hold]()
+
+
+def claim(session: Session, inbox: Inbox, consumer: str, key: Key) -> bool:
+    """Return whether the message is new. If it is, its transaction is now held."""
+    inbox.check_key(key)
+    marker = inbox.values(consumer, key)
+    hold = start_claims(inbox, session)
+    is_new = claim_without_freezing(
+        hold.connection,
+        inbox.table,
+        marker,
+        lambda: insert_marker(inbox, session, hold, consumer, key),
+    )
+    if is_new:
+        record_claims(inbox, session, hold, {(consumer, key)})
+    elif is_claimed(session, consumer, key):
+        raise AtomicityError(
+            f"{marker} was already claimed in this transaction, and its writes may be "
+            "incomplete. Roll back before a retry. For a list with copies, use one "
+            "claim_*_batch block (`batch: whole` adds it)."
+        )
+    return is_new
+
+
+def start_claims(inbox: Inbox, session: Session) -> Hold:
+    """Check the session and its connection, and return the transaction's hold."""
+    reject_foreign_block(session)
+    hold = inbox.hold(connection_of(inbox, session))
+    hold.is_temporary = False
+    watch_session(_root(session), hold, has_marker=False)
+    mark_changed_for_zope(session)
+    return hold
+
+
+def record_claims(
+    inbox: Inbox, session: Session, hold: Hold, messages: set[tuple[str, Key]]
+) -> None:
+    """Let the session's transaction commit only at the end of these messages' work."""
+    root = _root(session)
+    is_first = root not in _claimed
+    _claimed.setdefault(root, set()).update(messages)
+    watch_session(root, hold, has_marker=True)
+    if not isinstance(inbox.bind_of(session), Connection):
+        hold.session_transactions.add(root)  # Only the session may commit.
+    elif is_first and not is_in_with_statement(root):
+        _on_own_connection[root] = hold
+        event.listen(session, "after_soft_rollback", _after_rollback)
+
+
+def is_claimed(session: Session, consumer: str, key: Key) -> bool:
+    """Return whether the session's transaction has claimed the message."""
+    return (consumer, key) in _claimed.get(_root(session), ())
+
+
+def reject_foreign_block(session: Session) -> None:
+    """Raise if another task's block could undo our writes, but not our marker."""
+    open_blocks: list[ContextVar[bool]] | None = session.info.get(OPEN_BLOCKS)
+    if open_blocks and not open_blocks[-1].get():
+        raise AtomicityError(
+            "another task or thread has an open block on this session. Give each one "
+            "its own session.",
+            misconfigured=True,
+        )
+
+
+def _root(session: Session) -> SessionTransaction:
+    return cast("SessionTransaction", session.get_transaction())
+
+
+def _after_rollback(_session: Session, ended: SessionTransaction) -> None:
+    """Keep `with engine.begin():` from skipping its commit after a caught flush error.
+
+    The failed flush has rolled the connection back. Until the session is rolled back
+    too, the connection's transaction is open again, so that its commit raises.
+    """
+    hold = _on_own_connection.get(ended.parent or ended)
+    if hold is None or ended.nested:
+        return
+    if ended.parent is not None:
+        if reopen(hold.transaction):
+            hold.mistake = CAUGHT_ERROR
+    elif hold.mistake == CAUGHT_ERROR and hold.transaction.is_active:
+        hold.transaction.rollback()

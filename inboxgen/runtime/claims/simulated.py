@@ -1,0 +1,60 @@
+"""Holds a delivery that runs in a savepoint of a test's transaction."""
+
+from sqlalchemy import Connection, event
+from sqlalchemy.orm import Session
+
+from ..errors import AtomicityError
+from ..holds.hold import ENDED, hold_of
+from ..inbox import Inbox
+
+# The execution option of a connection under `testing.simulate_commits`.
+SIMULATED_OPTION = "inbox_simulates_commits"
+
+
+class SimulatedCommit:
+    """Applies the rules of a COMMIT to the RELEASE that takes its place."""
+
+    def __init__(self, inbox: Inbox, session: Session, connection: Connection) -> None:
+        self._begins_hold = hold_of(connection) is None
+        self.hold = hold = inbox.hold(connection)
+        hold.is_temporary |= self._begins_hold
+        self.may_commit = self.is_committed = False
+        self._session = session
+        self._savepoint = connection.get_nested_transaction()
+        self._earlier_mistake = hold.mistake
+        event.listen(session, "before_commit", self._before_commit)
+        event.listen(session, "after_commit", self._after_commit)
+
+    def check(self) -> None:
+        """Raise AtomicityError unless the savepoint is still intact."""
+        self.hold.check()
+        if not (self._savepoint and self._savepoint.is_active):
+            raise AtomicityError(ENDED)
+
+    def close(self) -> None:
+        """Leave the test's transaction as it was, once the savepoint has ended."""
+        if event.contains(self._session, "before_commit", self._before_commit):
+            event.remove(self._session, "before_commit", self._before_commit)
+            event.remove(self._session, "after_commit", self._after_commit)
+            if self._ends_hold():
+                self.hold.end(keeps_transaction=True)
+            elif self.hold.transaction.is_active:
+                self.hold.mistake = self._earlier_mistake
+
+    def _before_commit(self, session: Session) -> None:
+        if session.in_nested_transaction():
+            return
+        if not self.may_commit:
+            self.hold.reject(self.hold.inbox.early_commit)
+        session.flush()
+        self.check()
+        # A failed RELEASE would leave the test's transaction unusable.
+        if self._ends_hold():
+            self.hold.release()
+
+    def _ends_hold(self) -> bool:
+        """Return False if an enclosing delivery, or a `claim_*`, needs the hold too."""
+        return self._begins_hold and self.hold.is_temporary
+
+    def _after_commit(self, _session: Session) -> None:
+        self.is_committed = self.may_commit

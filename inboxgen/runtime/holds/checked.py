@@ -1,0 +1,133 @@
+"""The hold where the database cannot refuse a commit by a procedure or the driver.
+
+Before its own COMMIT, the hold looks for its marker, which a rollback would have
+removed. If another commit has stored the marker and the work then fails, it deletes the
+marker, so that the message is repeated instead of lost.
+"""
+
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+import sqlalchemy as sa
+
+from ..errors import AtomicityError
+from .hold import ENDED, HOLD, Hold, Send
+
+if TYPE_CHECKING:
+    from ..inbox import Inbox
+
+SET_WITNESS = f"SAVEPOINT {HOLD}"
+RELEASE_WITNESS = f"RELEASE SAVEPOINT {HOLD}"
+_ESCAPED = (
+    "a procedure or the driver committed a part of the work, which then failed. The "
+    "marker has been deleted, so a redelivery repeats that part. Remove that commit."
+)
+
+
+class OwnMarker(NamedTuple):
+    """A marker that this transaction has inserted."""
+
+    inbox: "Inbox"
+    values: dict[str, object]  # The key and the id. A rollback does not free an id.
+    time: int  # See `Savepoints.now`.
+    # The keys of the other markers that were inserted before its work began.
+    companions: list[dict[str, object]]
+
+
+class CheckedHold(Hold):
+    """Repairs what it cannot prevent. MySQL and MariaDB use it as it is."""
+
+    def __init__(self, inbox: "Inbox", connection: sa.Connection) -> None:
+        super().__init__(inbox, connection)
+        self._markers: list[OwnMarker] = []
+        self._new_id: int | None = None
+        self._has_witness = self._has_deleted = False
+
+    def keep(
+        self, inbox: "Inbox", statement: sa.Executable, row: Mapping[str, object]
+    ) -> None:
+        """Remember a new marker. A claim that updates one has only a savepoint."""
+        if statement is not inbox.backend(self._dialect).claim:
+            self.take()
+            return
+        values = {column.name: row[column.name] for column in inbox.unique_key}
+        values[inbox.id] = self._new_id or self._read_id(inbox, values)
+        self._markers.append(OwnMarker(inbox, values, self.savepoints.now, []))
+        if not self.is_taken:
+            self._note_taken()
+
+    def add_companions(self, keys: Iterable[dict[str, object]]) -> None:
+        """Let these markers share the fate of the newest one."""
+        if self._markers:
+            self._markers[-1].companions.extend(keys)
+
+    def explain(self, error: BaseException) -> AtomicityError | None:
+        """Report an escaped commit, which is otherwise silent."""
+        if not self._has_deleted or not isinstance(error, Exception):
+            return None
+        explained = AtomicityError(_ESCAPED)
+        explained.__context__ = error
+        return explained
+
+    def _send_claim(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
+        row_count = self._send(send, cursor, sql, context)
+        self._new_id = cursor.lastrowid
+        return row_count
+
+    def _read_id(self, inbox: "Inbox", key: Mapping[str, object]) -> object:
+        """Ask for the id of a marker, if the driver has not reported it."""
+        return self.connection.scalar(inbox.backend(self._dialect).find, key)
+
+    def _after_leaving(self) -> None:
+        if not (self._markers and _is_stored(self.connection, self._markers[0])):
+            self.mistake = ENDED
+
+    def _take(self) -> None:
+        self.connection.exec_driver_sql(SET_WITNESS)
+        self._has_witness = True
+
+    def _release(self) -> None:
+        if self._has_witness:
+            self.connection.exec_driver_sql(RELEASE_WITNESS)
+        elif not _is_stored(self.connection, self._markers[0]):
+            raise AtomicityError(ENDED)
+        # A COMMIT that raises may still have stored everything.
+        self._markers.clear()
+        self._has_witness = False
+
+    def _undo(self, since: int) -> None:
+        super()._undo(since)
+        while self._markers and self._markers[-1].time >= since:
+            self._markers.pop()
+        self._has_witness = self._has_witness and self.is_taken
+
+    def _rollback(self) -> None:
+        super()._rollback()
+        markers, self._markers = self._markers, []
+        # Otherwise the application may have sent its own, final commit on the driver.
+        if markers and (self.knows_end_of_work or self.open_work):
+            self._delete_survivors(markers)
+
+    def _delete_survivors(self, markers: list[OwnMarker]) -> None:
+        """Delete each marker that has survived the rollback."""
+        schemas = self.connection.get_execution_options().get("schema_translate_map")
+        # The claim's own Connection is ending its transaction, and refuses statements.
+        with self.suspended() as pooled:
+            connection = sa.Connection(self.connection.engine, pooled)
+            connection.execution_options(schema_translate_map=schemas)
+            try:
+                # Read first, because the DELETE of a missing row would lock a gap.
+                survivors = [item for item in markers if _is_stored(connection, item)]
+                for inbox, values, _, companions in survivors:
+                    connection.execute(inbox.delete_own, values)
+                    if companions:
+                        connection.execute(inbox.delete_by_key, companions)
+                if survivors:
+                    connection.commit()
+                    self._has_deleted = True
+            finally:
+                connection.rollback()
+
+
+def _is_stored(connection: sa.Connection, marker: OwnMarker) -> bool:
+    return connection.scalar(marker.inbox.find_own, marker.values) is not None

@@ -1,0 +1,149 @@
+"""PostgreSQL's hold: a cursor whose query fails.
+
+A COMMIT must run the query of a cursor WITH HOLD, so it fails until the cursor is
+closed. A rollback removes the cursor, so closing it then fails. Where the driver allows
+it, both statements share the round trips of the claim and of the COMMIT.
+"""
+
+import re
+from collections.abc import Mapping
+from contextlib import closing
+from typing import Any
+
+from sqlalchemy import CursorResult, Executable
+
+from ..databases.asyncpg_internals import extending, is_extendable
+from ..databases.psycopg_internals import execute_first, pipeline_after
+from ..errors import AtomicityError
+from ..faults.postgresql_drivers import error_fields
+from .hold import COUNTED, ENDED, HOLD, Hold, Send
+
+_REFUSAL = "inbox: the work of a message must not commit"  # No setting has this name.
+DECLARE = f"DECLARE {HOLD} CURSOR WITH HOLD FOR SELECT current_setting('{_REFUSAL}')"
+CLOSE = f"CLOSE {HOLD}"
+_HAS_ENDED = ("25P02", "34000")  # in_failed_sql_transaction, invalid_cursor_name
+
+
+class CursorHold(Hold):
+    """Makes the server reject every commit, also the driver's and a procedure's."""
+
+    saves_round_trips = True
+    _returns_rows = False  # The claim's. SQLAlchemy reads none from a pipeline.
+
+    def claim_many(
+        self, statement: Executable, arrays: Mapping[str, object]
+    ) -> CursorResult[Any]:
+        """Execute a claim that returns its rows."""
+        options: dict[str, Any] = {COUNTED: True}
+        self._returns_rows = True
+        try:
+            return self.connection.execute(statement, arrays, execution_options=options)
+        finally:
+            self._returns_rows = False
+
+    def resume_after_rejection(self) -> bool:
+        """Return False, because every error aborts the transaction."""
+        return False
+
+    def _send_claim(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
+        if self.is_taken:
+            return self._send(send, cursor, sql, context)
+        # The cursor is declared for a duplicate too. It is closed with the COMMIT.
+        try:
+            self._declare_and_send(send, sql)
+        except self._dialect.loaded_dbapi.Error as error:
+            _explain_rejected_cursor(error)
+            raise
+        self._note_taken()
+        return int(cursor.rowcount)
+
+    def _declare_and_send(self, send: Send, sql: str) -> None:
+        driver = self._dialect.driver
+        if driver == "psycopg2":  # It reports the result of the last statement.
+            send(f"{DECLARE}; {sql}")
+        elif driver == "psycopg" and not self._returns_rows:
+            with pipeline_after(DECLARE, self._dialect, self._driver):
+                send(sql)
+        elif driver == "asyncpg" and self._may_extend_begin():
+            with extending(self._driver, "BEGIN", f"{{}} {DECLARE}") as was_extended:
+                send(sql)
+            if not was_extended():
+                self._run(DECLARE)
+        else:
+            self._declare()
+            send(sql)
+
+    def _may_extend_begin(self) -> bool:
+        return is_extendable(self._driver) and not self._driver.is_in_transaction()
+
+    def _take(self) -> None:
+        try:
+            self.connection.exec_driver_sql(DECLARE)
+        except Exception as error:
+            _explain_rejected_cursor(getattr(error, "orig", error))
+            raise
+
+    def _declare(self) -> None:
+        if self._dialect.driver == "psycopg":
+            execute_first(DECLARE, self._dialect, self._driver)
+        else:
+            self._run(DECLARE)
+
+    def _release(self) -> None:
+        self._run(CLOSE)
+
+    def _commit(self) -> None:
+        self.check()
+        try:
+            if self.is_taken:
+                self._close_and_commit()
+            else:
+                self._dbapi.commit()
+        except self._dialect.loaded_dbapi.Error as error:
+            if _sqlstate(error) in _HAS_ENDED:
+                raise AtomicityError(ENDED) from error
+            raise
+
+    def _close_and_commit(self) -> None:
+        """If CLOSE fails, the server skips a COMMIT in the same string."""
+        driver = self._dialect.driver
+        # A pipeline accepts only one statement in each string.
+        if driver == "psycopg" and not self._driver.pgconn.pipeline_status:
+            execute_first(f"{CLOSE}; COMMIT", self._dialect, self._driver)
+            return
+        if driver == "asyncpg" and is_extendable(self._driver):
+            with extending(self._driver, "COMMIT", f"{CLOSE}; {{}}") as was_extended:
+                self._dbapi.commit()  # This sends nothing if the connection is lost.
+            if was_extended():
+                return
+        self._run(CLOSE)
+        self._dbapi.commit()
+
+    def _run(self, sql: str) -> None:
+        """Execute a statement beneath SQLAlchemy."""
+        with closing(self._dbapi.cursor()) as cursor:
+            cursor.execute(sql)
+
+    def _is_refused_commit(self, error: BaseException) -> bool:
+        return _sqlstate(error) == "42704" and _REFUSAL in str(
+            error
+        )  # undefined_object
+
+
+def _sqlstate(error: BaseException) -> str | None:
+    # SQLAlchemy adapts the errors of asyncpg, and copies their code.
+    return getattr(error, "sqlstate", None) or error_fields(error).sqlstate
+
+
+def _explain_rejected_cursor(error: BaseException) -> None:
+    """Name the spec's key if a server or a proxy does not support the cursor."""
+    first_line = str(error).partition("\n")[0]  # Later lines can quote the statement.
+    if _sqlstate(error) != "25P02" and re.search(
+        r"(?i)\b(cursors?|declare)\b", first_line
+    ):
+        explained = AtomicityError(
+            f"the server rejected the cursor that holds the transaction: {first_line}. "
+            "Write `hold_cursor: false` in the spec, and regenerate.",
+            misconfigured=True,
+        )
+        raise explained from error

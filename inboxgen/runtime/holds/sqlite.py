@@ -1,0 +1,125 @@
+"""SQLite's hold: a statement that counts as a write, and is left unfinished.
+
+SQLite then refuses to commit. It also refuses savepoints and DROP TABLE, so that
+statement is finished around any other than a query or a change of rows. A savepoint
+shows whether the transaction has been rolled back.
+"""
+
+import re
+from typing import Any
+
+from sqlalchemy.util import await_only
+
+from ..databases import COMMENTS, cached_by_sql
+from ..databases.savepoints import SavepointStatement, parse_savepoint
+from ..errors import AtomicityError
+from .hold import HOLD, Hold, Send
+
+UNFINISHED = "PRAGMA journal_mode"
+LIST_DATABASES = "PRAGMA database_list"
+_CLAIM = "inboxgen_claim"
+_ON_ROWS = re.compile(rf"(?i){COMMENTS}(SELECT|INSERT|UPDATE|DELETE)\b")
+
+
+class SQLiteHold(Hold):
+    """Makes SQLite reject every commit, also the driver's."""
+
+    _unfinished: Any = None  # The driver's cursor.
+
+    def keep(self, inbox: object, statement: object, row: object) -> None:
+        """Also check the attached databases, now that the claim has its lock."""
+        if not self.is_taken:
+            self.take()
+            self._check_attached_databases()
+
+    def before_invalidation(self) -> None:
+        """Drop the cursor, with which SQLite would keep its lock after close()."""
+        super().before_invalidation()
+        self._unfinished = None
+
+    def _send(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
+        if self.is_taken and not _is_on_rows(sql):
+            self._finish()
+            self._keep_earlier_savepoint(parse_savepoint(sql))
+        return super()._send(send, cursor, sql, context)
+
+    def _send_claim(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
+        """Undo a rejected claim, because a trigger may have written its marker."""
+        self._finish()
+        if not self._driver.in_transaction:  # Otherwise the RELEASE would commit.
+            self._run(f"BEGIN {self._driver.isolation_level}")
+        self._run(f"SAVEPOINT {_CLAIM}")
+        row_count = super()._send(send, cursor, sql, context)
+        if row_count == 0:
+            self._run(f"ROLLBACK TO {_CLAIM}")
+        self._run(f"RELEASE {_CLAIM}")
+        return row_count
+
+    def _after_statement(self, savepoint: SavepointStatement | None) -> None:
+        if self.is_taken and self._unfinished is None:
+            self._unfinished = self._run(UNFINISHED)
+
+    def _take(self) -> None:
+        if not self._driver.in_transaction:
+            self._run(f"BEGIN {self._driver.isolation_level}")
+        self._run(f"SAVEPOINT {HOLD}")
+        self._unfinished = self._run(UNFINISHED)
+        self._has_begun = True
+
+    def _release(self) -> None:
+        self._finish()
+        self._run(f"RELEASE {HOLD}")
+
+    def _rollback(self) -> None:
+        self._finish()
+        super()._rollback()
+
+    def _keep_earlier_savepoint(self, statement: SavepointStatement | None) -> None:
+        """Keep a RELEASE from ending our savepoint, or a transaction without BEGIN.
+
+        RELEASE applies to the newest savepoint of its name, so this sets another one.
+        """
+        if statement is None or statement.action != "release":
+            return
+        if self.savepoints.time_of(statement.name) <= self._taken_at:
+            self._run(f'SAVEPOINT "{statement.name}"')
+
+    def _check_attached_databases(self) -> None:
+        """Raise if a crash could commit only one of several files.
+
+        See https://sqlite.org/lang_attach.html.
+        """
+        names = [name for _, name, file in self._rows(LIST_DATABASES) if file]
+        for name in names if len(names) > 1 else ():
+            [(mode,)] = self._rows(f'PRAGMA "{name}".journal_mode')
+            if mode == "wal":
+                self.mistake = (
+                    f"database {name} has journal_mode=WAL, which commits ATTACHed "
+                    "files separately. Use a single file or a rollback journal."
+                )
+                raise AtomicityError(self.mistake, misconfigured=True)
+
+    def _finish(self) -> None:
+        cursor, self._unfinished = self._unfinished, None
+        if cursor is not None:
+            self._wait(cursor.close())
+
+    def _rows(self, sql: str) -> Any:
+        if self._dialect.is_async:
+            return self._wait(self._driver.execute_fetchall(sql))
+        return self._driver.execute(sql).fetchall()
+
+    def _run(self, sql: str) -> Any:
+        """Execute on the driver, as SQLAlchemy would cost many times the statement."""
+        return self._wait(self._driver.execute(sql))
+
+    def _wait(self, result: Any) -> Any:
+        return await_only(result) if self._dialect.is_async else result
+
+    def _is_refused_commit(self, error: BaseException) -> bool:
+        return str(error) == "cannot commit transaction - SQL statements in progress"
+
+
+@cached_by_sql
+def _is_on_rows(sql: str) -> bool:
+    return _ON_ROWS.match(sql) is not None
