@@ -12,7 +12,6 @@ from sqlalchemy import Engine, event, make_url
 from ..commands.engines import EngineSetup
 from ..commands.pg8000_internals import end_pg8000_timeout
 from ..commands.pooling import announced_pid
-from ..guards.asyncpg_commits import connection_class
 from .asyncpg_cache import cache_on_direct_connections
 
 CONNECT_SECONDS = 10
@@ -45,8 +44,6 @@ class WorkerEngineSetup(EngineSetup):
             name: value for name, value in timeouts.items() if name not in parsed.query
         }
         connect_args = {**missing, **self.connect_args(url)}
-        if parsed.get_driver_name() == "asyncpg":
-            connect_args["connection_class"] = connection_class()
         is_in_memory = (
             parsed.database in (None, "", ":memory:")
             or parsed.query.get("mode") == "memory"
