@@ -15,6 +15,8 @@ from ..databases.savepoints import SavepointStatement, parse_savepoint
 from ..errors import AtomicityError
 from .hold import HOLD, Hold, Send
 
+SET_WITNESS = f"SAVEPOINT {HOLD}"
+RELEASE_WITNESS = f"RELEASE {HOLD}"
 UNFINISHED = "PRAGMA journal_mode"
 LIST_DATABASES = "PRAGMA database_list"
 _CLAIM = "inboxgen_claim"
@@ -62,13 +64,13 @@ class SQLiteHold(Hold):
     def _take(self) -> None:
         if not self._driver.in_transaction:
             self._run(f"BEGIN {self._driver.isolation_level}")
-        self._run(f"SAVEPOINT {HOLD}")
+        self._run(SET_WITNESS)
         self._unfinished = self._run(UNFINISHED)
         self._has_begun = True
 
     def _release(self) -> None:
         self._finish()
-        self._run(f"RELEASE {HOLD}")
+        self._run(RELEASE_WITNESS)
 
     def _rollback(self) -> None:
         self._finish()

@@ -174,14 +174,14 @@ def test_postgresql_gets_only_the_two_listed_statements(app, tmp_path):
     (tmp_path / "spec.yaml").write_text(f"{BATCH}runtime: none\n")
     files = golden_files(load(tmp_path / "spec.yaml"))
     (text,) = (file.text for file in files if file.path.endswith("/postgresql/statements.sql"))
-    listed = [normal(sql).replace("CAST(? AS TEXT[])", "?[]") for sql in split(text, Dialect.POSTGRESQL)]
+    listed = [normal(sql) for sql in split(text, Dialect.POSTGRESQL) if "unnest" in sql]
     with app.session() as session:
         with session.begin():
             claim(app, session, "ac")
         statements = []
         sa.event.listen(session.bind, "before_cursor_execute", lambda *call: statements.append(normal(call[2])))
         assert claim(app, session, "dcba") == [0, 2]
-        assert [re.sub(r"\$\d", "?", sql) for sql in statements] == listed[2:4]
+        assert [re.sub(r"\$\d", "?", sql).replace("?[]", "?") for sql in statements] == listed
 
 
 @on("postgresql")
