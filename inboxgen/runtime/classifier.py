@@ -13,7 +13,8 @@ from sqlalchemy import exc
 
 from .databases import COMMENTS
 from .databases.savepoints import is_savepoint_rollback
-from .faults import DatabaseErrors, Fault, raised_through
+from .faults import DatabaseErrors, Fault
+from .faults.pool_internals import failed_to_connect, follows_disconnect
 
 _E = TypeVar("_E", bound=BaseException)
 
@@ -71,7 +72,7 @@ class Classifier:
                 statement = cause.statement or ""
             # SQLAlchemy's TimeoutError means that the connection pool is exhausted.
             is_lost = isinstance(cause, exc.TimeoutError | exc.DisconnectionError)
-            if is_lost or _raised_during_checkout(cause):
+            if is_lost or follows_disconnect(cause) or failed_to_connect(cause):
                 no_connection = True
             if self._caller_transaction and _lost_by_earlier_work(cause):
                 return Fault.RETRY
@@ -185,14 +186,3 @@ def _causes(error: BaseException) -> Iterator[BaseException]:
 def _lost_by_earlier_work(error: BaseException) -> bool:
     """Detect a transaction that was already lost. A block to blame sets a cause."""
     return isinstance(error, exc.PendingRollbackError) and error.__cause__ is None
-
-
-def _raised_during_checkout(error: BaseException) -> bool:
-    """Detect an error from Pool.connect(), such as a listener's failed token fetch.
-
-    SQLAlchemy wraps only the driver's errors, so the traceback is the only evidence.
-    """
-    return any(
-        module.startswith("sqlalchemy.pool.") and function == "connect"
-        for module, function in raised_through(error)
-    )

@@ -13,9 +13,11 @@ from sqlalchemy import exc
 from . import DatabaseErrors, Fault, package_of
 from .mssql_drivers import CONSTRAINT_VIOLATION, is_client_timeout, number_and_text
 
-_ANY_SCHEMA = r"(?:[^\s.'\"]+\.)?"
+_ANY_SCHEMA = r"(?:[^.'\"»]+\.)?"
+# The text around the names in an error. It can have an apostrophe inside a word.
+_WORDS = r"(?:(?!PRIMARY KEY)[^'\"«(]|\b'\b)*"
 # Connection errors reported by DB-Library, which pymssql uses.
-DB_LIBRARY_ERRORS = (20002, 20003, 20004, 20006, 20009, 20047)
+_DB_LIBRARY_ERRORS = (20002, 20003, 20004, 20006, 20009, 20047)
 _NOT_WRITABLE = (
     976,  # A secondary replica that allows no queries.
     978,  # A secondary replica that allows only connections with read-only intent.
@@ -27,8 +29,8 @@ _NOT_WRITABLE = (
 _TRANSACTION_LIMITS = (40549, 40551, 40552)
 # The codes of a duplicate. The generated classifier.py is rendered from these.
 UNIQUE_VIOLATIONS = {2601: "unique index", CONSTRAINT_VIOLATION: "unique constraint"}
-# The numbers of an outage, by its cause. A standalone classifier.py has these groups.
-OUTAGES = {
+# The numbers of an outage, by its cause.
+_OUTAGES = {
     "Out of locks or memory": (701, 802, 1204, 8645, 8651),
     "Out of disk space, log space or connections": (1101, 1105, 1132, 9002, 17809),
     "Out of space for row versions or memory-optimized tables": (3966, 41823, 41840),
@@ -55,7 +57,7 @@ FAULTS = {
     1222: Fault.LOCK_WAIT,
     # Missing column, table, schema or permission.
     **dict.fromkeys((207, 208, 229, 230, 2760), Fault.UNDEPLOYED),
-    **{number: Fault.UNAVAILABLE for group in OUTAGES.values() for number in group},
+    **{number: Fault.UNAVAILABLE for group in _OUTAGES.values() for number in group},
 }
 
 
@@ -84,7 +86,7 @@ class SQLServerErrors(DatabaseErrors):
         if number in self.unique_violations:
             is_dedup_key = self._duplicate_message.match(text)
             return Fault.UNIQUE_OURS if is_dedup_key else Fault.UNIQUE_OTHER
-        if number in DB_LIBRARY_ERRORS and package_of(error) == "pymssql":
+        if number in _DB_LIBRARY_ERRORS and package_of(error) == "pymssql":
             return Fault.UNAVAILABLE
         return FAULTS.get(number, Fault.OTHER)
 
@@ -116,33 +118,10 @@ class SQLServerErrors(DatabaseErrors):
 def _message_start(table: str, key: str) -> re.Pattern[str]:
     """Match the start of a duplicate's error for the patterns `table` and `key`.
 
-    The languages are English, German (current and older servers), Spanish, French and
-    Japanese. In other languages, the key is not recognized. The pattern ends before the
-    duplicate value, which the sender controls.
+    Their order depends on the error's number and language. Only German can omit their
+    quotes. The match ends before the duplicate value, which the sender controls.
     """
-    return re.compile(
-        r"(?:\[[^\]]*\]\s?)*(?:"  # [23000] [Microsoft][…][SQL Server]
-        rf"Cannot insert duplicate key row in object '{table}'"
-        rf" with unique index '{key}'\."
-        rf"|Violation of UNIQUE KEY constraint '{key}'\."
-        rf" Cannot insert duplicate key in object '{table}'\."
-        rf"|Eine Zeile mit doppeltem Schlüssel kann in das {table}-Objekt"
-        rf" mit dem eindeutigen {key}-Index nicht eingefügt werden\."
-        rf'|Eine Zeile mit doppeltem Schlüssel kann in das Objekt "{table}"'
-        rf' mit dem eindeutigen Index "{key}" nicht eingefügt werden\.'
-        rf'|Verletzung der UNIQUE KEY-Einschränkung "{key}"\.'
-        rf" Ein doppelter Schlüssel kann in das {table}-Objekt nicht eingefügt werden\."
-        rf"|No se puede insertar una fila de clave duplicada en el objeto '{table}'"
-        rf" con índice único '{key}'\."
-        rf"|Infracción de la restricción UNIQUE KEY '{key}'\."
-        rf" No se puede insertar una clave duplicada en el objeto '{table}'\."
-        rf"|Impossible d'insérer une ligne de clé en double dans l'objet «\s{table}\s»"
-        rf" avec un index unique «\s{key}\s»\."
-        rf"|Violation de la contrainte UNIQUE KEY «\s{key}\s»\."
-        rf"[^«(]* dans l'objet «\s{table}\s»\."
-        rf"|一意インデックス '{key}' を含むオブジェクト '{table}'"
-        r" には重複するキー行を挿入できません。"
-        rf"|制約 '{key}' の UNIQUE KEY 違反。オブジェクト '{table}'"
-        r" には重複するキーを挿入できません。"
-        r")"
-    )
+    table = rf"(?:['\"«]\s?{table}\s?['\"»]|das {table}-Objekt)"
+    key = rf"(?:['\"«]\s?{key}\s?['\"»]|eindeutigen {key}-Index)"
+    vendor = r"(?:\[[^\]]*\]\s?)*"  # [23000] [Microsoft][…][SQL Server]
+    return re.compile(f"{vendor}{_WORDS}(?:{table}{_WORDS}{key}|{key}{_WORDS}{table})")

@@ -9,7 +9,7 @@ _CONNECTION_LOST = 10054  # Used for client errors, which have no server error n
 # Before 1.19, mssql-python reports no error number. It is inferred from the driver's
 # error category, or else from the start of the server's English message.
 CONSTRAINT_VIOLATION = 2627
-DRIVER_ERRORS = {
+_DRIVER_ERRORS = {
     "Integrity constraint violation": CONSTRAINT_VIOLATION,
     "Serialization failure": 1205,
     "Base table or view not found": 208,
@@ -123,7 +123,7 @@ def _parse_mssql_python(error: BaseException) -> tuple[int, str]:
     category = getattr(error, "driver_error", "")
     if "SQLSTATE code: IMC" in category:  # The driver could not reconnect.
         return _CONNECTION_LOST, text
-    inferred = DRIVER_ERRORS.get(category, 0)
+    inferred = _DRIVER_ERRORS.get(category, 0)
     reported: int | None = getattr(error, "native_error", None)
     if inferred == CONSTRAINT_VIOLATION:
         before_value = text.partition("(")[0]

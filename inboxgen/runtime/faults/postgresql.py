@@ -88,7 +88,7 @@ class PostgreSQLErrors(DatabaseErrors):
             return Fault.UNAVAILABLE
         if "asyncpg" in self.drivers and is_asyncpg_network_error(error):
             return Fault.UNAVAILABLE
-        if package_of(error) not in self.drivers:
+        if package_of(error).removesuffix("_pool") not in self.drivers:  # psycopg_pool
             return None
         fields = error_fields(error)
         sqlstate = fields.sqlstate

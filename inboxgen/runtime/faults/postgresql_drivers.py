@@ -10,7 +10,7 @@ _DISCONNECT_MESSAGES = (
     "connection already closed",
     "network error",
 )
-ASYNCPG_CONNECTION_ERRORS = (
+_ASYNCPG_CONNECTION_ERRORS = (
     "TargetServerAttributeNotMatched",  # No server matches target_session_attrs.
     "InternalClientError",  # The server closed an idle connection.
 )
@@ -45,7 +45,7 @@ def is_connection_error(error: BaseException) -> bool:
     symptoms = [
         any(base.__name__ == "OperationalError" for base in type(error).__mro__),
         isinstance(error.__cause__, OSError),  # pg8000 wraps the socket's error.
-        type(error).__name__ in ASYNCPG_CONNECTION_ERRORS,
+        type(error).__name__ in _ASYNCPG_CONNECTION_ERRORS,
         str(error).endswith(_DISCONNECT_MESSAGES),
     ]
     return any(symptoms)

@@ -10,15 +10,14 @@ from sqlalchemy import URL
 from inboxgen.runtime.classifier import Classifier
 from tests.conftest import missing
 from tests.databases.classifier.connections import Connection, connect
-from tests.databases.classifier.rendered import make_inbox
-from tests.databases.classifier.standalone import compared_classifier
+from tests.databases.classifier.rendered import classifier_of, make_inbox
 from tests.support.servers import NoServer, mariadb_database, mysql_database, postgresql_database
 
 
 @pytest.fixture(scope="session")
 def build() -> Callable[..., Classifier]:
-    """Build the classifier of `make_inbox(...)`, which also checks the standalone one."""
-    return lambda *args, **options: compared_classifier(make_inbox(*args, **options))
+    """Build the classifier of `make_inbox(...)`."""
+    return lambda *args, **options: classifier_of(make_inbox(*args, **options))
 
 
 @pytest.fixture

@@ -91,6 +91,7 @@ def cases() -> list[tuple[Callable[[], BaseException], str]]:
         (lambda: shapes.pyodbc(*duplicate_key_error("en index", key="uq_orders", value=spoof)), "UNIQUE_OTHER"),
         (lambda: shapes.pyodbc(*duplicate_key_error("en index", key="uq_orders", value=english[1])), "UNIQUE_OTHER"),
         (lambda: shapes.pyodbc(*duplicate_key_error("en index", table="dbo.inbox_archive")), "UNIQUE_OTHER"),
+        (lambda: shapes.pyodbc(*duplicate_key_error("en index", key=f"{KEY}_2")), "UNIQUE_OTHER"),
         (lambda: shapes.pyodbc(*duplicate_key_error("en index", table="dbo.xinbox")), "UNIQUE_OTHER"),
         (lambda: shapes.pyodbc(515, f"NULL {english[1]}"), "OTHER"),
         (lambda: shapes.pyodbc(1205, state="40001"), "RETRY"),
@@ -112,5 +113,6 @@ def cases() -> list[tuple[Callable[[], BaseException], str]]:
         (lambda: shapes.mssql_python_numbered(*english), "UNIQUE_OURS"),
         (lambda: shapes.mssql_python_numbered(547, "Konflikt"), "OTHER"),
         (lambda: shapes.mssql_python_numbered(1222), "LOCK_WAIT"),
+        (lambda: shapes.mssql_python_numbered(0, "Lock request time out period exceeded."), "LOCK_WAIT"),
         (lambda: shapes.mssql_python_numbered(104, "", "Communication link failure"), "UNAVAILABLE"),
     ]

@@ -1,8 +1,7 @@
 """Build driver exceptions for servers and situations that the tests cannot reproduce.
 
 The driver's own class is used if it is installed, and otherwise a class with the same module and name.
-The fixture `build` gives each of these errors to both the runtime's classifier and the standalone one. If a driver
-changes the form of its errors, add the new form and keep the old one.
+If a driver changes the form of its errors, add the new form and keep the old one.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Further cases for the classifier of `runtime: none`. The `build` fixture runs it in the other modules too."""
+"""Errors whose verdict depends on where they were raised, or on a change to the schema."""
 
 import asyncio
 import struct
@@ -14,14 +14,13 @@ from sqlalchemy.orm import sessionmaker
 from inboxgen.model import Leftover
 from tests.databases.classifier import shapes
 from tests.databases.classifier.connections import connect
-from tests.databases.classifier.rendered import make_inbox
-from tests.databases.classifier.standalone import compared_classifier
+from tests.databases.classifier.rendered import classifier_of, make_inbox
 from tests.support.generated import SYNC, generated
 
 
 def test_both_names_count_during_a_key_change():
     previous = make_inbox(dedup_key="uq_old").dedup
-    classifier = compared_classifier(replace(make_inbox(dedup_key="uq_new"), leftover=Leftover(key=previous)))
+    classifier = classifier_of(replace(make_inbox(dedup_key="uq_new"), leftover=Leftover(key=previous)))
     for key, verdict in (("uq_old", "DUPLICATE"), ("uq_new", "DUPLICATE"), ("uq_old_2", "CONFLICT")):
         for error in (
             shapes.psycopg("23505", table_name="inbox", constraint_name=key),
@@ -49,7 +48,7 @@ def test_a_deadlock_inside_a_savepoint_is_transient(mariadb):
 
     (error,) = filter(None, asyncio.run(deadlock()))
     assert error.statement.startswith("ROLLBACK TO")
-    assert compared_classifier(make_inbox()).classify(error).name == "TRANSIENT"
+    assert classifier_of(make_inbox()).classify(error).name == "TRANSIENT"
 
 
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2", "asyncpg"])
@@ -61,7 +60,7 @@ def test_a_stale_prepared_statement_is_transient(postgresql, driver):
         connection.run("DO $$ BEGIN ALTER TABLE note ALTER body TYPE text; END $$")
         stale = connection.fails("EXECUTE notes")
         unsupported = connection.fails("SELECT count(*) FROM note FOR UPDATE")  # It has the same SQLSTATE.
-    classifier = compared_classifier(make_inbox(["postgresql"], [driver]))
+    classifier = classifier_of(make_inbox(["postgresql"], [driver]))
     assert [classifier.classify(error).name for error in (stale, unsupported)] == ["TRANSIENT", "OTHER"]
 
 
@@ -102,8 +101,19 @@ def test_an_internal_error_is_transient_only_while_connecting(postgresql, driver
         finally:
             proxy.shutdown()
     failure = error_of(url, "DO $$ BEGIN RAISE 'max clients reached' USING ERRCODE = 'XX000'; END $$")
-    classifier = compared_classifier(make_inbox(["postgresql"], [driver]))
+    classifier = classifier_of(make_inbox(["postgresql"], [driver]))
     assert [classifier.classify(error).name for error in (refusal, failure)] == ["TRANSIENT", "OTHER"]
+
+
+def test_a_statement_after_a_caught_disconnect_is_transient():
+    classifier = classifier_of(make_inbox())
+    with sa.create_engine("sqlite://").connect() as connection:
+        connection.exec_driver_sql("SELECT 1")
+        connection.invalidate()
+        with pytest.raises(sa.exc.PendingRollbackError) as raised:
+            connection.exec_driver_sql("SELECT 1")
+    assert classifier.classify(raised.value).name == "TRANSIENT"
+    assert classifier.classify(sa.exc.PendingRollbackError()).name == "OTHER"
 
 
 def test_an_unknown_tenant_does_not_block_a_loop_that_retries_transient_errors(sqlite_url):
