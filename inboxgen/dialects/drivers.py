@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from enum import Enum
 from types import MappingProxyType
 
 from inboxgen.model import Api, Dialect, Inbox
@@ -20,14 +19,6 @@ OLDEST_SQLALCHEMY = "2.0.23"
 DRIVERS_FOR_OLDEST_SQLALCHEMY = ("psycopg2", "sqlite3", "pymysql")
 
 
-class TransactionCheck(Enum):
-    """How the runtime detects, before committing, that the marker's transaction has failed or ended."""
-
-    STATUS = "read the transaction status from the driver"
-    SAVEPOINT = "release a savepoint that was set after the claim"
-    SERVER = "query the server"
-
-
 @dataclass(frozen=True, slots=True)
 class Driver:
     """A database driver. `name` is its own name, and `sqlalchemy` is its name in SQLAlchemy URLs."""
@@ -36,7 +27,6 @@ class Driver:
     apis: tuple[Api, ...]
     sqlalchemy: str
     dialects: tuple[Dialect, ...]
-    check: TransactionCheck
 
     @property
     def urls(self) -> Mapping[Dialect, str]:
@@ -44,14 +34,8 @@ class Driver:
         return {dialect: f"{dialect}+{self.sqlalchemy}" for dialect in self.dialects}
 
 
-def _driver(
-    name: str,
-    apis: tuple[Api, ...],
-    dialects: tuple[Dialect, ...],
-    check: TransactionCheck = TransactionCheck.SAVEPOINT,
-    sqlalchemy: str = "",
-) -> Driver:
-    return Driver(name, apis, sqlalchemy or name, dialects, check)
+def _driver(name: str, apis: tuple[Api, ...], dialects: tuple[Dialect, ...], sqlalchemy: str = "") -> Driver:
+    return Driver(name, apis, sqlalchemy or name, dialects)
 
 
 _SYNC = (Api.SYNC,)
@@ -61,14 +45,12 @@ _SQLITE = (Dialect.SQLITE,)
 _MSSQL = (Dialect.MSSQL,)
 _MYSQL_AND_MARIADB = (Dialect.MYSQL, Dialect.MARIADB)
 
-# asyncpg and pg8000 need the savepoint check: asyncpg reports a failed transaction as open, and pg8000 keeps the status
-# in a private attribute.
 DRIVERS: Mapping[str, Driver] = MappingProxyType(
     {
         driver.name: driver
         for driver in (
-            _driver("psycopg", (Api.SYNC, Api.ASYNC), _POSTGRESQL, TransactionCheck.STATUS),
-            _driver("psycopg2", _SYNC, _POSTGRESQL, TransactionCheck.STATUS),
+            _driver("psycopg", (Api.SYNC, Api.ASYNC), _POSTGRESQL),
+            _driver("psycopg2", _SYNC, _POSTGRESQL),
             _driver("pg8000", _SYNC, _POSTGRESQL),
             _driver("asyncpg", _ASYNC, _POSTGRESQL),
             _driver("sqlite3", _SYNC, _SQLITE, sqlalchemy="pysqlite"),
@@ -79,10 +61,10 @@ DRIVERS: Mapping[str, Driver] = MappingProxyType(
             _driver("mariadb", _SYNC, (Dialect.MARIADB,), sqlalchemy="mariadbconnector"),
             _driver("aiomysql", _ASYNC, _MYSQL_AND_MARIADB),
             _driver("asyncmy", _ASYNC, _MYSQL_AND_MARIADB),
-            _driver("pyodbc", _SYNC, _MSSQL, TransactionCheck.SERVER),
-            _driver("pymssql", _SYNC, _MSSQL, TransactionCheck.SERVER),
-            _driver("mssql-python", _SYNC, _MSSQL, TransactionCheck.SERVER, sqlalchemy="mssqlpython"),
-            _driver("aioodbc", _ASYNC, _MSSQL, TransactionCheck.SERVER),
+            _driver("pyodbc", _SYNC, _MSSQL),
+            _driver("pymssql", _SYNC, _MSSQL),
+            _driver("mssql-python", _SYNC, _MSSQL, sqlalchemy="mssqlpython"),
+            _driver("aioodbc", _ASYNC, _MSSQL),
         )
     }
 )
@@ -97,11 +79,6 @@ def minimum_sqlalchemy(inbox: Inbox) -> str:
     if has_blocks or not all(drivers_for(dialect, drivers) for dialect in inbox.dialects):
         return SQLALCHEMY_FOR_ALL_DRIVERS
     return OLDEST_SQLALCHEMY
-
-
-def drivers_checked_by(check: TransactionCheck, names: Iterable[str]) -> tuple[str, ...]:
-    """Return the drivers in `names` that use `check`, preserving their order."""
-    return tuple(name for name in names if DRIVERS[name].check is check)
 
 
 def drivers_for(dialect: Dialect, names: Iterable[str]) -> tuple[str, ...]:

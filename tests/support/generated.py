@@ -127,6 +127,14 @@ def is_standalone(package: ModuleType) -> bool:
 
 def consume(package: ModuleType, sessions: object, consumer: str, key: object, message: object, handler: Any) -> Any:
     """Deliver to `handler` instead of the consumer's own, with or without a runtime."""
-    if is_standalone(package):
-        return package._consume(sessions, consumer, key, lambda session: handler(session, message))
-    return package.runtime.consume(sessions, consumer, key, message, handler)
+    if not is_standalone(package):
+        return package.runtime.consume(sessions, consumer, key, message, handler)
+
+    def handled(is_new: bool) -> Any:
+        return package.Handled(package.Outcome.PROCESSED if is_new else package.Outcome.DUPLICATE)
+
+    async def awaited(is_new: Any) -> Any:
+        return handled(await is_new)
+
+    result = package._consume(package._INBOX, sessions, consumer, key, lambda session: handler(session, message))
+    return handled(result) if isinstance(result, bool) else awaited(result)

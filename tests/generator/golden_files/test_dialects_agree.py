@@ -20,9 +20,13 @@ from tests.support.trees import EXAMPLES, inbox, tree, tree_with_scripts
 
 POSTGRESQL, MSSQL, SQLITE, MYSQL, MARIADB = Dialect
 # These queries have no table, so they have no shape.
-STANDALONE_CHECKS = {
-    Dialect.POSTGRESQL: ["SELECT 1"],
-    Dialect.MSSQL: ["SELECT @@OPTIONS & 16384"],
+WITHOUT_TABLE = {
+    POSTGRESQL: [
+        "DECLARE inboxgen_hold CURSOR WITH HOLD FOR "
+        "SELECT current_setting('inbox: the work of a message must not commit')",
+        "SELECT pg_logical_emit_message(true, 'inboxgen', '')",
+    ],
+    MSSQL: ["SELECT @@TRANCOUNT"],
 }
 CASES = [(example, dialect) for example in EXAMPLES for dialect in inbox(example).dialects]
 CHANGE = re.compile(r"\b(?:DROP|ALTER|CREATE|RENAME|TRUNCATE|INSERT|UPDATE|DELETE) [^;]*")
@@ -223,48 +227,29 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
     # Reading a claim also returns the time of its first attempt and the current time.
     reported = [optional[field] for field in optional if field in ("fingerprint", "result")]
     claims = [optional[field] for field in optional if field not in ("fingerprint", "result", "reason")]
-    confirm = Shape("SELECT", table, ("",), (*key, names.id), (*parameters, "id"))
-    if of.standalone:
-        modifiers = (f"OUTPUT inserted.[{names.id}]",) if dialect is MSSQL else upsert
-        claim = Shape("INSERT", table, claimed, (), (*parameters, *stored), modifiers)
-        # On PostgreSQL, the read tells whether a trigger can have written the marker.
-        find = Shape(
-            "SELECT", table, ("",) if dialect is POSTGRESQL else (names.id,), exact_key, exact_parameters, lock
-        )
-        if dialect is POSTGRESQL and of.batch_claims:
-            arrays = parameters[:-1]
-            returning = "RETURNING " + ", ".join(f'"{names.name}"."{column}"' for column in key[:-1])
-            claim_all = Shape("INSERT", table, claimed, (), ("consumer", *arrays, *stored), (*upsert, returning))
-            # Each key column is compared with the array's column of the same name.
-            compared = (*(name for column in key[:-1] for name in (column, column)), names.consumer)
-            compared += tuple(name for column in texts for name in (column.column, column.column))
-            return [claim, find, claim_all, Shape("SELECT", table, ("",), compared, ("consumer", *arrays))]
-        return [find, claim, confirm] if dialect is MSSQL else [claim, find]
     read = (names.id, *reported, *((names.received_at, *claims, "claim_idempotency_key", "") if claims else ()))
     if dialect is POSTGRESQL:
         read += ("",)  # Whether there is a synchronous standby.
-    shapes = [
-        Shape("INSERT", table, claimed, (), (*parameters, *stored), upsert),
-        Shape("SELECT", table, read, exact_key, exact_parameters, lock),
-    ]
-    if "result" in optional:
+    find = Shape("SELECT", table, read, exact_key, exact_parameters, lock)
+    shapes = [Shape("INSERT", table, claimed, (), (*parameters, *stored), upsert)]
+    if dialect is not POSTGRESQL:
+        shapes.append(find)
+    else:  # The first read also tells whether a trigger can have written the marker.
+        shapes.append(replace(find, columns=(*read, "")))
+        shapes.append(replace(find, columns=("",)) if of.standalone or of.caller_transaction else find)
+    if "result" in optional and not of.caller_transaction:
         shapes.append(Shape("UPDATE", table, (optional["result"],), key, ("result", *parameters)))
-    if dialect is MSSQL:
-        shapes.append(confirm)
+    if dialect is POSTGRESQL and of.batch_claims:
+        arrays = parameters[:-1]
+        returning = "RETURNING " + ", ".join(f'"{names.name}"."{column}"' for column in key[:-1])
+        shapes.append(Shape("INSERT", table, claimed, (), ("consumer", *arrays, *stored), (*upsert, returning)))
+        # Each key column is compared with the array's column of the same name.
+        compared = (*(name for column in key[:-1] for name in (column, column)), names.consumer)
+        compared += tuple(name for column in texts for name in (column.column, column.column))
+        shapes.append(Shape("SELECT", table, ("", ""), compared, ("consumer", *arrays)))
+    shapes += expected_hold(of, dialect, table, key, parameters)
     if of.caller_transaction:
         return shapes
-    silent = {"pg8000", "asyncpg"} & set(of.drivers) if dialect is POSTGRESQL else dialect is not MSSQL
-    if silent:
-        # MariaDB sets the savepoint in the claim statement.
-        alone = dialect is not MARIADB or any(consumer.effect is not Effect.TRANSACTION for consumer in of.consumers)
-        shapes += [Shape("SAVEPOINT", "inbox_marker")] if alone else []
-        shapes.append(Shape("RELEASE SAVEPOINT", "inbox_marker"))
-    if dialect is POSTGRESQL:  # a duplicate is read in the claim's own transaction
-        shapes.append(Shape("SELECT", table, read, exact_key, exact_parameters))
-    if dialect is SQLITE:
-        shapes.append(Shape("PRAGMA", "database_list"))
-    if dialect in (MYSQL, MARIADB):
-        shapes.append(Shape("SHOW CREATE TABLE", table))
     if "state" in optional:
         shapes += expected_claim_statements(
             table, claimed, (*key, "token", "state"), (*parameters, "token"), upsert, dialect
@@ -286,6 +271,27 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
     if of.versions:
         shapes += expected_comparison(f"{of.name}_versions", dialect)
     return shapes + (expected_dead_letter_statements(f"{of.name}_dead_letters", dialect) if of.letters else [])
+
+
+def expected_hold(
+    of: Inbox, dialect: Dialect, table: str, key: tuple[str, ...], parameters: tuple[str, ...]
+) -> list[Shape]:
+    """Return the statements that hold the transaction. Only an id identifies a delivery's own marker."""
+    hold = "inboxgen_hold"
+    if dialect is POSTGRESQL:
+        return [Shape("CLOSE", hold)]
+    if dialect is SQLITE:
+        unfinished, files = Shape("PRAGMA", "journal_mode"), Shape("PRAGMA", "database_list")
+        return [Shape("SAVEPOINT", hold), unfinished, Shape("RELEASE", hold), files]
+    own = (*key, of.table.id), (*parameters, "id")
+    shapes = [Shape("SELECT", table, (of.table.id,), *own), Shape("DELETE", table, (), *own)]
+    if any(consumer.batch for consumer in of.consumers) and not of.caller_transaction:
+        shapes.append(Shape("DELETE", table, (), key, parameters))
+    if dialect is MSSQL:
+        return [Shape("SELECT", table, ("",), *own), *shapes]
+    if any(consumer.effect is not Effect.TRANSACTION for consumer in of.consumers):
+        shapes += [Shape("SAVEPOINT", hold), Shape("RELEASE SAVEPOINT", hold)]
+    return [*shapes, Shape("SHOW CREATE TABLE", table)]
 
 
 def expected_dead_letter_statements(table: str, dialect: Dialect) -> list[Shape]:
@@ -409,22 +415,16 @@ def test_statements_match_the_spec(example: str, dialect: Dialect) -> None:
     sent = list(split(script(example, dialect, "statements.sql"), dialect))
     for begin in [number for number, sql in enumerate(sent) if sql == AROUND_THE_CLAIM[0]][::-1]:
         assert [sent.pop(begin), sent.pop(begin), sent.pop(begin + 1)] == AROUND_THE_CLAIM
-    if dialect is MSSQL and any(consumer.effect is Effect.NATURAL for consumer in inbox(example).consumers):
-        # This query has no table, so it has no shape.
-        sent.remove("SELECT @@TRANCOUNT")
+    for query in WITHOUT_TABLE.get(dialect, ()):
+        sent.remove(query)
     has_batch = any(consumer.batch for consumer in inbox(example).consumers)
     if dialect is MSSQL and has_batch and not inbox(example).caller_transaction:
         sent.remove(AFTER_TWO_CLAIMS)
         sent.remove("SELECT @@TRANCOUNT")
-    if inbox(example).standalone:
-        for query in STANDALONE_CHECKS.get(dialect, ()):
-            sent.remove(query)
-    elif dialect is POSTGRESQL:
-        sent.remove("SELECT pg_logical_emit_message(true, 'inboxgen', '')")
+    if dialect is MSSQL and (inbox(example).standalone or inbox(example).caller_transaction):
+        sent.remove("SELECT @@OPTIONS & 16384")
     if dialect is POSTGRESQL and inbox(example).table.extra:
         sent.remove("SELECT " + " AND ".join(f"current_setting('{side}_encoding') = 'UTF8'" for side in SIDES))
-    if dialect is MSSQL and inbox(example).standalone and inbox(example).caller_transaction:
-        sent.remove("SELECT @@TRANCOUNT")
     if inbox(example).outbox and dialect not in (MSSQL, SQLITE):
         writable_check = sent.pop()
         assert writable_check.endswith(("WHERE false", "WHERE false = 1"))

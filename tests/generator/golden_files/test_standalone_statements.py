@@ -18,7 +18,8 @@ def test_each_statement_fits_the_page_and_explains_its_results(dialect, tmp_path
     _, *statements = text.split("\n\n")
     assert len(statements) >= 2
     for statement in statements:
-        assert len(re.findall(r"^--   \S.*: ", statement, re.MULTILINE)) >= 2, statement
+        if re.search(r"^(SELECT|INSERT)\b(?! pg_logical_emit_message)", statement, re.MULTILINE):
+            assert len(re.findall(r"^--   \S.*: ", statement, re.MULTILINE)) >= 2, statement
         assert statement.count("\nFROM ") <= 1, statement
     assert "anon_" not in text
     assert max(map(len, text.splitlines())) <= 120
