@@ -9,8 +9,8 @@ from sqlalchemy import Connection, Engine
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 
 from ..text import error_text
+from .api import IS_ASYNC as IS_ASYNC
 
-IS_ASYNC = True
 _IS_WINDOWS = sys.platform == "win32"
 
 _T = TypeVar("_T")

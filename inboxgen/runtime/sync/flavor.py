@@ -8,7 +8,7 @@ from typing import TypeVar
 from sqlalchemy import Connection, Engine
 from sqlalchemy.orm import Session
 
-IS_ASYNC = False
+from .api import IS_ASYNC as IS_ASYNC
 
 _T = TypeVar("_T")
 FindEngine = Callable[[], Engine | None]
