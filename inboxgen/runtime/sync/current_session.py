@@ -1,13 +1,16 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
 """Resolves the session that the application passes to a function of the inbox."""
 
+from collections.abc import Callable
 from typing import Any, cast
 
 from sqlalchemy.orm import Session, scoped_session
 
+from ..inbox import Inbox
 from .api import API_NEEDS
 
 AnySession = Session | scoped_session[Any]
+Factory = Callable[[], Session]
 
 
 def current_session(session: AnySession) -> Session:
@@ -17,3 +20,12 @@ def current_session(session: AnySession) -> Session:
         found = type(session).__name__
         raise TypeError(f"{API_NEEDS} Session, got {found}")
     return current
+
+
+def reject_missing_scopes(inbox: Inbox) -> None:
+    """Raise if the package cannot keep deliveries from sharing a scoped session."""
+    if needs := inbox.needs("scoped_session"):
+        raise TypeError(
+            f"the inbox was not generated for a scoped session{needs}. Write that "
+            "line, and regenerate."
+        )

@@ -122,16 +122,11 @@ class Interpreter:
         session.commit()
 
     def _scoped_service(self, program, outer):
-        session = ModeledSession(self._scoped, commits_to=outer.pending)
+        session = ModeledSession(self._scoped, commits_to=outer.pending, later_sessions_commit_to=outer.pending)
         if is_standalone(self._package):
             session.needs_context = outer.needs_context or outer.is_unscoped
-        else:
-            session.later_sessions_commit_to = outer.pending
         arguments = (outer.real, self._scoped) if outer.is_unscoped else (self._scoped,)
         with entered(self._package.service_session(*arguments)):
             self.perform(program, session)
             self._run.scheduler.step()
-            undecided = set(session.pending) if session.commits_to is self._expected.writes else set()
-            self._expected.undecided_writes |= undecided
-        self._expected.undecided_writes -= undecided
         session.commit()

@@ -8,14 +8,12 @@ from typing import Any
 class Expected:
     writes: list = field(default_factory=list)
     markers: set = field(default_factory=set)
-    # A standalone service's later session really commits when its block ends. If that raises, either result is right.
-    undecided_writes: set = field(default_factory=set)
 
     def violations(self, stored_writes, stored_markers):
         """Return how the database differs from this prediction."""
         differences = {
-            "a committed write is lost": set(self.writes) - set(stored_writes) - self.undecided_writes,
-            "an uncommitted write is stored": set(stored_writes) - set(self.writes) - self.undecided_writes,
+            "a committed write is lost": set(self.writes) - set(stored_writes),
+            "an uncommitted write is stored": set(stored_writes) - set(self.writes),
             "a write is stored twice": len(stored_writes) > len(set(stored_writes)),
             "an acknowledged delivery has no marker": self.markers - set(stored_markers),
             "a failed delivery has a marker": set(stored_markers) - self.markers,
@@ -31,7 +29,7 @@ class ModeledSession:
     # Where a commit moves the pending writes: `Expected.writes`, or in a service, the outer session's pending writes.
     commits_to: list
     pending: list = field(default_factory=list)
-    # The same for a session that follows `remove()`, or is in a nested scope. Only a service of the runtime has it:
+    # The same for a session that follows `remove()`, or is in a nested scope. Only a service has it:
     # anywhere else, such a session really commits.
     later_sessions_commit_to: list | None = None
     # A nested scope joins a service only when the service's own thread or task uses it. Until then, a child or helper

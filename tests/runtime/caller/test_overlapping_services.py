@@ -1,21 +1,18 @@
 """One service's rollback or close() never silently undoes another service's write."""
 
-import asyncio
 from contextlib import contextmanager, suppress
-from importlib import import_module
 
 import pytest
 import sqlalchemy as sa
 from sqlalchemy import exc
 from sqlalchemy.orm import Session
-from sqlalchemy.util import await_only, greenlet_spawn
 
-from tests.runtime.caller.application import RACE_TIMEOUT, SPEC, Application, Entry, Rejected, Setting
+from inboxgen.runtime.services.write_log import _may_write
+from tests.runtime.caller.application import SPEC, Application, Entry, Rejected, Setting
 from tests.runtime.caller.conftest import on
 from tests.runtime.caller.modes import Caller, Claiming, Managed
 from tests.runtime.caller.scoped_sessions import current, scoped_like
-from tests.support.generated import generated
-from tests.support.library import runtime_module
+from tests.runtime.caller.shared_scope import Overlap
 
 NONE = "runtime: none\n"
 UNDID = "also undid the work"
@@ -199,33 +196,38 @@ def test_a_rollback_after_a_failed_flush_undoes_no_later_write(app, mode):
 @pytest.mark.parametrize("mode", ["managed", "standalone claim"], indirect=True)
 @pytest.mark.parametrize("reader_comes_first", [False, True])
 def test_gathered_services_whose_statements_alternate(app, mode, reader_comes_first):
-    """Neither task waits for the other's savepoint, so both savepoints precede the write."""
-    has_written, has_closed = asyncio.Event(), asyncio.Event()
+    """Both savepoints precede the write. The tasks take turns, because the hold rejects overlapping statements."""
+    overlap = Overlap(app)
+    first, second = ("reader", "writer") if reader_comes_first else ("writer", "reader")
 
-    def wait_for(event):
-        await_only(asyncio.wait_for(event.wait(), RACE_TIMEOUT))
+    @contextmanager
+    def service(name, session):
+        if name == second:
+            overlap.wait_for(f"{first} began")
+        with suppress(mode.package.AtomicityError, exc.SQLAlchemyError), mode.service_session(session) as inner:
+            read(inner)
+            overlap.reach(f"{name} began")
+            overlap.wait_for(f"{second} began")
+            yield inner
 
     def look_up(session):
-        with mode.service_session(session) as reader:
-            read(reader)
-            wait_for(has_written)
+        with service("reader", session) as reader:
+            overlap.wait_for("written")
             reader.close()
-            has_closed.set()
+        overlap.reach("closed")
 
     def store(session):
-        with mode.service_session(session) as writer:
+        with service("writer", session) as writer:
             app.insert(writer, "effect")
-            has_written.set()
-            wait_for(has_closed)
+            overlap.reach("written")
+            overlap.wait_for("closed")
 
     def handle(session):
-        services = [look_up, store] if reader_comes_first else [store, look_up]
-        tasks = (greenlet_spawn(service, session) for service in services)
-        await_only(asyncio.gather(*tasks, return_exceptions=True))
+        overlap.run(lambda: look_up(session), lambda: store(session))
 
-    with pytest.raises((mode.package.AtomicityError, exc.SQLAlchemyError)):
+    # A reader that came first has also removed the writer's savepoint, whose end then fails.
+    with pytest.raises(mode.package.AtomicityError, match=f"{UNDID}|a database error was caught"):
         mode.deliver(handle)
-    assert has_closed.is_set()
     assert app.committed() == set()
 
 
@@ -330,11 +332,8 @@ def test_within_a_service_the_commit_of_a_select_counts(app, mode, fails):
         ("selected_procedure 1", True),
     ],
 )
-def test_both_runtimes_agree_on_what_may_write(sql, may_write):
-    spec = "inbox: orders\ndialects: [mssql]\nconsumers: [credit]\n"
-    standalone = import_module(f"{generated(spec + NONE).__name__}._savepoints")
-    for module in (runtime_module(generated(spec), "services.write_log"), standalone):
-        assert module._may_write(sql) is may_write
+def test_what_may_write(sql, may_write):
+    assert _may_write(sql) is may_write
 
 
 @on("postgresql")
@@ -342,7 +341,7 @@ def test_both_runtimes_agree_on_what_may_write(sql, may_write):
 @pytest.mark.parametrize("mode", ["claim", "standalone claim"], indirect=True)
 @pytest.mark.parametrize("ending", ["commit", "rollback"])
 def test_ending_a_savepoint_that_is_gone_fails_a_commit_without_a_claim(app, mode, ending):
-    """No guard watches such a session, which a standalone service gets after remove()."""
+    """Such a transaction has no hold, and PostgreSQL would silently roll it back."""
     with app.session() as session:
         app.insert(session, "effect")
         with suppress(exc.DBAPIError), mode.service_session(session) as first, mode.service_session(session) as second:

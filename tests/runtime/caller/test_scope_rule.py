@@ -18,7 +18,7 @@ from tests.runtime.caller.shared_scope import Overlap, deliver_with, for_another
 from tests.support.generated import package_sources
 
 SCOPE = ContextVar("scope", default=None)
-ADD_THE_EXTRA = r"Write\s+`extras: \[service_session, scoped_session, simulate_commits\]`"
+ADD_THE_EXTRA = r"needs `extras: \[service_session, scoped_session, simulate_commits\]` in the spec. Write that line"
 UNSCOPED = "runtime: none\nextras: [service_session, simulate_commits]\n"
 with_threads = pytest.mark.parametrize("app", ["psycopg"], indirect=True)
 each_runtime = pytest.mark.parametrize("runtime", ["copy", "none"])
@@ -120,6 +120,40 @@ def test_a_thread_can_use_a_service_that_another_thread_opened(app, scoped, runt
 
 
 @with_threads
+def test_a_standalone_service_on_a_plain_session_leaves_its_scope_to_other_code(app, scoped):
+    mode = Managed(app, "runtime: none\n")
+
+    def unrelated_job():
+        with request(scoped, None):
+            app.insert(scoped, "unrelated")
+            scoped.commit()
+
+    def handle(session):
+        with mode.service_session(session, scoped):
+            app.insert(scoped, "effect")
+            in_thread(unrelated_job)
+        raise Rejected
+
+    with pytest.raises(Rejected):
+        mode.deliver(handle)
+    assert app.committed() == {"unrelated"}
+
+
+@with_threads
+def test_a_standalone_delivery_inside_another_has_its_own_transaction(app, scoped):
+    deliver, nested = deliver_with(Managed(app, "runtime: none\n").package, scoped), for_another_message(app)
+
+    def handle(_):
+        app.insert(scoped, "effect")
+        deliver(nested, lambda _: nested.insert(scoped, "nested"))
+        raise Rejected
+
+    with pytest.raises(Rejected):
+        deliver(app, handle)
+    assert (app.committed(), nested.committed()) == (set(), {"credit", "nested"})
+
+
+@with_threads
 @pytest.mark.parametrize("is_first", ["child", "service"])
 @pytest.mark.parametrize("context", [Context, copy_context])
 def test_a_child_must_not_be_first_in_a_services_nested_scope(app, mode, scoped, is_first, context):
@@ -191,8 +225,23 @@ def test_a_package_without_scoped_sessions_runs_services(app):
     assert app.committed() == {"credit", "effect"}
 
 
-@pytest.mark.parametrize("transaction", ["managed", "caller"])
-def test_only_scoped_sessions_need_the_module_for_scopes(transaction):
-    spec = f"inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\ntransaction: {transaction}\n"
-    omitted = set(package_sources(spec + "runtime: none\n")) - set(package_sources(spec + UNSCOPED))
-    assert omitted == {"_scopes.py"}
+SERVICES = {"sync/services", "sync/rebinding", "services/__init__", "services/write_log"}
+SCOPES = {"scopes", "sync/scopes", "sync/scoped_delivery"}
+SCOPED_SERVICES = {"scopes", "sync/scoped_services", "services/scopes", "services/savepoints", "services/child_commits"}
+
+
+@pytest.mark.parametrize(
+    ("transaction", "extras", "added"),
+    [
+        ("managed", "service_session", SERVICES),
+        ("managed", "scoped_session", SCOPES),
+        ("managed", "service_session, scoped_session", SERVICES | SCOPES | SCOPED_SERVICES),
+        ("caller", "service_session", SERVICES),
+        ("caller", "scoped_session", set()),
+        ("caller", "service_session, scoped_session", SERVICES | SCOPED_SERVICES),
+    ],
+)
+def test_each_extra_adds_only_its_own_modules(transaction, extras, added):
+    spec = f"inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\ntransaction: {transaction}\nruntime: none\n"
+    with_extras, without = (set(package_sources(f"{spec}extras: [{listed}]\n")) for listed in (extras, ""))
+    assert with_extras - without == {f"_core/{module}.py" for module in added}
