@@ -7,6 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 from ..claims.delivery import Delivery
 from ..inbox import Inbox, Key
 from .api import API_NEEDS
+from .current_session import reject_missing_scopes
 
 
 async def consume(
@@ -44,9 +45,3 @@ def _new_session(inbox: Inbox, sessions: object) -> AsyncSession:
             "returns a session works too."
         )
     return session
-
-
-def reject_missing_scopes(inbox: Inbox) -> None:
-    """Raise if the package cannot keep deliveries from sharing a scoped session."""
-    if needs := inbox.needs("scoped_session"):
-        raise TypeError(f"this is a scoped session{needs}. Add that, and regenerate.")

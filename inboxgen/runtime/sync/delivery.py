@@ -8,6 +8,7 @@ from sqlalchemy.orm import Session, scoped_session
 from ..claims.delivery import Delivery
 from ..inbox import Inbox, Key
 from .api import API_NEEDS
+from .current_session import reject_missing_scopes
 
 
 def consume(
@@ -45,9 +46,3 @@ def _new_session(inbox: Inbox, sessions: object) -> Session:
             "returns a session works too."
         )
     return session
-
-
-def reject_missing_scopes(inbox: Inbox) -> None:
-    """Raise if the package cannot keep deliveries from sharing a scoped session."""
-    if needs := inbox.needs("scoped_session"):
-        raise TypeError(f"this is a scoped session{needs}. Add that, and regenerate.")
