@@ -21,7 +21,7 @@ _COMMIT_AFTER_BLOCK = (
 )
 _RAISE = (
     "raise the error again, so that the whole batch fails, and then retry each message in a transaction of its own; "
-    "an item that you skip, even with a savepoint, keeps its marker and is lost"
+    "an item that you skip keeps its marker and is lost, and a rollback to a savepoint fails the block"
 )
 # The usual fixes of these rules continue with the next item, in a savepoint or after a rollback.
 _SKIPPING_FIXES = ("L112", "W117", "W124")
@@ -60,19 +60,15 @@ def _check_result(claim: Claim, items: BatchItems, work: Transaction) -> Iterato
 
 
 def _check_commits(claim: Claim, items: BatchItems, work: Transaction) -> Iterator[Violation]:
-    block = Manager(claim.call.node, claim.call.scope)
     for commit in claim.if_new.first_commits:
         if database.is_in_service_session(commit):
-            continue
-        if block in commit.context:
-            yield at_call("L102", commit, "commits inside the batch's block")
             continue
         loops = set(filter(items.is_loop_over_new, commit.context))
         in_loop = [call for call in claim.tracer.calls if not loops.isdisjoint(call.context)]
         if any(database.is_write(call, work.operation(call.target) or "") for call in in_loop):
-            yield at_call("L102", commit, "commits the markers of items that are not written yet")
+            yield at_call("L102", commit, "would commit the markers of items that are not written yet")
         elif any(_may_write(call, work) for call in in_loop):
-            early = at_call("L102", commit, "commits the markers of items that may not be written yet")
+            early = at_call("L102", commit, "would commit the markers of items that may not be written yet")
             yield replace(early, is_doubtful=True)
 
 

@@ -1,6 +1,6 @@
 """Find a nested Flask context or a `remove()` that gives a scoped session a transaction without the marker.
 
-The runtime's `service_session` joins such later sessions, so these checks are for standalone packages.
+`service_session` joins such later sessions, so its code is not checked.
 """
 
 from __future__ import annotations
@@ -8,42 +8,38 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from inboxgen.lint import database
-from inboxgen.lint.database import Transaction
 from inboxgen.lint.flow import Step
 from inboxgen.lint.paths import Claim
 from inboxgen.lint.rules import Violation, at_call
 from inboxgen.lint.values import Call, Caller, Manager, Provider, Site
 
 
-def check_calls(calls: Iterable[Call], transaction: Transaction) -> Iterator[Violation]:
+def check_nested_contexts(calls: Iterable[Call]) -> Iterator[Violation]:
     """Check calls that all run in the marker's transaction, such as those of a handler."""
-    for call in calls:
-        if _opens_context(call):
-            yield at_call("W118", call, "opens a nested Flask context inside the transaction")
-        elif _removes_session(call, transaction):
-            yield at_call("W118", call, "discards the scoped session inside the transaction")
+    for call in filter(_opens_context, calls):
+        yield at_call("W118", call, "opens a nested Flask context inside the transaction")
 
 
 def check_after_claim(claim: Claim) -> Iterator[Violation]:
     """Check the calls between a new message's claim and its commit."""
-    transaction = claim.transaction
-    suspects = [call for call in claim.tracer.calls if _opens_context(call) or _removes_session(call, transaction)]
-    if suspects:
-        span = OpenTransaction(claim)
-        yield from check_calls(filter(span.contains, suspects), transaction)
+    suspects = [call for call in claim.tracer.calls if _opens_context(call) or _discards_marker(call, claim)]
+    if not suspects:
+        return
+    inside = list(filter(OpenTransaction(claim).contains, suspects))
+    yield from check_nested_contexts(inside)
+    for call in inside:
+        if _discards_marker(call, claim):
+            yield at_call("W118", call, "discards the scoped session inside the transaction")
 
 
 def _opens_context(call: Call) -> bool:
-    return call.method == "app_context"
+    return call.method == "app_context" and not database.service_sessions(call)
 
 
-def _removes_session(call: Call, transaction: Transaction) -> bool:
-    """Return whether a call is the `remove()` of the marker's scoped session, or of one given to `service_session`."""
-    if call.method != "remove":
-        return False
-    factories = [given for service in database.service_sessions(call) for given in service.value.inputs]
-    is_of_service = any(call.target.relative_to(factory) == ".remove" for factory in factories)
-    return is_of_service or transaction.operation(call.target) == "remove"
+def _discards_marker(call: Call, claim: Claim) -> bool:
+    """Return whether a call is the `remove()` of the claim's scoped session. In a block, that raises."""
+    is_removal = call.method == "remove" and claim.transaction.operation(call.target) == "remove"
+    return is_removal and not (database.service_sessions(call) or claim.is_in_block(call))
 
 
 class OpenTransaction:

@@ -199,8 +199,9 @@ WHOLE_BATCH = """
 EARLY_COMMITS = """
     def inside_the_block(session, batch):
         with claim_credit_batch(session, batch) as new:
-            session.add_all(new)
-            session.commit()  # L102
+            for item in new:
+                session.add(item)
+                session.commit()  # L102
 
     def every_thousand(session, batch):
         with claim_credit_batch(session, batch) as new:
@@ -267,12 +268,13 @@ SKIPPED_ITEMS = """
 
     def rolls_back(session, batch):
         with claim_credit_batch(session, batch) as new:
-            if new:
-                try:
-                    session.flush()
-                except Exception:
-                    session.rollback()  # W117
-                session.add_all(new)
+            print(len(new))
+        if new:
+            try:
+                session.flush()
+            except Exception:
+                session.rollback()  # W117
+            session.add_all(new)
         session.commit()
 """
 
@@ -324,6 +326,25 @@ def test_no_test_of_the_new_items_permits_a_write_of_all(project, test):
 
 def test_a_commit_before_the_last_item_is_reported(project, api):
     assert all("give each chunk its own block" in fix for fix in lint(project, EARLY_COMMITS, api))
+
+
+def test_a_commit_or_rollback_that_the_block_rejects_is_not_reported(project, api):
+    code = """
+        def commits(session, batch):
+            with claim_credit_batch(session, batch) as new:
+                if new:
+                    session.commit()
+                    session.add_all(new)
+            session.commit()
+
+        def rolls_back(session, batch):
+            with claim_credit_batch(session, batch) as new:
+                if new:
+                    session.rollback()
+                    session.add_all(new)
+            session.commit()
+    """
+    assert lint(project, code, api) == []
 
 
 def test_every_fix_for_a_failed_item_is_to_raise(project):

@@ -63,14 +63,15 @@ CASES = {
         "pay(session)",
     ),
     "collected errors": (PASSES.replace("print", "errors.append"), "pay(session)\nif errors:\n    raise errors[0]"),
-    "rollback of the marker": (PASSES.replace("print(1)", "session.rollback()"), "pay(session)"),
+    "rollback instead of a raise": (SWALLOWS.replace("print(1)", "session.rollback()"), "pay(session)"),
+    "rollback before a raise": (PASSES.replace("print(1)", "session.rollback()\n    raise"), "pay(session)"),
     "alert before a raise": ("if late:\n    httpx.post(URL)\n    raise LookupError", "pay(session)"),
     "alert in a function that raises": ("httpx.post(URL)\nraise LookupError", "if late:\n    pay(session)"),
     "send in a function that can return before it raises": (
         "httpx.post(URL)  # L105?\nif paid:\n    return\nraise LookupError",
         "[pay(session) for item in items]",
     ),
-    "send after an early commit": ("session.commit()\nhttpx.post(URL)", "pay(session)"),
+    "send below a commit": ("if late:\n    session.commit()\n    return\nhttpx.post(URL)  # L105", "pay(session)"),
 }
 
 
@@ -158,7 +159,7 @@ ANSWERS = {
     "ack": "pay(session)\nmessage.ack()  # W126",
     "offset": "pay(session)\nself.consumer.commit()  # W126",
     "nack before a raise": "if late:\n    msg.nak()\n    raise LookupError",
-    "nack before a rollback": "if late:\n    message.nack()\n    session.rollback()\n    return",
+    "nack before a rollback": "if late:\n    message.nack()  # W126\n    session.rollback()\n    return",
     "another object": "review.reject()",
     "discarded message": "if late:\n    message.reject(requeue=False)  # W126\n    return",
     "seek": "if late:\n    consumer.seek(position)  # W126\n    return",

@@ -38,6 +38,23 @@ broker: {kind: rabbitmq, lock_duration: 30m}
     assert project.run("lint", "credit.py")[1].startswith("credit.py:2:5: error[L108]")
 
 
+def test_the_core_of_a_standalone_package_is_not_read_as_the_applications_code(project):
+    project.write("orders.yaml", SPEC + "consumers: {credit: {batch: whole}}\ntransaction: caller\nmigrations: none\n")
+    assert project.run("new", "orders.yaml")[0] == 0
+    assert (project.root / "orders_inbox/_core").is_dir()
+    route = """
+        from orders_inbox import claim_credit
+
+        def receive(session, key):
+            with session.begin():
+                if claim_credit(session, key):
+                    session.add(row)
+    """
+    project.write("shop/routes.py", route)
+    for arguments in ((), (".",), ("orders_inbox/_core", "shop"), (".", "--handler", "*commit*")):
+        assert project.run("lint", *arguments) == (0, "no problems in 1 handler\n", "")
+
+
 def test_text_and_github_formats(project):
     project.write("shop/service.py", COMMITS)
     project.write(HANDLER, "import shop.service\ndef handle(session, message):\n    shop.service.handle(session, 1)")

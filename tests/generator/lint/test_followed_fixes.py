@@ -189,9 +189,12 @@ def test_raising_in_a_block_loses_no_item(shop, case):
     assert shop.payments_after_a_failure() == NAMES
 
 
-def test_the_documented_limit_a_savepoint_in_a_block_silently_loses_its_item(shop):
+def test_a_savepoint_in_a_block_needs_no_rule_because_its_rollback_fails_the_batch(shop, package):
     assert shop.install(BLOCK_WITH_SAVEPOINTS) == {}
-    assert shop.payments_after_a_failure() == [name for name in NAMES if name != BAD]
+    with pytest.raises(package.AtomicityError, match="not even to a savepoint"):
+        shop.payments_after_a_failure()
+    assert shop.deliver([(name, "100") for name in NAMES]) == []
+    assert shop.payments() == NAMES
 
 
 def test_a_block_for_each_chunk_loses_no_item(shop):

@@ -287,7 +287,7 @@ BODIES = {
         session.add(Order(seen=session.get(Marker, 1).received_at))
     """,
     "ignore comments": """
-        session.commit()  # inboxgen: ignore[L105, L102] a reason
+        session.commit()  # inboxgen: ignore[L105, W125, L102] a reason
         # inboxgen: ignore[L102]
         session.commit()
         session.commit()  # inboxgen: ignore[L101]  # L102
@@ -432,16 +432,16 @@ def test_only_the_block_is_checked_in_the_callers_transaction(project):
     project.assert_marked_lines_are_reported("shop")
 
 
-@pytest.mark.parametrize(("dialect", "mark"), [("postgresql", "# L104"), ("mysql", "")])
-def test_block_may_catch_a_statement_error_if_the_database_allows_it(project, dialect, mark):
-    code = f"""
+@pytest.mark.parametrize("dialect", ["postgresql", "mysql"])
+def test_block_must_not_catch_a_statement_error_on_any_database(project, dialect):
+    code = """
         import orders_inbox
 
         def receive(session, key):
             with orders_inbox.deduplicate_credit(session, key) as is_new:
                 if not is_new:
                     return
-                with suppress(IntegrityError):  {mark}
+                with suppress(IntegrityError):  # L104
                     session.execute(insert(Order))
                 with suppress(IntegrityError):  # L104
                     session.flush()

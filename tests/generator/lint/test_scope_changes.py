@@ -1,6 +1,5 @@
-"""Warnings about a nested Flask context or a `remove()` in the transaction of a standalone package."""
+"""Warnings about a nested Flask context or a `remove()` in the marker's transaction."""
 
-import json
 from textwrap import dedent
 
 import pytest
@@ -10,7 +9,6 @@ from tests.generator.lint.conftest import HANDLER, SPEC
 from tests.generator.lint.routes import check
 from tests.support.pages import blocks
 
-STANDALONE = "runtime: none\n"
 IMPORTS = """
 import os
 from flask import Flask, current_app
@@ -20,46 +18,22 @@ from shop.db import db, reporting, scoped
 app = Flask(__name__)
 """
 REPORTED = {
-    "context in a service": """
-        def store():
-            with app.app_context():  # W118
-                db.session.add(row)
-                db.session.commit()
-
-        def receive():
-            with app.app_context():
-                if claim_credit(db.session, key):
-                    with service_session(db.session):
-                        store()
-                db.session.commit()
-    """,
-    "after a service's own commit": """
+    "after a service": """
         def receive():
             if claim_credit(db.session, key):
                 with service_session(db.session):
                     db.session.commit()
-                    db.session.remove()  # W118
                 with current_app.app_context():  # W118
                     pass
             db.session.commit()
     """,
-    "service without a visible commit": """
-        def receive(session):
-            if claim_credit(session, key):
-                with service_session(session, scoped):
-                    try:
-                        scoped.add(row)
-                        scoped.commit()
-                    except IntegrityError:
-                        scoped.remove()  # W118
-    """,
-    "service of a plain session": """
+    "context in a block": """
         def receive():
-            with factory.begin() as session:
-                if claim_credit(session, key):
-                    with service_session(session, scoped):
-                        scoped.remove()  # W118
-                        reporting.remove()
+            with db.session.begin():
+                if claim_credit(db.session, key):
+                    with app.app_context():  # W118
+                        db.session.add(row)
+                        db.session.commit()
     """,
     "without a service": """
         def removes():
@@ -92,6 +66,25 @@ REPORTED = {
     """,
 }
 ALLOWED = {
+    "in a service": """
+        def store():
+            with app.app_context():
+                db.session.add(row)
+                db.session.commit()
+            db.session.remove()
+
+        def receive():
+            if claim_credit(db.session, key):
+                with service_session(db.session):
+                    store()
+            db.session.commit()
+    """,
+    "removal that a block rejects": """
+        def receive():
+            with scoped.begin():
+                if claim_credit(scoped, key):
+                    scoped.remove()
+    """,
     "context around the claim": """
         @contextmanager
         def in_application():
@@ -174,25 +167,21 @@ ALLOWED = {
     "other objects": """
         def receive(items):
             if claim_credit(db.session, key):
-                with service_session(db.session):
-                    items.remove(item)
-                    os.remove(path)
-                    scheduler.get_job(name).remove()
+                items.remove(item)
+                os.remove(path)
+                scheduler.get_job(name).remove()
                 db.session.get(Order, 1).lines.remove(line)
                 reporting.remove()
             db.session.commit()
     """,
 }
 HANDLER_CODE = """
-def store():
-    with app.app_context():  # W118
-        db.session.commit()
-    db.session.remove()  # W118
-
 def handle(session, message):
-    os.remove(path)
-    with service_session(session, db.session):
-        store()
+    with app.app_context():  # W118
+        db.session.add(row)
+    with service_session(session, db.session), app.app_context():
+        db.session.commit()
+        db.session.remove()
 """
 
 
@@ -200,16 +189,15 @@ def unmarked(code):
     return code.replace("# W118", "")
 
 
+@pytest.mark.parametrize("runtime", ["none", "copy"])
 @pytest.mark.parametrize("case", REPORTED)
-def test_reported_only_without_the_runtime(project, case):
-    code = IMPORTS + dedent(REPORTED[case])
-    check(project, code, STANDALONE)
-    check(project, unmarked(code), "runtime: copy\n")
+def test_reported(project, case, runtime):
+    check(project, IMPORTS + dedent(REPORTED[case]), f"runtime: {runtime}\n")
 
 
 @pytest.mark.parametrize("case", ALLOWED)
 def test_allowed(project, case):
-    check(project, IMPORTS + dedent(ALLOWED[case]), STANDALONE)
+    check(project, IMPORTS + dedent(ALLOWED[case]))
 
 
 @pytest.mark.parametrize("runtime", ["none", "copy", "library"])
@@ -220,16 +208,8 @@ def test_handler(project, runtime):
     project.assert_marked_lines_are_reported("orders.yaml")
 
 
-def test_each_warning_names_its_fix(project):
-    check(project, IMPORTS + dedent(REPORTED["after a service's own commit"]), STANDALONE)
-    removal, context = json.loads(project.run("lint", "orders.yaml", "--format", "json")[1])
-    assert "move `remove()` after the marker's commit" in removal["fix"]
-    assert "remove the nested context" in context["fix"]
-    assert all("`runtime: copy`" in warning["fix"] for warning in (removal, context))
-
-
 def test_the_explain_page_shows_a_violation_and_its_fix(project):
     wrong, right = blocks(explain("W118"))
     assert "# W118" in wrong.text
     for text in (right.text, wrong.text.replace("# W118", "# inboxgen: ignore[W118]"), wrong.text):
-        check(project, text, STANDALONE)
+        check(project, text)
