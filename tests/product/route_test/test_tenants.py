@@ -380,10 +380,16 @@ def test_a_copied_example_raises_after_a_query_and_stores_nothing(application, f
 
 @cases(["injected factory"], LASTING)
 @pytest.mark.parametrize("is_advised", [True, False])
-def test_an_injected_route_needs_the_factory_to_claim_in_its_tenants_inbox(application, form, is_advised):
+def test_an_injected_route_needs_the_factory_to_claim_in_its_tenants_inbox(application, form, selection, is_advised):
     def test():
         application.add_listener()
         message, (own, other) = new_id(), application.tenants
+        if selection == "USE" and not is_advised:
+            # Before its commit, MySQL's hold looks for the marker, which is not in the database that is selected then.
+            with pytest.raises(Exception, match="ended before the message's work was complete"):
+                application.deliver(UNADVISED[form], own, message, previous_tenant=other)
+            assert application.stored(message) == [NOTHING] * 3
+            return
         for previous in (other, own):
             application.deliver((ADVISED if is_advised else UNADVISED)[form], own, message, previous_tenant=previous)
         credited_twice = [(2 * ROWS_PER_MESSAGE, 1), (0, 1), NOTHING]
