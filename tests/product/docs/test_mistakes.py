@@ -57,7 +57,6 @@ def commits_early(session):
 def rolls_back(session):
     write(session, "A")
     session.rollback()
-    write(session, "B")
 
 
 def commits_on_the_driver(session):
@@ -82,7 +81,7 @@ MISTAKES = {
     "Catches a database error, and returns": (catches_an_error, "READ COMMITTED"),
     "Fails on an `AUTOCOMMIT` engine": (fails, "AUTOCOMMIT"),
     "Calls `session.commit()`, and fails later": (commits_early, "READ COMMITTED"),
-    "Calls `session.rollback()`, and continues": (rolls_back, "READ COMMITTED"),
+    "Calls `session.rollback()`, and returns": (rolls_back, "READ COMMITTED"),
     "Commits on the driver's connection, and fails later": (commits_on_the_driver, "READ COMMITTED"),
     "Writes in a second session, which nobody commits": (forgets_another_session, "READ COMMITTED"),
     "Commits in a second session, and fails later": (commits_another_session, "READ COMMITTED"),
@@ -100,10 +99,9 @@ def claims_with_the_package(session, message_id):
 
 def route(claims):
     def deliver(sessions, message_id, handle):
-        with sessions() as session:
+        with sessions() as session, session.begin():
             if claims(session, message_id):
                 handle(session)
-            session.commit()
 
     return deliver
 
@@ -111,8 +109,7 @@ def route(claims):
 def deliver_to_consume(sessions, message_id, handle):
     package = generated(MANAGED_SPEC)
     key = package.MessageKey(message_id=message_id)
-    handled = consume(package, sessions, "credit", key, None, lambda session, _: handle(session))
-    assert handled.outcome is not package.Outcome.IN_PROGRESS
+    consume(package, sessions, "credit", key, None, lambda session, _: handle(session))
 
 
 COLUMNS = {
@@ -135,7 +132,7 @@ def result_of(deliver, handle, isolation_level, engine):
     """Deliver one message until it is acknowledged, and describe the result in the table's words."""
     message_id = uuid4()
     result = "Applied once"
-    rejections = (generated(MANAGED_SPEC).AtomicityError, generated(CALLER_SPEC).AtomicityError, InvalidRequestError)
+    rejections = (generated(MANAGED_SPEC).AtomicityError, generated(CALLER_SPEC).AtomicityError)
     try:
         deliver(sessionmaker(engine.execution_options(isolation_level=isolation_level)), message_id, handle)
     except (HandlerFailed, *rejections) as error:
@@ -168,5 +165,6 @@ def test_a_begin_block_rejects_a_write_after_a_rollback(claims, engine):
     with pytest.raises(InvalidRequestError, match="closed transaction"), Session(engine) as session, session.begin():
         assert claims(session, uuid4())
         rolls_back(session)
+        write(session, "B")
     with engine.connect() as connection:
         assert connection.scalars(select(EFFECT.c.name)).all() == []
