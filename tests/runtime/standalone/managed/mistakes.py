@@ -1,10 +1,9 @@
 """The mistakes that docs/reference/guards.md describes, for test_documented_guards.py.
 
-To add one, quote the passage of guards.md that describes it. If a standalone package does not reject it, also quote
+To add one, quote the passage of guards.md that describes it. If only the runtime guards against it, also quote
 its entry under "Fewer guards" in inboxgen/diagnostics/explanations/standalone.md.
 """
 
-import re
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -15,6 +14,7 @@ from tempfile import TemporaryDirectory
 
 import pytest
 from sqlalchemy import NullPool, create_engine, event, text
+from sqlalchemy.exc import OperationalError
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.databases.topology.private_servers import postgresql_server
@@ -22,7 +22,7 @@ from tests.databases.topology.waiting import TIMEOUT, wait_until
 from tests.runtime.guards import commit_listeners, handlers, raw_driver, shared_connections, statements
 from tests.runtime.guards.claim_counts import DRIVERS, MODULES
 from tests.runtime.guards.conftest import ENGINES
-from tests.runtime.guards.delivery import Counter, DeliveryResult, apply, fail
+from tests.runtime.guards.delivery import Counter, DeliveryResult, apply, fail, rolled_back
 from tests.runtime.guards.handlers import after_applying, sending_raw
 from tests.runtime.guards.session_factories import bound_to_two, other_database, with_attached_file
 from tests.runtime.guards.table_faults import alter_schema
@@ -30,6 +30,10 @@ from tests.support import shop
 from tests.support.servers import MYSQL_DIALECTS
 
 SERVERS = ("postgresql", *MYSQL_DIALECTS)
+REJECTED = rolled_back()
+APPLIED = DeliveryResult("PROCESSED", credits=1, markers=1)
+WITHOUT_MARKER = DeliveryResult("AtomicityError", credits=1, markers=0)  # A redelivery repeats the credit.
+WITHOUT_CREDIT = DeliveryResult("PROCESSED", credits=0, markers=1)
 
 
 @dataclass(frozen=True)
@@ -38,9 +42,9 @@ class Mistake:
     on: str
     deliver: Callable[[Counter], DeliveryResult]
     described: str  # a quotation from guards.md
-    listed: str = ""  # a quotation from "Fewer guards", unless a standalone package rejects the mistake
-    error: str = "AtomicityError"  # what a standalone package raises if it does
-    with_runtime: str = "AtomicityError"  # the runtime's exception or outcome
+    listed: str = ""  # a quotation from "Fewer guards", if only the runtime guards against the mistake
+    result: DeliveryResult = REJECTED
+    standalone_result: DeliveryResult | None = None  # if it differs
     alters_database: bool = False
 
 
@@ -70,9 +74,70 @@ def writing_after(end):
     return handle
 
 
-def in_a_procedure(sql, counter):
+def failing_after(end):
+    def handle(session, message):
+        apply(session, message)
+        end(session)
+        raise LookupError
+
+    return handle
+
+
+def in_a_procedure(sql, handler_for, counter):
     alter_schema(counter, [f"CREATE PROCEDURE settle{counter.message}() {sql}"])
-    return counter.deliver(sending_raw(f"CALL settle{counter.message}()"))
+    return counter.deliver(handler_for(executing(f"CALL settle{counter.message}()")))
+
+
+def executing(sql):
+    return lambda session: session.connection().exec_driver_sql(sql)
+
+
+def driver_of(session):
+    return session.connection().connection.driver_connection
+
+
+def committing_on_the_driver(session):
+    driver_of(session).commit()
+
+
+def restarting_on_the_driver(session, message):
+    credit = shop.credit(message).compile(session.get_bind(), compile_kwargs={"literal_binds": True})
+    driver = driver_of(session)
+    driver.rollback()
+    driver.cursor().execute(str(credit))
+    driver.commit()
+
+
+def catching_an_error_in_a_later_row(session):
+    with pytest.raises(OperationalError, match="overflow"):
+        session.execute(text("SELECT abs(column1) FROM (VALUES (1), (2), (-9223372036854775808))")).all()
+
+
+def overlapping(counter):
+    """Start a statement while one is running, as a second task or thread would."""
+
+    def handle(session, message):
+        @event.listens_for(counter.engine, "do_execute", once=True)
+        def start_another(*_):
+            apply(session, message)
+
+        session.execute(text("SELECT 1"))
+
+    return counter.deliver(handle)
+
+
+def in_autocommit_mode(counter):
+    return counter.deliver(sessions=sessionmaker(counter.engine.execution_options(isolation_level="AUTOCOMMIT")))
+
+
+def copying_frozen_rows(session):
+    session.execute(text("CREATE TEMPORARY TABLE imported (id INTEGER)"))
+    with driver_of(session).cursor().copy("COPY imported FROM STDIN (FREEZE)"):
+        pass
+
+
+def deleting_the_marker(session, message):
+    session.execute(text("DELETE FROM inbox WHERE message_id = :id"), {"id": message})
 
 
 def executing_a_prepared_commit(session):
@@ -81,7 +146,7 @@ def executing_a_prepared_commit(session):
 
 
 def running_a_script(session):
-    session.connection().connection.driver_connection.executescript("SELECT 1")
+    driver_of(session).executescript("SELECT 1")
 
 
 def rolling_back_for_a_copy(counter):
@@ -128,10 +193,14 @@ class TimeLimit(Exception):
 
 
 def catching_an_interruption(counter):
-    @event.listens_for(counter.engine, "do_execute")
-    def interrupt(_cursor, sql, *_):
+    execute = counter.engine.dialect.do_execute
+
+    def interrupt(cursor, sql, *arguments):
         if sql == "SELECT 'slow'":
             raise TimeLimit
+        execute(cursor, sql, *arguments)
+
+    counter.engine.dialect.do_execute = interrupt
 
     def query(session):
         with suppress(TimeLimit), session.begin_nested():
@@ -186,35 +255,13 @@ ENDS = "commits, rolls back or closes the transaction"
 SQL = "executes SQL that ends the transaction"
 CATCHES = "catches a database error and continues"
 DDL = "the guards also reject DDL, `LOCK TABLES` and `EXECUTE`"
-BYPASSES = "A handler can commit or roll back on the raw driver connection"
+ESCAPES = "cannot reject a commit by a stored procedure"
 CONTINUES = "The guards keep later SQLAlchemy statements from being committed without the marker"
+HELD = "rejects every commit"
 # Quotations from "Fewer guards".
 ELSEWHERE = "A handler's writes in another session or database"
-RAW_COMMIT = "A commit through the driver"
-RAW_ROLLBACK = "A rollback through the driver"
-SHARED = "A commit by another session on the same connection"
 REDIRECTS = "A statement that changes the connection's schema or role"
 
-# The statements that a standalone package sends to the database, by their entry under "Fewer guards".
-MISSED_STATEMENTS = {
-    "PostgreSQL's `UPDATE ...; END`": r"^UPDATE .*; END$",
-    "a nested comment": r"^/\* a /\*",
-    "a name that contains `$x$`": r"a\$x\$",
-    "a backslash before a quote": r"E'\\'",
-    "a byte order mark": r"^\ufeff",
-    "an executable comment": r"^/\*M?!\d+ COMMIT",
-    "a compound statement that starts with `IF`, `CASE` or `FOR`": r"^(IF|CASE|FOR) ",
-    "`SET STATEMENT ... FOR COMMIT`": r"^SET STATEMENT",
-    "`EXECUTE`": r"^EXECUTE",
-    "`SET autocommit`": r"(?i)^SET .*autocommit",
-    "`ANALYZE TABLE`": r"^ANALYZE",
-    "`OPTIMIZE TABLE`": r"^OPTIMIZE",
-    "`UNLOCK TABLES`": r"^UNLOCK",
-}
-# A standalone package would send these too, and their effects would outlast the test's database.
-SERVER_WIDE = ("FLUSH TABLES", "SET DEFAULT ROLE NONE", "PREPARE TRANSACTION 'credit'")
-# A standalone package sends this one, but the driver does not allow several statements.
-SERVER_ERRORS = {"SET @v = 1--1; COMMIT": "ProgrammingError"}
 ENDINGS = {
     "sqlite": [*statements.STANDARD, *statements.SQLITE],
     "postgresql": [
@@ -236,14 +283,11 @@ def ending_by_statement(sql, counter):
 def in_sql():
     for database, endings in ENDINGS.items():
         for sql in (*statements.EVERYWHERE, *endings):
-            if sql not in SERVER_WIDE:
-                listed = next((entry for entry, pattern in MISSED_STATEMENTS.items() if re.search(pattern, sql)), "")
-                error = SERVER_ERRORS.get(sql, "AtomicityError")
-                yield Mistake(sql, database, partial(ending_by_statement, sql), SQL, listed, error)
-    yield from on(MYSQL_DIALECTS, "EXECUTE", by(after_applying(executing_a_prepared_commit)), DDL, "`EXECUTE`")
+            yield Mistake(sql, database, partial(ending_by_statement, sql), SQL)
+    yield from on(MYSQL_DIALECTS, "EXECUTE", by(after_applying(executing_a_prepared_commit)), DDL)
     for database, redirections in statements.REDIRECTING_STATEMENTS.items():
         for sql in redirections:
-            described = "changes the connection's schema or role" if "ROLE" in sql else "The guards reject `USE`"
+            described = "changes the connection's schema or role" if "ROLE" in sql else "reject `USE`"
             yield Mistake(sql, database, by(sending_raw(sql)), described, REDIRECTS)
 
 
@@ -256,55 +300,71 @@ def through_sqlalchemy():
     closes = partial(on_a_shared_connection, shared_connections.close_other_session)
     yield Mistake("shared connection, close", "sqlite", closes, ENDS)
     commits = partial(on_a_shared_connection, shared_connections.commit_from_other_session)
-    yield Mistake("shared connection, commit", "sqlite", commits, ENDS, SHARED, with_runtime="LookupError")
+    yield Mistake("shared connection, commit", "sqlite", commits, ENDS, result=rolled_back("LookupError"))
     for way, handler in handlers.SWALLOWS.items():
         yield from on(ENGINES, f"caught error: {way}", by(handler), CATCHES)
     yield Mistake("caught error: raw cursor", "postgresql", by(handlers.swallow_unseen), CATCHES)
+    yield from on(ENGINES, "overlap", overlapping, "while another is running")
+    catches = by(after_applying(catching_an_error_in_a_later_row))
+    yield Mistake("caught error: later row", "sqlite", catches, "only when you fetch a row", result=APPLIED)
 
 
 def through_the_driver():
-    commit = by(writing_after(lambda session: session.connection().connection.commit()))
-    yield from on(ENGINES, "raw commit", commit, BYPASSES, RAW_COMMIT)
-    yield Mistake("executescript", "sqlite", by(after_applying(running_a_script)), BYPASSES, RAW_COMMIT)
-    yield from on(MYSQL_DIALECTS, "procedure commits", partial(in_a_procedure, "COMMIT"), BYPASSES, RAW_COMMIT)
-    yield from on(MYSQL_DIALECTS, "procedure rolls back", partial(in_a_procedure, "ROLLBACK"), BYPASSES)
-    reports = partial(in_a_procedure, "BEGIN ROLLBACK; SELECT 'failed'; END")
-    listed = "with PyMySQL, if the procedure returns a result"
-    yield from on(MYSQL_DIALECTS, "procedure rolls back, result", reports, BYPASSES, listed)
-    rolls_back = writing_after(raw_driver.roll_back_by_method)
+    commits = by(failing_after(committing_on_the_driver))
+    yield from on(("sqlite", "postgresql"), "raw commit", commits, HELD)
+    yield Mistake("executescript", "sqlite", by(after_applying(running_a_script)), HELD)
+    yield from on(MYSQL_DIALECTS, "raw commit", commits, ESCAPES, result=WITHOUT_MARKER)
+    fails, succeeds = (partial(in_a_procedure, "COMMIT", handler) for handler in (failing_after, after_applying))
+    yield from on(MYSQL_DIALECTS, "procedure commits, failure", fails, ESCAPES, result=WITHOUT_MARKER)
+    yield from on(MYSQL_DIALECTS, "procedure commits", succeeds, "If the work then succeeds", result=APPLIED)
+    for sql in ("ROLLBACK", "BEGIN ROLLBACK; SELECT 'failed'; END"):
+        yield from on(MYSQL_DIALECTS, f"procedure: {sql}", partial(in_a_procedure, sql, writing_after), CONTINUES)
+    rolls_back = writing_after(lambda session: driver_of(session).rollback())
     yield from on(ENGINES, "raw rollback", by(rolls_back), CONTINUES)
     yield from on(ENGINES, "raw ROLLBACK", by(writing_after(raw_driver.roll_back_by_statement)), CONTINUES)
     yield Mistake("ON CONFLICT ROLLBACK", "sqlite", by(writing_after(raw_driver.roll_back_by_conflict)), CONTINUES)
     for driver in ("pg8000", "mysqlclient"):
-        yield Mistake(driver, DRIVERS[driver][0], by(rolls_back, driver), CONTINUES, "with pg8000 and mysqlclient")
+        yield Mistake(driver, DRIVERS[driver][0], by(rolls_back, driver), CONTINUES)
     restarts = by(writing_after(raw_driver.ROLLBACKS["method, select"]))
-    yield Mistake("raw rollback, query", "postgresql", restarts, CONTINUES, "if a new transaction begins")
-    yield from on(ENGINES, "raw rollback, copy", rolling_back_for_a_copy, CONTINUES, "if a concurrent copy")
+    yield Mistake("raw rollback, query", "postgresql", restarts, CONTINUES)
+    copy_only = DeliveryResult("AtomicityError", credits=1, markers=1)
+    yield from on(ENGINES, "raw rollback, copy", rolling_back_for_a_copy, CONTINUES, result=copy_only)
     chains = by(writing_after(partial(raw_driver.execute_raw, sql="ROLLBACK AND CHAIN")), "psycopg2")
-    described = "On psycopg2, the guards miss a transaction"
-    yield Mistake("psycopg2", "postgresql", chains, described, RAW_ROLLBACK, with_runtime="PROCESSED")
+    yield Mistake("psycopg2", "postgresql", chains, CONTINUES)
+    described = "rolls back, writes and commits"
+    yield from on(SERVERS, "raw restart", by(restarting_on_the_driver), described, result=WITHOUT_MARKER)
+
+
+def ruled_out_by_the_hold():
+    yield Mistake("CLOSE ALL", "postgresql", by(sending_raw("CLOSE ALL")), "`CLOSE ALL`")
+    freezes = by(after_applying(copying_frozen_rows), "psycopg")
+    yield Mistake("FREEZE", "postgresql", freezes, "FREEZE", result=rolled_back("InvalidTransactionState"))
+    saves = by(after_applying(partial(raw_driver.execute_raw, sql="SAVEPOINT own")))
+    yield Mistake(
+        "raw SAVEPOINT", "sqlite", saves, "A savepoint or `DROP TABLE`", result=rolled_back("OperationalError")
+    )
+    yield from on(MYSQL_DIALECTS, "marker deleted", by(deleting_the_marker), "Deleting the transaction's first marker")
 
 
 def around_the_handler():
     yield from on(ENGINES, "second database", with_a_second_database, "uses a second connection", ELSEWHERE)
     leaves, commits = (partial(writing_in_another_session, commits=commits) for commits in (False, True))
-    yield from on(SERVERS, "other session", leaves, "uncommitted writes in another session", ELSEWHERE)
-    described = "committed in another session"
-    yield from on(SERVERS, "other session commits", commits, described, ELSEWHERE, with_runtime="PROCESSED")
-    yield Mistake("ATTACH", "sqlite", with_wal_and_attach, "in WAL mode", "in WAL mode", alters_database=True)
-    listed = "A marker table without transactions"
-    yield from on(MYSQL_DIALECTS, "MEMORY", without_innodb, "does not use InnoDB", listed, alters_database=True)
+    described = "uncommitted writes in another session"
+    yield from on(SERVERS, "other session", leaves, described, ELSEWHERE, standalone_result=WITHOUT_CREDIT)
+    yield from on(SERVERS, "other session commits", commits, "committed in another session", result=APPLIED)
+    yield from on(ENGINES, "AUTOCOMMIT", in_autocommit_mode, "`AUTOCOMMIT` mode")
+    yield Mistake("ATTACH", "sqlite", with_wal_and_attach, "in WAL mode", alters_database=True)
+    yield from on(MYSQL_DIALECTS, "MEMORY", without_innodb, "does not use InnoDB", alters_database=True)
     yield from on(ENGINES, "open transaction", shared_connections.session_with_earlier_work, "already in a transaction")
-    yield from on(ENGINES, "failed commit", hiding_a_failed_commit, "hides failed commits", error="LookupError")
-    errors = {"error": "OSError", "with_runtime": "LookupError"}
-    yield from on(ENGINES, "failed rollback", with_a_failing_rollback, "A failed rollback", **errors)
-    described, listed = "must not swallow an error", "A database error that a listener catches during the commit"
-    yield Mistake("commit listener", "postgresql", commit_listeners.hidden_at_commit, described, listed)
-    described, listed = "If it interrupts a driver call", "An exception that a signal handler raises"
-    yield from on(ENGINES, "signal", catching_an_interruption, described, listed)
-    described, listed = "canceling a `COMMIT` that waits", "A canceled wait for a synchronous standby"
-    deliver = canceling_the_wait_for_a_standby
-    yield Mistake("standby", "postgresql", deliver, described, listed, with_runtime="OperationalError")
+    raised = rolled_back("LookupError")
+    yield from on(ENGINES, "failed commit", hiding_a_failed_commit, "hides failed commits", standalone_result=raised)
+    results = {"result": raised, "standalone_result": rolled_back("OSError")}
+    yield from on(ENGINES, "failed rollback", with_a_failing_rollback, "A failed rollback", **results)
+    yield Mistake("commit listener", "postgresql", commit_listeners.hidden_at_commit, "must not swallow an error")
+    yield from on(ENGINES, "signal", catching_an_interruption, "If it interrupts a driver call")
+    unconfirmed = DeliveryResult("OperationalError", credits=1, markers=1)
+    described = "canceling a `COMMIT` that waits"
+    yield Mistake("standby", "postgresql", canceling_the_wait_for_a_standby, described, result=unconfirmed)
 
 
-MISTAKES = [*through_sqlalchemy(), *in_sql(), *through_the_driver(), *around_the_handler()]
+MISTAKES = [*through_sqlalchemy(), *in_sql(), *through_the_driver(), *ruled_out_by_the_hold(), *around_the_handler()]

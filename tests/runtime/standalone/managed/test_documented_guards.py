@@ -1,7 +1,6 @@
-"""A standalone package rejects each mistake in docs/reference/guards.md, or "Fewer guards" lists it.
+"""Each mistake in docs/reference/guards.md has its documented result in both packages, unless "Fewer guards" lists it.
 
-The runtime and the standalone templates implement the guards separately, so these tests keep the list of their
-differences true. guards.md describes `transaction: managed`, and the cases use the sync API.
+The cases use `consume_*` and the sync API. tests/runtime/hold has those of `claim_*`.
 """
 
 import re
@@ -10,7 +9,6 @@ from dataclasses import replace
 import pytest
 from sqlalchemy import NullPool, create_engine
 
-from tests.runtime.guards.delivery import rolled_back
 from tests.runtime.standalone.managed.conftest import standalone
 from tests.runtime.standalone.managed.mistakes import MISTAKES
 from tests.support.generated import generated
@@ -18,34 +16,27 @@ from tests.support.pages import read_page, whole_section
 
 ITEM = r"^ *(?:- |\| )"  # the start of a list item or a table row
 
-# Each section of guards.md after "What the guards reject", with its number of list items and table rows.
-LATER_SECTIONS = {
-    "Commits in another session": 4,
-    "Commits that bypass SQLAlchemy": 9,
-    "Statements after the transaction has ended": 6,
+# Each other section of guards.md than "What the guards reject", with its number of list items and table rows.
+OTHER_SECTIONS = {
+    "The hold": 9,
+    "Commits in another session": 3,
+    "Commits that bypass SQLAlchemy": 4,
+    "Statements after the transaction has ended": 0,
+    "An error while rows are fetched": 0,
     "A failed commit or rollback": 0,
     "A canceled wait for a standby": 3,
     "A transaction left open in a scoped session": 0,
-    "Exceptions raised by signals": 2,
+    "Exceptions raised by signals": 0,
     "Your own listeners": 0,
 }
 SECTIONS_WITHOUT_A_CASE = {
     "What the guards cannot prevent": 0,  # only a heading
     "Concurrent updates": 0,  # Neither package has a guard.
-    # A standalone package does not use this setting.
-    "The setting that marks a transaction": 3,
-    "If a handler begins another transaction": 3,
-    "A warning on Citus": 0,
-    "Process-wide listeners": 6,  # This describes no mistake.
+    "Event listeners": 5,  # This describes no mistake.
     "Unread replies on pg8000": 4,  # test_each_package_recovers_pg8000 runs both packages, in separate processes.
 }
-# These need `transaction: caller`, `service_session` or a failover, and are not mistakes in guards.md.
-ENTRIES_WITHOUT_A_CASE = (
-    "Staying on a read-only server after a failover",
-    "A commit or rollback before a message's writes are complete",
-    "A service's commit after `remove()`",
-    "Acknowledging a duplicate whose marker has not reached a synchronous standby",
-)
+# This needs a failover, and is not a mistake in guards.md.
+ENTRIES_WITHOUT_A_CASE = ("Staying on a read-only server after a failover",)
 
 
 def one_line(text):
@@ -72,27 +63,26 @@ LISTED = {mistake.listed for mistake in MISTAKES if mistake.listed}
 
 @pytest.mark.filterwarnings("ignore:.*transaction already deassociated:sqlalchemy.exc.SAWarning")
 @pytest.mark.parametrize("mistake", MISTAKES, ids=lambda mistake: f"{mistake.on}-{mistake.name}")
-def test_a_mistake_is_either_rejected_or_listed(mistake, full_counter_on, full_isolated_on):
+def test_a_mistake_has_its_documented_result(mistake, full_counter_on, full_isolated_on):
     def deliver(package):
         counter = (full_isolated_on if mistake.alters_database else full_counter_on)(mistake.on, package)
         # A mistake can leave a setting on its connection, or a listener on its engine.
         return mistake.deliver(replace(counter, engine=create_engine(counter.engine.url, poolclass=NullPool)))
 
-    assert deliver(generated()).status == mistake.with_runtime, "the case does not make the mistake that it quotes"
-    for package in (standalone(mistake.on), standalone()):  # The guard's code depends on the spec's dialects.
-        result = deliver(package)
-        if mistake.listed:
-            is_missed = result.error is None or result.credits or result.markers
-            assert is_missed, f'"Fewer guards" lists "{mistake.listed}", but the package raised {result.error!r}'
-        else:
-            assert result == rolled_back(mistake.error), 'add the guard, or list the mistake under "Fewer guards"'
+    assert deliver(generated()) == mistake.result
+    result = deliver(standalone(mistake.on))
+    if mistake.listed and not mistake.standalone_result:
+        # What follows a missed mistake depends on the database, but no guard reports it.
+        assert result.status != "AtomicityError", f'"Fewer guards" lists "{mistake.listed}"'
+    else:
+        assert result == (mistake.standalone_result or mistake.result)
 
 
 def test_each_rejected_mistake_has_a_case():
     assert unquoted(passages(whole_section("reference/guards.md", "What the guards reject")), DESCRIBED) == []
 
 
-def test_each_later_section_has_a_case():
+def test_each_other_section_has_a_case():
     """If a number has changed, add a case for each new mistake before you update it."""
     page = read_page("reference/guards.md")
     _, *pieces = re.split(
@@ -101,8 +91,8 @@ def test_each_later_section_has_a_case():
     sections = dict(zip(pieces[::2], pieces[1::2], strict=True))
     del sections["Guards and their limits"]
     sizes = {heading: len(re.findall(ITEM, text, re.MULTILINE)) for heading, text in sections.items()}
-    assert sizes == LATER_SECTIONS | SECTIONS_WITHOUT_A_CASE
-    assert unquoted([sections[heading] for heading in LATER_SECTIONS], DESCRIBED) == []
+    assert sizes == OTHER_SECTIONS | SECTIONS_WITHOUT_A_CASE
+    assert unquoted([sections[heading] for heading in OTHER_SECTIONS], DESCRIBED) == []
 
 
 def test_each_entry_under_fewer_guards_has_a_case():
