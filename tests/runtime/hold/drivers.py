@@ -1,0 +1,34 @@
+"""The drivers, and the marks that choose among them."""
+
+import pytest
+
+from tests.runtime.guards.claim_counts import DRIVERS
+from tests.support.matrix import FULL_MATRIX
+
+SQL_SERVER_DRIVERS = ("pymssql", "pyodbc", "mssqlpython")
+# For each driver: the server, the URL scheme, and whether it is async.
+ALL_DRIVERS = DRIVERS | {name: ("mssql", f"mssql+{name}", False) for name in SQL_SERVER_DRIVERS}
+
+POSTGRESQL = ("psycopg", "psycopg2", "pg8000", "psycopg-async", "asyncpg")
+SQLITE = ("sqlite3", "aiosqlite")
+MYSQL = ("pymysql", "mysqlclient-on-mysql", "aiomysql", "asyncmy-on-mysql")  # and MariaDB
+EVERY_DRIVER = POSTGRESQL + SQLITE + MYSQL
+_LEFT_OUT = () if FULL_MATRIX else ("pg8000", "psycopg-async", "mysqlclient-on-mysql", "aiomysql")
+# For the tests of code that depends little on the driver.
+MAIN_DRIVERS = tuple(driver for driver in EVERY_DRIVER if driver not in _LEFT_OUT)
+
+
+def is_async(driver):
+    return ALL_DRIVERS[driver][2]
+
+
+def on(*drivers):
+    return pytest.mark.parametrize("driver", drivers)
+
+
+def on_sync(*drivers):
+    return on(*(driver for driver in drivers if not is_async(driver)))
+
+
+def on_async(*drivers):
+    return on(*filter(is_async, drivers))
