@@ -12,7 +12,8 @@ MAX_IDENTIFIER_BYTES = 63
 # The default name of the table in which Alembic records the applied revision.
 ALEMBIC_TABLE = "alembic_version"
 
-# The folder of a generated package that holds the copy of the runtime.
+# The folder of a generated package that holds the modules copied from `inboxgen/runtime/`. A standalone
+# package has it too.
 CORE_FOLDER = "_core"
 # Every copy has this file, which tells it apart from a user's folder of the same name.
 CORE_ATTRIBUTES = f"{CORE_FOLDER}/.gitattributes"

@@ -1,4 +1,4 @@
-"""Find the runtime's copy among a tree's files, and anything in it that does not belong there."""
+"""Find the `_core` folder among a tree's files, and anything in it that does not belong there."""
 
 from __future__ import annotations
 

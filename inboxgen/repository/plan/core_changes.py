@@ -1,4 +1,4 @@
-"""Set the changes to the runtime's copy apart, so that the commands can report them in one line."""
+"""Set the changes to the copied modules apart, so that the commands can report them in one line."""
 
 from __future__ import annotations
 

@@ -30,7 +30,7 @@ class Change:
 def changes(plan: Plan, *, shows_core: bool = False) -> tuple[Change, ...]:
     """Return the diff of each changed file: every `schema.sql`, the other SQL, the revisions, and then the rest.
 
-    Unless `shows_core` is set, the copy of the runtime comes last, as one line.
+    Unless `shows_core` is set, the `_core` folder comes last, as one line.
     """
     shown = plan.repository.shown
     steps, cores = (plan.changes, ()) if shows_core else split_core(plan.steps)
@@ -81,7 +81,7 @@ def _summary(core: CoreChange, path: str) -> Change:
     files = [_change(step, step.path) for step in core.steps]
     added = sum(change.added for change in files)
     removed = sum(change.removed for change in files)
-    line = f"{path}: {count_files(len(files))} of the runtime would change. Pass --core to show the changes."
+    line = f"{path}: {count_files(len(files))} would change. Pass --core to show the changes."
     return Change(path, (line,), added, removed, len(files))
 
 

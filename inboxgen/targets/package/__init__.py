@@ -63,7 +63,7 @@ def package_files(inbox: Inbox) -> tuple[RenderedFile, ...]:
 
 
 def _runtime_files(inbox: Inbox, modules: dict[str, str]) -> dict[str, str]:
-    """Return the copy of the runtime that `modules` need, or the module that checks the installed one."""
+    """Return the `_core` folder that `modules` need, or the module that checks the installed runtime."""
     if not inbox.installed_runtime:
         return core_files(modules)
     check = render("package/_requires.py.j2", inbox=inbox, distribution=RUNTIME_DISTRIBUTION, version=exact_version())

@@ -67,7 +67,7 @@ Before COMMIT, check that the transaction still has its marker. This also runs a
 After the rollback of failed work, look for its marker.
   No row: the rollback has removed it.
   A row: a procedure or the driver has committed the marker, so it is deleted.""",
-    "delete own": "Delete that marker, so that the message is repeated instead of lost. This needs the DELETE privilege.",
+    "delete own": "Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.",
     "delete companions": "Also delete the other markers of its batch.",
     "xact abort": """\
 After a unique violation, check whether the session has SET XACT_ABORT ON, which is the bit 16384 of @@OPTIONS.

@@ -110,7 +110,7 @@ def test_diff_shows_it_on_request(inboxgen):
     (CORE / "faults/postgresql.py").unlink()
 
     answer = inboxgen("diff", "orders.yaml")
-    summary = f"{CORE.as_posix()}/: 2 files of the runtime would change. Pass --core to show the changes.\n"
+    summary = f"{CORE.as_posix()}/: 2 files would change. Pass --core to show the changes.\n"
     assert (answer.code, answer.out) == (1, summary)
     stat = inboxgen("diff", "orders.yaml", "--stat").out
     assert stat == f" {CORE.as_posix()}/ | +{lines} -0\n 2 files changed, {lines} added, 0 removed\n"

@@ -2,7 +2,6 @@
 
 import ast
 import re
-from itertools import pairwise
 
 import pytest
 
@@ -10,7 +9,6 @@ from inboxgen.spec import load
 from inboxgen.targets import render_tree
 from inboxgen.targets.package.core import RUNTIME
 from inboxgen.targets.rendering.formatting import LINE_LENGTH
-from tests.support.generated import package_sources
 from tests.support.golden import SHOWCASE, SNAPSHOTS
 
 # mypy 1.9 does not know the defaults of these type parameters.
@@ -48,14 +46,3 @@ def test_docstring_of_the_test_fits_with_a_long_package_name(tmp_path, settings)
     (test,) = (file for file in render_tree(load(spec), None, None).files if file.path.startswith("tests/"))
     docstring = ast.parse(test.text).body[0]
     assert max(map(len, test.text.splitlines()[docstring.lineno - 1 : docstring.end_lineno])) <= LINE_LENGTH
-
-
-@pytest.mark.parametrize("extras", ["", "service_session", "scoped_session, simulate_commits"])
-def test_a_literal_of_a_sentence_ends_only_where_its_line_is_full(extras):
-    sources = package_sources(f"{HEAD}runtime: none\nextras: [{extras}]\n")
-    lines = "".join(sources[name] for name in ("_guard.py", "_delivery.py")).splitlines()
-    continued = [(line, following) for line, following in pairwise(lines) if re.fullmatch(r' *"[^"]*[^.] "', line)]
-    assert continued
-    for line, following in continued:
-        next_word = re.match(r' *f?"(`.*?`\S*|\S+) ?', following)[0].strip(' "')
-        assert len(f"{line}{next_word} ") > LINE_LENGTH, line

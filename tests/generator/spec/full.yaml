@@ -38,3 +38,4 @@ outbox:
 telemetry: true
 decoder: own
 mssql: {online: true}
+hold_cursor: false
