@@ -41,7 +41,12 @@ def test_it_carries_the_whole_license():
 
 
 def test_only_needed_modules_are_copied():
-    assert {path.stem for path in (CORE / "faults").iterdir()} == {"__init__", "postgresql", "postgresql_drivers"}
+    assert {path.stem for path in (CORE / "faults").iterdir()} == {
+        "__init__",
+        "pool_internals",
+        "postgresql",
+        "postgresql_drivers",
+    }
     assert not {"aio", "brokers", "letters", "worker", "caller"} & {path.name for path in CORE.iterdir()}
 
 

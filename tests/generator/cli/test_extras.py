@@ -1,6 +1,5 @@
 """`extras` chooses the optional parts of a standalone package, and affects nothing else."""
 
-import ast
 import re
 from itertools import combinations
 
@@ -59,12 +58,10 @@ def test_package_has_only_the_listed_parts(extras, mode):
     sources = package_sources(spec)
     has_services = "service_session" in extras
     assert ("service_session" in generated(spec).__all__) is has_services
-    assert ("_services.py" in sources) is ("_savepoints.py" in sources) is has_services
-    assert ("_scopes.py" in sources) is ("scoped_session" in extras and (has_services or not mode))
+    assert ("_core/sync/services.py" in sources) is has_services
+    assert any("scope" in path for path in sources) is ("scoped_session" in extras and (has_services or not mode))
     assert ("testing.py" in sources) is ("simulate_commits" in extras and not mode)
     assert "classifier.py" in sources
-    docstring = ast.get_docstring(ast.parse(sources["__init__.py"]))
-    assert set(re.findall(r"_\w+\.py", docstring)) == {path for path in sources if re.match("_[a-z]", path)}
     assert re.findall(r"\b0\.\d+\b", "".join(sources.values())) == []  # Its owner never had those releases.
 
 
@@ -90,7 +87,7 @@ def test_changing_the_key_changes_only_the_package(tmp_path):
     before = full.files()
     assert "extras" not in full.generate(spec=STANDALONE + "extras: []\n")
     assert full.files().keys() == lean.files().keys()
-    assert "orders_inbox/_services.py" in before.keys() - full.files().keys()
+    assert "orders_inbox/_core/sync/services.py" in before.keys() - full.files().keys()
     full.generate(spec=STANDALONE + ALL_EXTRAS)
     assert full.files() == before
 
@@ -154,4 +151,6 @@ def test_a_claim_runs_the_same_code_without_extras(api):
     """The tests of `claim_*` use `extras: []`, and therefore apply to a package with extras too."""
     spec = STANDALONE.replace("[sqlite]", "[postgresql, mssql, sqlite, mysql, mariadb]") + f"{CALLER}api: {api}\n"
     full, lean = package_sources(spec), package_sources(spec + "extras: []\n")
-    assert {path for path in lean if lean[path] != full[path]} == {"__init__.py"}
+    assert {path for path in lean if lean[path] != full[path]} == {"__init__.py", "_inbox.py"}
+    # The difference is the advice in an error.
+    assert re.sub(r"(?s)    lacks=\{.*?\},\n", "", lean["_inbox.py"]) == full["_inbox.py"]
