@@ -21,6 +21,8 @@ def test_a_change_replaces_the_hold_and_adds_no_revision(runtime, tmp_path):
     assert before.keys() - after.keys() >= {f"{holds}/postgresql.py"}
     assert after.keys() - before.keys() == {f"{holds}/checked.py", f"{holds}/postgresql_checked.py"}
     assert "CURSOR" not in (tmp_path / "golden/orders/postgresql/statements.sql").read_text()
+    schema = "golden/orders/postgresql/schema.sql"
+    assert ["grant that user DELETE" in files[schema] for files in (before, after)] == [False, True]
 
     tree.generate(spec=spec)
     assert tree.files() == before

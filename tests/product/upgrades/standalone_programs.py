@@ -3,6 +3,7 @@
 import asyncio
 import importlib
 import inspect
+import pickle
 import pkgutil
 import typing
 from uuid import NAMESPACE_OID, UUID, uuid5
@@ -68,6 +69,18 @@ def public_interface(inbox, _sessions):
     modules = [importlib.import_module(f"orders_inbox.{name}") for name in present & {"column_types", "models"}]
     paths = {f"{module.__name__}.{name}": [] for module in modules for name in defined_in(module, inbox)}
     return of_package(inbox) | paths
+
+
+def pickle_key(inbox, _sessions):
+    """Pickle a key with an extra column, as a task queue would."""
+    return pickle.dumps(inbox.MessageKey(message_id="m", event_type="paid"))
+
+
+def unpickle_key(inbox, _sessions, data):
+    """Return the values of that key."""
+    key = pickle.loads(data)
+    assert key == inbox.MessageKey(message_id="m")
+    return key.message_id, key.event_type
 
 
 def create_application_tables(_inbox, sessions):
