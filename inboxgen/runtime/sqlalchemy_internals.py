@@ -13,6 +13,7 @@ from sqlalchemy import Connection, Engine, Transaction, TwoPhaseTransaction
 
 from .private_names import require_names
 
+_get_frame = sys._getframe  # pyright: ignore[reportPrivateUsage]
 # Sessions and connections share this method.
 _EXIT = Transaction.__exit__.__code__
 _require = partial(require_names, library="SQLAlchemy", purpose="hold a transaction")
@@ -50,7 +51,7 @@ def intercept_pooled(pooled: Any, hold: Any) -> None:
     SQLAlchemy's dialects call these methods after all listeners have run. If they
     stopped doing so, a delivery or a block would report that its COMMIT was skipped.
     """
-    vars(pooled).update(
+    pooled.__dict__.update(
         commit=hold.commit,
         rollback=hold.rollback,
         invalidate=partial(_invalidate, ref(pooled), hold),
@@ -60,12 +61,12 @@ def intercept_pooled(pooled: Any, hold: Any) -> None:
 def stop_intercepting(pooled: Any) -> None:
     """Undo `intercept_pooled`."""
     for name in ("commit", "rollback", "invalidate"):
-        vars(pooled).pop(name, None)
+        pooled.__dict__.pop(name, None)
 
 
 def _invalidate(pooled: Any, hold: Any, *args: object, **options: object) -> None:
     hold.before_invalidation()
-    type(pooled()).invalidate(pooled(), *args, **options)
+    pooled().__class__.invalidate(pooled(), *args, **options)
 
 
 def is_in_with_statement(transaction: Any) -> bool:
@@ -83,23 +84,23 @@ def intercept_end(transaction: Any, watcher: Any) -> None:
 
     def commit(**options: object) -> None:
         current: Any = reference()
-        is_end = sys._getframe(1).f_code is _EXIT
+        is_end = _get_frame(1).f_code is _EXIT
         is_early = not is_end and is_in_with_statement(current)
         watcher.commit(
-            current, partial(type(current).commit, current, **options), is_early
+            current, partial(current.__class__.commit, current, **options), is_early
         )
 
     def rollback(**options: object) -> None:
         current: Any = reference()
-        caller = sys._getframe(1)
-        type(current).rollback(current, **options)
+        caller = _get_frame(1)
+        current.__class__.rollback(current, **options)
         if caller.f_code is _EXIT and caller.f_locals["type_"] is not None:
             watcher.after_error(caller.f_locals["value"])
 
     def is_closed() -> bool:
         current: Any = reference()
-        caller = sys._getframe(1)
-        was_closed = bool(type(current)._transaction_is_closed(current))
+        caller = _get_frame(1)
+        was_closed = bool(current.__class__._transaction_is_closed(current))
         if caller.f_code is not _EXIT:
             return was_closed
         if not was_closed:
@@ -109,7 +110,7 @@ def intercept_end(transaction: Any, watcher: Any) -> None:
         watcher.after_error(caller.f_locals["value"])
         return True
 
-    vars(transaction).update(
+    transaction.__dict__.update(
         commit=commit, rollback=rollback, _transaction_is_closed=is_closed
     )
 

@@ -36,7 +36,7 @@ async def consume(
 
 
 def _new_session(inbox: Inbox, sessions: object) -> AsyncSession:
-    if isinstance(sessions, async_scoped_session):
+    if issubclass(sessions.__class__, async_scoped_session):
         reject_missing_scopes(inbox)
     session = sessions() if callable(sessions) else None
     if not isinstance(session, AsyncSession):

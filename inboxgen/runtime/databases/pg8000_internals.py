@@ -23,7 +23,7 @@ def watch_pg8000() -> None:
 def _recover(context: Any) -> None:
     if context.sqlalchemy_exception or context.is_disconnect:
         return  # pg8000 has read the server's reply, or the connection is gone.
-    if context.connection is not None and context.connection.invalidated:
+    if getattr(context.connection, "invalidated", False):
         return
     frames = walk_tb(context.original_exception.__traceback__)
     functions = {

@@ -37,7 +37,7 @@ def consume(
 
 
 def _new_session(inbox: Inbox, sessions: object) -> Session:
-    if isinstance(sessions, scoped_session):
+    if issubclass(sessions.__class__, scoped_session):
         reject_missing_scopes(inbox)
     session = sessions() if callable(sessions) else None
     if not isinstance(session, Session):
