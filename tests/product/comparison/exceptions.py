@@ -1,6 +1,6 @@
-"""The programs that still lose writes.
+"""The programs that still lose writes, and those that the checkout rejects on purpose.
 
-Each entry quotes the manual, where users learn of it. A test fails if a quotation or an entry is out of date.
+Each limit quotes the manual, where users learn of it. A test fails if a quotation or an entry is out of date.
 """
 
 from typing import NamedTuple
@@ -14,6 +14,13 @@ class Limit(NamedTuple):
     quotation: str
 
 
+class Break(NamedTuple):
+    """A program that was right with the previous release, and now raises. It must not lose."""
+
+    runs: str
+    reason: str
+
+
 SERVICES = "reference/sessions.md"
 LIMITS = (
     Limit(r"gather_hides_errors", SERVICES, "Never run the services of one delivery concurrently"),
@@ -23,5 +30,10 @@ LIMITS = (
     Limit(r"nested_write\[function\]", SERVICES, "a `SELECT` that writes through a function"),
     Limit(r"(late_task|thread_outlives)\S* (runtime|\w+\.claim)", SERVICES, "a late task shares its scope's session"),
     Limit(r"late_task_leaves_the_commit_to_the_request", SERVICES, "It must commit that session itself"),
-    Limit(r"driver_ends_the_transaction\[commit\]", "reference/guards.md", "Whatever was committed stays"),
+)
+BREAKS = (
+    Break(
+        r"driver_ends_the_transaction\[commit\] standalone\.consume",
+        "The hold rejects a handler's commit, because a failure after it would lose the remaining work.",
+    ),
 )

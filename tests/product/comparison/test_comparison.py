@@ -1,7 +1,7 @@
 """Run the comparison. docs/reference/development.md explains how to add a program or a release.
 
 A run that is right with the previous release must be right with the checkout, and one that raises must not lose.
-`verdicts.py` defines those outcomes.
+`verdicts.py` defines those outcomes, and `exceptions.py` lists the deliberate changes.
 
 By default, that release repeats only the runs that are not right with the checkout, because no other run can have
 become worse.
@@ -13,7 +13,7 @@ from contextlib import nullcontext
 
 import pytest
 
-from tests.product.comparison.exceptions import LIMITS
+from tests.product.comparison.exceptions import BREAKS, LIMITS
 from tests.product.comparison.packages import CHECKOUT, DIALECTS
 from tests.product.comparison.processes import results_of
 from tests.product.comparison.verdicts import regressions, table
@@ -42,10 +42,13 @@ def test_no_program_does_worse_than_with_the_previous_release(dialect, request, 
     if PRINTS_TABLE:
         print(f"\n{dialect}\n{table({PREVIOUS: released, CHECKOUT: current})}")
 
+    newly_raising = [run for run, now in current.items() if now.outcome == "raises" and released[run].outcome == "right"]
+    broken = {run for run in newly_raising if any(re.match(entry.runs, " ".join(run)) for entry in BREAKS)}
+    compared = {run: result for run, result in current.items() if run not in broken}
     problems = [
         f"{change.program}: {change.old} with {PREVIOUS}, but now {change.new} ({', '.join(variants)})\n"
         f"    {current[change.program, variants[0]].explanation}"
-        for change, variants in regressions(released, current).items()
+        for change, variants in regressions(released, compared).items()
     ]
     # Without this, a fault that the checkout has fixed could return unnoticed until the next release.
     losses = {" ".join(run): result.explanation for run, result in current.items() if result.outcome == "loses"}
@@ -55,8 +58,9 @@ def test_no_program_does_worse_than_with_the_previous_release(dialect, request, 
         if not any(re.match(limit.runs, run) for limit in LIMITS)
     ]
     if dialect == "postgresql" and not NAME_PATTERN:  # Every listed program runs there.
-        unused = (limit for limit in LIMITS if not any(re.match(limit.runs, run) for run in losses))
-        problems += [f"no longer needed: {limit}" for limit in unused]
+        unused = [limit for limit in LIMITS if not any(re.match(limit.runs, run) for run in losses)]
+        unused += [entry for entry in BREAKS if not any(re.match(entry.runs, " ".join(run)) for run in broken)]
+        problems += [f"no longer needed: {entry}" for entry in unused]
     if problems:
         pytest.fail("\n".join(problems), pytrace=False)
 
