@@ -42,7 +42,8 @@ def test_no_program_does_worse_than_with_the_previous_release(dialect, request, 
     if PRINTS_TABLE:
         print(f"\n{dialect}\n{table({PREVIOUS: released, CHECKOUT: current})}")
 
-    newly_raising = [run for run, now in current.items() if now.outcome == "raises" and released[run].outcome == "right"]
+    raising = [run for run, result in current.items() if result.outcome == "raises"]
+    newly_raising = [run for run in raising if released[run].outcome == "right"]
     broken = {run for run in newly_raising if any(re.match(entry.runs, " ".join(run)) for entry in BREAKS)}
     compared = {run: result for run, result in current.items() if run not in broken}
     problems = [
