@@ -37,9 +37,9 @@ def _opens_context(call: Call) -> bool:
 
 
 def _discards_marker(call: Call, claim: Claim) -> bool:
-    """Return whether a call is the `remove()` of the claim's scoped session. In a block, that raises."""
+    """Return whether a call is the `remove()` of the claim's scoped session."""
     is_removal = call.method == "remove" and claim.transaction.operation(call.target) == "remove"
-    return is_removal and not (database.service_sessions(call) or claim.is_in_block(call))
+    return is_removal and not database.service_sessions(call)
 
 
 class OpenTransaction:

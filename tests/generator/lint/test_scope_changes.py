@@ -35,6 +35,12 @@ REPORTED = {
                         db.session.add(row)
                         db.session.commit()
     """,
+    "removal in a block, which fails only after the writes": """
+        def receive():
+            with scoped.begin():
+                if claim_credit(scoped, key):
+                    scoped.remove()  # W118
+    """,
     "without a service": """
         def removes():
             if claim_credit(scoped(), key):
@@ -78,12 +84,6 @@ ALLOWED = {
                 with service_session(db.session):
                     store()
             db.session.commit()
-    """,
-    "removal that a block rejects": """
-        def receive():
-            with scoped.begin():
-                if claim_credit(scoped, key):
-                    scoped.remove()
     """,
     "context around the claim": """
         @contextmanager
