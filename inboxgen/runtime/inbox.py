@@ -217,7 +217,7 @@ class Inbox:
             return self.backends[self.databases[0].names[0]]
         raise AtomicityError(
             f"the inbox was not generated for {dialect.name}. Use a URL for "
-            f"{' or '.join(self.backends)}. If inboxgen supports that database, "
+            f"{_alternatives(self.backends)}. If inboxgen supports that database, "
             "you can instead add it to `dialects` in the spec, and regenerate.",
             misconfigured=True,
         )
@@ -231,7 +231,7 @@ class Inbox:
             name = SPEC_DRIVER_NAMES.get(dialect.driver, "of this engine")
             raise AtomicityError(
                 f"the inbox was not generated for the driver {name}. Use a URL for "
-                f"{' or '.join(database.drivers)}. If inboxgen supports the driver, "
+                f"{_alternatives(database.drivers)}. If inboxgen supports the driver, "
                 "you can instead add it to `drivers` in the spec, and regenerate.",
                 misconfigured=True,
             )
@@ -304,6 +304,11 @@ class Inbox:
             database.prove(self.table, matches),
             database.confirm_claim(*self._is_own),
         )
+
+
+def _alternatives(names: Iterable[str]) -> str:
+    *others, last = names
+    return f"{', '.join(others)} or {last}" if others else last
 
 
 def _is_text(column: sa.Column[Any]) -> bool:

@@ -4,12 +4,13 @@ The import fails if a name is missing that a guarantee depends on.
 """
 
 import sys
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator
 from functools import partial
+from itertools import chain
 from typing import Any
 from weakref import ref
 
-from sqlalchemy import Connection, Engine, Transaction, TwoPhaseTransaction
+from sqlalchemy import Connection, Engine, Transaction, TwoPhaseTransaction, event
 
 from .private_names import require_names
 
@@ -37,6 +38,28 @@ def has_binds(session: object) -> bool:
     """Return whether a session has `binds`. This only improves an error message."""
     # The attribute is private in SQLAlchemy 2.0.
     return any(vars(session).get(name) for name in ("binds", "_Session__binds"))
+
+
+def listen_first(dialect: Any, name: str, listener: Callable[..., bool]) -> None:
+    """Precede a dialect's other listeners. For its events, `insert=True` is ignored."""
+    event.listen(dialect, name, listener)
+    collection = getattr(dialect.dispatch, name)
+    _require(collection, "parent_listeners")
+    collection.parent_listeners = _Preceded(listener, collection.parent_listeners)
+
+
+class _Preceded:
+    """One listener, and then those of the dialect's class, which can still change."""
+
+    def __init__(self, first: object, rest: Collection[object]) -> None:
+        self._first = (first,)
+        self._rest = rest
+
+    def __iter__(self) -> Iterator[object]:
+        return chain(self._first, self._rest)
+
+    def __len__(self) -> int:
+        return 1 + len(self._rest)
 
 
 def listeners_of(dialect: Any, name: str) -> Iterable[Callable[..., object]]:

@@ -164,6 +164,8 @@ class Block:
             cause = original or self._guard.undone_error
             error.__cause__ = cause or AtomicityError(TRANSACTION_ENDED)
         can_recover = self._transaction.is_active and self._guard.can_recover()
+        if original and isinstance(error, AtomicityError):
+            can_recover = False  # The block has swallowed an error, and continued.
         is_undone = False
         try:
             if can_recover:

@@ -51,6 +51,9 @@ class Guard:
         # Whether the last statement was such a rollback.
         self.has_rolled_back = False
         self.may_release = False
+        # Whether a statement has succeeded, so that the driver is in a transaction.
+        self._has_begun = False
+        self._driver = inbox.drivers[connection.dialect.driver]
         self._savepoint = savepoint
         self._errors_before_savepoint: dict[str, int] = {}
         self._listeners = ExitStack()
@@ -123,9 +126,14 @@ class Guard:
             self._reject(
                 f"{command} ends or outlasts the transaction. Run it outside the block."
             )
+        # After a rollback, the session's next connection has no hold.
+        is_new = conn is not self.connection
+        if is_new and self._has_begun and self._driver.has_left_transaction(conn):
+            self._reject(TRANSACTION_ENDED)
 
     def after_statement(self, statement: str, **_: Any) -> None:
         """Forget the errors that a rollback to a savepoint has recovered from."""
+        self._has_begun = True
         savepoint = parse_savepoint(statement)
         if savepoint is None:
             return

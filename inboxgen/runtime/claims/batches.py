@@ -78,7 +78,7 @@ def claim_batch(
     # Batches in different orders would deadlock. Every release uses this one.
     keys = sorted(items, key=lambda key: tuple(key.columns().values()))
     hold = start_claims(inbox, session)
-    block = _Block(inbox, session, hold)
+    block = _Block(inbox, session, hold, has_items=bool(items))
     with block.guarded():
         new: set[Key] = set()
         if together:
@@ -93,7 +93,9 @@ def claim_batch(
 class _Block:
     """Refuses a commit or a rollback in the block, and a commit after it has failed."""
 
-    def __init__(self, inbox: Inbox, session: Session, hold: Hold) -> None:
+    def __init__(
+        self, inbox: Inbox, session: Session, hold: Hold, *, has_items: bool
+    ) -> None:
         self._inbox = inbox
         self._session = session
         self._hold = hold
@@ -103,6 +105,7 @@ class _Block:
         )
         # A rollback to a savepoint that was set by then undoes the whole block.
         self._start: int | None = None
+        self._has_items = has_items
         self._has_new_items = self._has_ended = False
 
     def start_work(self, *, has_new_items: bool) -> None:
@@ -123,7 +126,8 @@ class _Block:
             if self._has_ended or (self._has_new_items and not is_intact):
                 raise AtomicityError(_ENDED_IN_BLOCK)
         except BaseException as error:
-            self._require_rollback()
+            if self._has_items:
+                self._require_rollback()
             if explained := hold.explain(error):
                 raise explained  # noqa: B904
             raise

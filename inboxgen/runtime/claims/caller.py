@@ -21,8 +21,8 @@ from .zope_sessions import mark_changed_for_zope
 OPEN_BLOCKS = "inbox_open_blocks"
 # The messages that each session's transaction has claimed.
 _claimed = WeakKeyDictionary[SessionTransaction, set[tuple[str, Key]]]()
-# The holds of the sessions that are bound to one of the application's connections.
-_on_own_connection = WeakKeyDictionary[SessionTransaction, Hold]()
+# The holds of the sessions whose transaction no `with` statement will end.
+_without_block = WeakKeyDictionary[SessionTransaction, Hold]()
 
 
 def claim(session: Session, inbox: Inbox, consumer: str, key: Key) -> bool:
@@ -30,12 +30,16 @@ def claim(session: Session, inbox: Inbox, consumer: str, key: Key) -> bool:
     inbox.check_key(key)
     marker = inbox.values(consumer, key)
     hold = start_claims(inbox, session)
-    is_new = claim_without_freezing(
-        hold.connection,
-        inbox.table,
-        marker,
-        lambda: insert_marker(inbox, session, hold, consumer, key),
-    )
+    hold.open_work += 1  # A listener could commit as soon as the INSERT has run.
+    try:
+        is_new = claim_without_freezing(
+            hold.connection,
+            inbox.table,
+            marker,
+            lambda: insert_marker(inbox, session, hold, consumer, key),
+        )
+    finally:
+        hold.open_work -= 1
     if is_new:
         record_claims(inbox, session, hold, {(consumer, key)})
     elif is_claimed(session, consumer, key):
@@ -67,8 +71,8 @@ def record_claims(
     watch_session(root, hold, has_marker=True)
     if not isinstance(inbox.bind_of(session), Connection):
         hold.session_transactions.add(root)  # Only the session may commit.
-    elif is_first and not is_in_with_statement(root):
-        _on_own_connection[root] = hold
+    if is_first and not is_in_with_statement(root):
+        _without_block[root] = hold
         event.listen(session, "after_soft_rollback", _after_rollback)
 
 
@@ -93,12 +97,12 @@ def _root(session: Session) -> SessionTransaction:
 
 
 def _after_rollback(_session: Session, ended: SessionTransaction) -> None:
-    """Keep `with engine.begin():` from skipping its commit after a caught flush error.
+    """Keep a connection from silently skipping its commit after a caught flush error.
 
     The failed flush has rolled the connection back. Until the session is rolled back
     too, the connection's transaction is open again, so that its commit raises.
     """
-    hold = _on_own_connection.get(ended.parent or ended)
+    hold = _without_block.get(ended.parent or ended)
     if hold is None or ended.nested:
         return
     if ended.parent is not None:

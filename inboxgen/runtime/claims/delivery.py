@@ -52,8 +52,10 @@ class Delivery:
 
     def allow_commit(self) -> None:
         """Let the block commit, now that the handler has returned."""
-        if not (self._root and self._root.is_active):
-            raise AtomicityError((self._hold and self._hold.mistake) or ENDED)
+        assert self._hold and self._root  # The claim has set them.
+        self._hold.check()
+        if not self._root.is_active:
+            raise AtomicityError(ENDED)
         if self._simulated:
             self._simulated.may_commit = True
 

@@ -42,9 +42,9 @@ class SimulatedCommit:
                 self.hold.mistake = self._earlier_mistake
 
     def _before_commit(self, session: Session) -> None:
-        if session.in_nested_transaction():
-            return
         if not self.may_commit:
+            if session.in_nested_transaction():
+                return
             self.hold.reject(self.hold.inbox.early_commit)
         session.flush()
         self.check()

@@ -10,7 +10,7 @@ from typing import Any
 
 from sqlalchemy import Connection, event
 
-from ..sqlalchemy_internals import listeners_of
+from ..sqlalchemy_internals import listen_first, listeners_of
 from .hold import HOLD, hold_of
 
 # Keys in a dialect's attributes, which the other copies of this module see too.
@@ -26,7 +26,7 @@ def watch_engine(connection: Connection) -> None:
     with shared.setdefault(_LOCK, Lock()):
         if _IS_WATCHED not in shared:
             for name in ("do_execute", "do_executemany", "do_execute_no_params"):
-                event.listen(connection.dialect, name, _listener(name), insert=True)
+                listen_first(connection.dialect, name, _listener(name))
             event.listen(connection.engine.pool, "reset", _before_reuse)
             shared[_IS_WATCHED] = True
 

@@ -48,8 +48,15 @@ _OVERLAP = (
     "statements of a message one after another."
 )
 COUNTED = "inboxgen_counted"  # An execution option. Its value is true for a claim.
-# Drivers raise these for a parameter that they cannot convert, before they send it.
-_PARAMETER_ERRORS = (ArithmeticError, TypeError, ValueError)
+# Drivers raise the first three for a parameter that they cannot convert, and so before
+# they send it.
+_EXPECTED_ERRORS = (
+    ArithmeticError,
+    TypeError,
+    ValueError,
+    AtomicityError,
+    exc.SQLAlchemyError,
+)
 
 # Sends a statement, with the given SQL, on the cursor that SQLAlchemy has prepared.
 Send = Callable[[str], None]
@@ -62,6 +69,7 @@ def hold_of(connection: Connection) -> "Hold | None":
     if hold is None or hold.is_current():
         return hold
     hold.end()
+    del connection.info[HOLD]
     return None
 
 
@@ -106,6 +114,7 @@ class Hold:
         self._pooled: list[object] = []
         self._taken_at = self._failed_at = 0  # See `Savepoints.now`.
         self._row_count = -1
+        self._refusals = 0
         self._is_running = self._has_begun = self._is_finished = False
 
         self._info[HOLD] = ref(self)
@@ -122,8 +131,8 @@ class Hold:
 
     def is_current(self) -> bool:
         """Return whether the transaction, or the work that should have it, is open."""
-        if self.transaction.is_active:
-            return True
+        if not self._pooled or self.transaction.is_active:
+            return bool(self._pooled)  # `end` empties it.
         return not self.connection.closed and self._has_open_work()
 
     def claim(
@@ -190,13 +199,14 @@ class Hold:
                 f"complete. {self.inbox.commit_advice}"
             )
         if self._is_running:
+            self._refusals += 1
             self.fail(_OVERLAP)
             raise AtomicityError(_OVERLAP)
         # A rollback to a savepoint is how the work recovers. If it fails, `classify`
         # finds the earlier error in its context.
-        if not is_undo:
-            self.check()
-        self._is_running = True
+        if not is_undo or self.mistake == ENDED:
+            self._check_driver()
+        earlier_refusals, self._is_running = self._refusals, True
         try:
             is_claim = context.execution_options.get(COUNTED)
             if is_claim:
@@ -209,10 +219,10 @@ class Hold:
             raise
         finally:
             self._is_running = False
-        if self.failure and not is_undo:
+        if self._refusals != earlier_refusals:
             # Another statement was refused meanwhile. If this is a SAVEPOINT, it must
             # fail too, or a rollback to it would look like a recovery.
-            raise AtomicityError(self.failure)
+            raise AtomicityError(_OVERLAP)
         self._has_begun = self._has_begun or not self._is_idle()
         if savepoint and (since := self.savepoints.apply(savepoint)) is not None:
             self._undo(since)
@@ -240,18 +250,15 @@ class Hold:
 
     def check(self) -> None:
         """Raise AtomicityError unless the work so far is intact. This sends nothing."""
-        if not (self.mistake or self.failure) and self._has_begun and self._is_idle():
-            self._has_begun = False
-            self._after_leaving()
-        if reason := self.mistake or self.failure:
-            if self.connection.invalidated and not self.mistake:
+        if reason := self.mistake or self.failure or (self._is_finished and ENDED):
+            if self.connection.invalidated and reason == self.failure:
                 cause = exc.DisconnectionError()  # `classify` calls this TRANSIENT.
                 raise AtomicityError("the connection was lost") from cause
             raise AtomicityError(reason)
 
     def release(self) -> None:
         """Let the database accept a COMMIT, or raise if it would store only a part."""
-        self.check()
+        self._check_driver()
         if self.is_taken:
             self._confirming(self._release)
             self.is_taken = False
@@ -271,7 +278,9 @@ class Hold:
                 self._commit()
                 self.is_committed = self._is_finished = True
                 self.end()
-        except Exception:
+        except Exception as error:
+            if not self._is_finished:
+                self._discard_if_interrupted(error)
             if not self._is_finished and not self.connection.invalidated:
                 with suppress(self._dialect.loaded_dbapi.Error):
                     self.rollback()  # SQLAlchemy would not send one.
@@ -300,12 +309,8 @@ class Hold:
     def end(self, *, keeps_transaction: bool = False) -> None:
         """Stop holding. Roll back a transaction that SQLAlchemy has left open."""
         if self._pooled and not (self._is_finished or keeps_transaction):
-            # This follows a `commit` listener's error, or the loss of the connection.
-            with suppress(Exception):
-                if not self.connection.invalidated and self._info.get(HOLD):
-                    self.rollback()
-        if self._info.get(HOLD) == ref(self):
-            del self._info[HOLD]
+            with suppress(Exception):  # This follows the error of a `commit` listener.
+                self.rollback()
         while self._pooled:
             stop_intercepting(self._pooled.pop())
 
@@ -369,6 +374,14 @@ class Hold:
 
     # What those methods share.
 
+    def _check_driver(self) -> None:
+        """Also notice a commit or rollback that has bypassed SQLAlchemy."""
+        is_intact = not (self.mistake or self.failure or self._is_finished)
+        if is_intact and self._has_begun and self._is_idle():
+            self._has_begun = False
+            self._after_leaving()
+        self.check()
+
     def _note_taken(self) -> None:
         self.is_taken = True
         self._taken_at = self.savepoints.now
@@ -379,7 +392,10 @@ class Hold:
         expects_error = context.execution_options.get("skip_user_error_events")
         if not (expects_error and sql.startswith(("DESCRIBE ", "SHOW "))):
             self.fail(CAUGHT_ERROR)
-        known = (self._dialect.loaded_dbapi.Error, AtomicityError, *_PARAMETER_ERRORS)
+        self._discard_if_interrupted(error)
+
+    def _discard_if_interrupted(self, error: BaseException) -> None:
+        known = (self._dialect.loaded_dbapi.Error, *_EXPECTED_ERRORS)
         if isinstance(error, Exception) and not isinstance(error, known):
             # A signal handler has interrupted the driver, whose state is now unknown.
             # SQLAlchemy closes the connection only for an exit or a cancellation.

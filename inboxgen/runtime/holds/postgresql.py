@@ -93,7 +93,7 @@ class CursorHold(Hold):
         self._run(CLOSE)
 
     def _commit(self) -> None:
-        self.check()
+        self._check_driver()
         try:
             if self.is_taken:
                 self._close_and_commit()

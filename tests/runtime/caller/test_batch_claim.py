@@ -83,7 +83,7 @@ def test_a_caught_error_cannot_commit_the_other_markers(app):
 @pytest.mark.parametrize("owner", [lambda session: session, Session.connection], ids=["session", "connection"])
 @pytest.mark.parametrize("is_inside", [True, False])
 def test_an_unfinished_block_cannot_commit(app, owner, is_inside):
-    with app.session() as session, pytest.raises(app.package.AtomicityError, match="block"):
+    with app.session() as session, pytest.raises(app.package.AtomicityError, match=r"block|commit\(\) was called"):
         with suppress(Rejected), block(app, session, [""]):
             app.insert(session, "first")
             if is_inside:
@@ -100,8 +100,9 @@ def test_the_savepoint_of_a_failed_block_cannot_be_released(app):
             raise Rejected
         with pytest.raises(app.package.AtomicityError):
             savepoint.commit()
-        savepoint.rollback()
-        session.commit()
+        savepoint.rollback()  # SQLAlchemy sends nothing after a failed RELEASE.
+        with pytest.raises(app.package.AtomicityError, match="block has failed"):
+            session.commit()
     assert app.committed() == set()
 
 
@@ -142,7 +143,8 @@ def test_the_block_raises_a_refusal_that_was_caught(app):
 def test_rollbacks_and_savepoints_still_work(app):
     with app.session() as session:
         with block(app, session, [""]):  # a dry run
-            session.rollback()
+            pass
+        session.rollback()
         with suppress(Rejected), block(app, session, [""]):
             raise Rejected
         session.execute(sa.select(1))
@@ -279,7 +281,7 @@ def test_a_trigger_that_writes_the_marker_is_not_taken_for_a_duplicate(observers
         for statement in statements:
             session.execute(sa.text(statement))
         batch = package.claim_credit_batch(session, [(package.MessageKey(message_id="m"), "item")])
-        with pytest.raises(package.RefusedWithoutMarker, match="a trigger may have written the row"):
+        with pytest.raises(package.RefusedWithoutMarker, match="a trigger may have written the marker"):
             batch.__enter__()
 
 

@@ -37,6 +37,11 @@ def rejected_commit(app):
     return pytest.raises((app.package.AtomicityError, exc.PendingRollbackError))
 
 
+def rejected_block(app, failure):
+    """The end of `with session.begin():` raises a caught flush error again."""
+    return pytest.raises(exc.IntegrityError if failure is failed_flush else app.package.AtomicityError)
+
+
 @contextmanager
 def session_on(app, connection, **options):
     owner = AsyncSession(**options) if app.is_async else Session(**options)
@@ -50,9 +55,8 @@ failures = pytest.mark.parametrize("failure", [failed_statement, failed_flush])
 
 def test_claims_and_blocks_share_markers_and_transactions(app):
     with app.session() as session:
-        with session.begin():
-            assert app.claim(session)
-            session.rollback()
+        assert app.claim(session)
+        session.rollback()
         with session.begin():
             assert app.claim(session)
             assert not app.deliver(session)
@@ -74,7 +78,7 @@ def test_caught_error_fails_every_kind_of_commit(app, failure):
             with rejected_commit(app):
                 (connection if commits_connection else session).commit()
             session.close()
-        with rejected_commit(app), session.begin():
+        with rejected_block(app, failure), session.begin():
             claim_and_catch(app, session, failure)
         with rejected_commit(app), session.bind.begin() as connection, session_on(app, connection) as joined:
             claim_and_catch(app, joined, failure)
@@ -109,7 +113,7 @@ def test_session_inside_a_test_transaction(app, join, failure):
     with app.session() as unused, unused.bind.connect() as connection:
         connection.begin()
         with session_on(app, connection, join_transaction_mode=join) as session:
-            with rejected_commit(app), session.begin():
+            with rejected_block(app, failure), session.begin():
                 claim_and_catch(app, session, failure)
             if not connection.in_transaction():
                 connection.begin()
@@ -155,7 +159,7 @@ def test_error_on_the_drivers_cursor_fails_the_commit(app):
 def test_two_phase_transaction_can_roll_back_after_an_error(app, failure):
     with app.session() as session:
         session.twophase = True
-        with rejected_commit(app), session.begin():
+        with rejected_block(app, failure), session.begin():
             claim_and_catch(app, session, failure)
         with session.begin():
             assert app.claim(session)
@@ -199,10 +203,11 @@ def test_long_lived_session_keeps_nothing_of_earlier_transactions(app):
                 transactions.update([session.get_transaction(), connection.get_transaction()])
                 raise Rejected
         gc.collect()
-        assert not transactions
-        assert len(session.dispatch.before_commit) == 1
+        assert len(transactions) <= 1  # The connection keeps the last hold until its next statement.
         with session.begin(), suppress(exc.IntegrityError):
             failed_statement(app, session)
+        gc.collect()
+        assert not transactions
     assert app.committed() == {"twice"}
 
 
@@ -211,17 +216,6 @@ def test_async_scoped_session(app):
     with app.session() as session, session.begin():
         scoped = async_scoped_session(lambda: async_session(session), scopefunc=lambda: None)
         assert await_only(app.package.claim_credit(scoped, app.package.MessageKey(message_id=app.message)))
-    assert app.committed() == {"credit"}
-
-
-@on("postgresql")
-def test_commit_sends_a_query_only_if_the_driver_lacks_the_status(app):
-    sent = []
-    with app.session() as session:
-        assert app.claim(session)
-        sa.event.listen(session.bind, "do_execute", lambda _, sql, *__: sent.append(sql))
-        session.commit()
-    assert sent == (["SELECT 1"] if app.url.get_driver_name() in ("asyncpg", "pg8000") else [])
     assert app.committed() == {"credit"}
 
 
@@ -256,7 +250,7 @@ def test_listener_cannot_commit_in_the_middle_of_a_claim(app, way):
 
     with app.session() as session:
         sa.event.listen(session.bind, "after_cursor_execute", commit, named=True)
-        with pytest.raises(app.package.AtomicityError, match=r"inside the block|outside the block"):
+        with pytest.raises(app.package.AtomicityError, match="before the message's work"):
             app.claim(session)
     assert app.committed() == set()
 

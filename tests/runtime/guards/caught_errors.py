@@ -87,9 +87,6 @@ def after_a_long_comment(session: Session, message: str) -> None:
     """Use comments on which an ambiguous regular expression would backtrack exponentially."""
     apply(session, message)
     with suppress(DBAPIError), session.begin_nested():
-        with suppress(DBAPIError):
-            handlers.violate(session)
-        # Only a successful statement is scanned for savepoints, and this one fails on PostgreSQL.
         session.execute(text(f"--{'-' * 200}\n/* {'*' * 200} */ SELECT 1"))
         handlers.violate(session)
 

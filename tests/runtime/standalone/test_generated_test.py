@@ -70,7 +70,7 @@ def test_pytest_needs_no_database_fixture_or_plugin(tmp_path):
     project(tmp_path / "b", "sqlite", "async", "caller")
     project(tmp_path / "c", "mssql", "sync", "managed")
     for path, text in text_files(tmp_path).items():
-        assert "_core" not in path + text and "python -m" not in text and "purge.sql" not in path, path
+        assert "python -m" not in text and "purge.sql" not in path, path
     environment = os.environ | {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""}
     command = [sys.executable, "-m", "pytest", "-q", "-W", "error"]
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)

@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 
 from tests.runtime.external.conftest import skip_without_server
 from tests.support.databases import database
-from tests.support.generated import consume, generated, package_sources
+from tests.support.generated import consume, generated
 
 SPEC = "inbox: orders\ndialects: [postgresql]\napi: async\nkey: {message_id: string(9)}\nconsumers: [credit]\n"
 
@@ -78,9 +78,3 @@ def test_connection_is_replaced_before_a_dead_letter_is_written(tmp_path):
     """No claim precedes the dead letter of an undecodable message, which is acknowledged next."""
     package = generated(f"{SPEC}dead_letters: {{max_failures: 3}}\n")
     assert rows_after_a_retry(package, cancel_begin, store_dead_letter, package.models.DeadLetter, tmp_path) == 1
-
-
-@pytest.mark.parametrize(("drivers", "has_check"), [("psycopg", False), ("asyncpg", True)], ids=["without", "with"])
-def test_only_a_package_for_that_driver_has_the_check(drivers, has_check):
-    sources = package_sources(f"{SPEC}runtime: none\ndrivers: [{drivers}]\n")
-    assert any("_top_xact" in source for source in sources.values()) == has_check

@@ -158,6 +158,6 @@ def test_purge_names_the_supported_dialects():
     engine = sa.create_engine("sqlite://")
     engine.dialect.name = "derived"
     with pytest.raises(
-        package.AtomicityError, match=r"for derived\. Use a URL for postgresql, sqlite, mysql or mariadb\."
+        package.AtomicityError, match=r"for derived\. Use a URL for postgresql, mysql, mariadb or sqlite\."
     ):
         package.purge(sessionmaker(engine))

@@ -11,7 +11,6 @@ from sqlalchemy.exc import IntegrityError
 from ...databases import Database
 from ...definition import InboxDefinition, Model, table_of
 from ...queries import read
-from ...row_counts import writes_rows
 from .rules import NO_VERSION, NewVersion
 
 
@@ -48,9 +47,12 @@ class VersionTable:
                 return self._lock_then_write(connection, database, new)
             case "mysql" | "mariadb":
                 connection.execute(self.insert_if_missing(database, new))
-                return writes_rows(connection, self.update_if_newer(database, new))
+                return self._writes(connection, self.update_if_newer(database, new))
             case _:
-                return writes_rows(connection, self.upsert(database, new))
+                return self._writes(connection, self.upsert(database, new))
+
+    def _writes(self, connection: sa.Connection, statement: sa.Executable) -> bool:
+        return self.inbox.hold(connection).count_rows(statement) == 1
 
     def read_all(self, connection: sa.Connection, consumer: str) -> list[StoredVersion]:
         """Return the rows with this consumer name."""

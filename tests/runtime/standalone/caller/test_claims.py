@@ -104,23 +104,10 @@ def test_released_savepoint_commits_nothing(app):
     assert not app.committed()
 
 
-@on("sqlite")
-@pytest.mark.parametrize("runtime", ["none"])  # The runtime accepts it, and keeps the RELEASE from committing.
-def test_savepoint_that_began_the_transaction_is_rejected(app):
-    with app.session() as session, session.begin_nested():
-        session.execute(sa.select(1))
-        with pytest.raises(app.package.AtomicityError, match="savepoint"):
-            app.claim(session)
-    assert not app.committed()
-
-
 @on("sqlite", "postgresql")
-def test_caught_flush_error_is_raised_at_the_end_of_begin(app, runtime):
-    # The runtime attempts the commit, as it does after a block. SQLAlchemy's error quotes that of the flush.
-    expected = exc.IntegrityError if runtime == "none" else exc.PendingRollbackError
-
+def test_caught_flush_error_is_raised_at_the_end_of_begin(app):
     def deliver(session):
-        with pytest.raises(expected), begin(app, session):
+        with pytest.raises(exc.IntegrityError), begin(app, session):
             assert app.claim(session)
             with suppress(exc.IntegrityError):
                 fail_flush(app, session)
@@ -137,8 +124,8 @@ def test_caught_flush_error_is_raised_at_the_end_of_begin(app, runtime):
 
 
 @pytest.mark.parametrize("app", ["aiosqlite"], indirect=True)
-def test_flush_error_wins_in_the_begin_of_an_async_sessionmaker(app, runtime):
-    """It ends the transaction in another task, which cannot see whether the application raised an exception."""
+def test_the_begin_of_an_async_sessionmaker_keeps_the_applications_error(app):
+    """It ends the transaction in another task."""
 
     async def deliver(engine):
         async with async_sessionmaker(engine).begin() as session:
@@ -147,8 +134,7 @@ def test_flush_error_wins_in_the_begin_of_an_async_sessionmaker(app, runtime):
                 await session.run_sync(lambda inner: fail_flush(app, inner))
             raise Rejected
 
-    expected = exc.IntegrityError if runtime == "none" else Rejected  # The runtime replaces no exception.
-    with app.session() as owner, pytest.raises(expected):
+    with app.session() as owner, pytest.raises(Rejected):
         app.awaited(deliver(async_session(owner).bind))
 
 

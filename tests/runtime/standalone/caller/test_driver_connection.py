@@ -11,8 +11,6 @@ from tests.runtime.caller.conftest import ALL_DRIVERS, on
 from tests.runtime.caller.modes import Managed
 from tests.runtime.standalone.specs import ALL_EXTRAS
 
-WITHOUT_STATUS = ["pg8000", "mysqlclient", "mysqlclient-on-mysql"]
-WITH_STATUS = [name for name in ALL_DRIVERS if name not in WITHOUT_STATUS]
 ON_SERVERS = [name for name, (database, _, _) in ALL_DRIVERS.items() if database != "sqlite"]
 
 
@@ -34,7 +32,7 @@ def end_connection(app, session):
         other.exec_driver_sql(f"SELECT pg_terminate_backend({own_id}, 60000)" if is_postgresql else f"KILL {own_id}")
 
 
-@pytest.mark.parametrize("app", WITH_STATUS, indirect=True)
+@pytest.mark.parametrize("app", ALL_DRIVERS, indirect=True)
 def test_a_rollback_on_the_driver_is_rejected(app, managed):
     def roll_back(session):
         app.insert(session, "before")
@@ -47,7 +45,7 @@ def test_a_rollback_on_the_driver_is_rejected(app, managed):
                 app.insert(session, name)
 
     for handle in (roll_back, continue_afterwards):
-        with pytest.raises(managed.package.AtomicityError, match="rolled back the driver's connection"):
+        with pytest.raises(managed.package.AtomicityError, match="failed or ended"):
             managed.deliver(handle)
         assert app.committed() == set()
 
@@ -60,26 +58,21 @@ def test_no_write_commits_by_itself_after_a_rollback_on_asyncpg(app, managed):
         await_only(session.connection().connection.driver_connection.execute("ROLLBACK"))
         app.insert(session, "after")
 
-    with pytest.raises(managed.package.AtomicityError, match="rolled back the driver's connection"):
+    with pytest.raises(managed.package.AtomicityError, match="failed or ended"):
         managed.deliver(handle)
     assert app.committed() == set()
 
 
-@pytest.mark.parametrize("app", WITHOUT_STATUS, indirect=True)
-def test_a_rollback_on_a_driver_without_a_status_is_not_detected(app, managed):
-    assert managed.deliver(lambda session: session.connection().connection.rollback())
-    assert app.committed() == set()
-
-
 @pytest.mark.parametrize("app", ALL_DRIVERS, indirect=True)
-def test_a_commit_on_the_driver_loses_no_later_write(app, managed):
+def test_a_commit_on_the_pooled_connection_is_rejected(app, managed):
     def handle(session):
         app.insert(session, "before")
         session.connection().connection.commit()
         app.insert(session, "after")
 
-    assert managed.deliver(handle)
-    assert app.committed() == {"credit", "before", "after"}
+    with pytest.raises(managed.package.AtomicityError, match="service_session"):
+        managed.deliver(handle)
+    assert app.committed() == set()
 
 
 @pytest.mark.parametrize("extras", [ALL_EXTRAS], ids=["all extras"])

@@ -1,7 +1,7 @@
 """A statement that a guard refused prevents the commit, unless an enclosing savepoint is rolled back.
 
-A guard refuses a statement while another one runs on the same connection, because it cannot tell that one from a failed
-one. The handlers here are synchronous, and run as tasks on an async driver and as threads on a sync one.
+The hold refuses a statement while another one runs on the same connection, because one's savepoint could undo the
+other. The handlers here are synchronous, and run as tasks on an async driver and as threads on a sync one.
 """
 
 import asyncio
@@ -23,7 +23,7 @@ from sqlalchemy.ext.asyncio import AsyncEngine, async_sessionmaker
 from sqlalchemy.orm import sessionmaker
 from sqlalchemy.util import await_only, greenlet_spawn
 
-from tests.runtime.caller.application import RACE_TIMEOUT, SPEC, Application, Entry, with_one_dialect
+from tests.runtime.caller.application import RACE_TIMEOUT, SPEC, Application, Entry
 from tests.runtime.caller.conftest import connect, drivers_of
 from tests.runtime.standalone.specs import NO_EXTRAS
 from tests.support.generated import SYNC, generated
@@ -34,14 +34,11 @@ SPECS = {
     "runtime-managed": SYNC,
     "runtime-caller": SPEC,
 }
-REFUSING = ("standalone-managed", "standalone-caller", "runtime-caller")
 ANY_DRIVER = drivers_of("sqlite", "postgresql", "mariadb", "mysql")
 
 
-def cases(drivers, kinds=REFUSING):
-    # On PostgreSQL, a standalone `claim_*` refuses nothing, because the server itself remembers a failure.
-    unguarded = [("standalone-caller", driver) for driver in drivers_of("postgresql")]
-    pairs = [(kind, driver) for kind in kinds for driver in drivers if (kind, driver) not in unguarded]
+def cases(drivers, kinds=SPECS):
+    pairs = [(kind, driver) for kind in kinds for driver in drivers]
     return pytest.mark.parametrize("app", pairs, ids="-".join, indirect=True)
 
 
@@ -240,21 +237,9 @@ def test_tasks_or_threads_that_share_a_lock_commit(app):
     assert app.committed() == {"credit", "a", "b", "c"}
 
 
-@pytest.mark.parametrize(
-    "app",
-    [(kind, driver) for kind in SPECS if kind != "runtime-caller" for driver in drivers_of("postgresql")],
-    ids="-".join,
-    indirect=True,
-)
-def test_overlapping_writes_commit_where_no_guard_refuses_them(app):
-    app.package = generated(with_one_dialect(SPECS[app.kind], "postgresql") + ("api: async\n" if app.is_async else ""))
-    app.handle_with(lambda session: app.overlap(session, *app.writes(session, "a", "b", "c")))
-    assert app.committed() == {"credit", "a", "b", "c"}
-
-
 @cases(["sqlite3"])
 @pytest.mark.parametrize("hook", ["before_cursor_execute", "after_cursor_execute"])
-def test_a_listener_can_run_sql_only_after_a_statement(app, hook):
+def test_a_listener_can_run_sql_around_a_statement(app, hook):
     def log_plan(connection, _cursor, statement, *_):
         if statement == "SELECT 1":
             with suppress(Exception):
@@ -264,11 +249,8 @@ def test_a_listener_can_run_sql_only_after_a_statement(app, hook):
         event.listen(session.bind, hook, log_plan)
         session.execute(text("SELECT 1"))
 
-    if hook == "before_cursor_execute":
-        app.assert_rejects(handle)
-    else:
-        app.handle_with(handle)
-        assert app.committed() == {"credit"}
+    app.handle_with(handle)
+    assert app.committed() == {"credit"}
 
 
 @cases(ANY_DRIVER, ["runtime-caller"])
@@ -301,8 +283,8 @@ class RandomHandler:
 
     def __call__(self, session):
         self.connection = session.connection()
-        # These run after the guard's listeners, and so only for a statement that it let through.
-        event.listen(self.connection, "before_cursor_execute", self._before_statement, named=True)
+        # These run after the hold's listener, and so only for a statement that it let through.
+        event.listen(self.connection.dialect, "do_execute", self._before_statement, named=True)
         event.listen(self.connection, "after_cursor_execute", self._after_statement, named=True)
         for step in self.steps:
             error_of(step)

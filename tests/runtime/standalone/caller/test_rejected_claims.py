@@ -1,7 +1,6 @@
 """A table that rejects a new message must not make it look like a duplicate."""
 
 import pytest
-from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from tests.conftest import missing
@@ -11,34 +10,23 @@ from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.servers import NoServer
 
-# PostgreSQL and SQLite raise a violation of another unique key themselves. The runtime wraps it.
-DATABASE_ERRORS = {
-    "sequence behind its table",
-    "foreign unique index on postgresql",
-    "foreign unique index on sqlite",
-}
-
 
 @pytest.mark.parametrize(
     "fault",
     [pytest.param(name, id=f"{server}-{name}") for name, (server, *_) in TABLE_FAULTS.items() if server != "mysql"],
 )
-def test_rejected_claim_raises(fault, runtime, settings, tmp_path):
+def test_rejected_claim_raises(fault, settings, tmp_path):
     package = generated(SPEC + settings)
     server, statements, _ = TABLE_FAULTS[fault]
-    expected = exc.DBAPIError if runtime == "none" and fault in DATABASE_ERRORS else package.RefusedWithoutMarker
+    expected = package.RefusedWithoutMarker
     old, new = package.MessageKey(message_id="old"), package.MessageKey(message_id="new")
     try:
         with database(server, generated(SPEC), tmp_path, "wal") as engine, Session(engine) as session:
             assert package.claim_credit(session, old)
+            session.commit()
             for statement in statements:
                 session.connection().exec_driver_sql(statement)
             session.commit()
-            if (runtime, fault) == ("copy", "sequence behind its table"):  # Its second attempt gets a free id.
-                assert package.claim_credit(session, new)
-                session.commit()
-                assert not package.claim_credit(session, new)
-                return
             with pytest.raises(expected):
                 package.claim_credit(session, new)
             session.rollback()

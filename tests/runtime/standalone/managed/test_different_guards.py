@@ -1,6 +1,5 @@
-"""Where a standalone package's guards differ from the runtime's, on purpose."""
+"""A standalone `consume_*`, where its tests differ from those of the runtime."""
 
-import re
 from contextlib import nullcontext, suppress
 
 import pytest
@@ -10,13 +9,7 @@ from sqlalchemy.orm import Session
 from tests.runtime.guards import caught_errors, handlers, statements
 from tests.runtime.guards.delivery import PROCESSED, Counter, apply, rolled_back
 from tests.runtime.guards.session_factories import bound_to_two, other_database
-from tests.runtime.standalone.managed.conftest import standalone
-from tests.runtime.standalone.specs import ALL_EXTRAS
 
-# Only the runtime rejects these, and REDIRECTING_STATEMENTS. They are not sent, because some affect the whole server.
-ADMINISTRATION = r"^(PREPARE|ANALYZE|OPTIMIZE|UNLOCK|FLUSH|SET)\b"
-COMPOUND_STATEMENTS = r"^(EXECUTE|IF|CASE|FOR)\b"
-RARE_SYNTAX = r"^(\ufeff|#|/\*M?!|/\* a /\*)|a\$x\$"
 ENDINGS = {
     "sqlite": [*statements.STANDARD, *statements.SQLITE],
     "postgresql": [*statements.STANDARD, *statements.POSTGRESQL],
@@ -25,30 +18,25 @@ ENDINGS = {
 }
 
 
-def test_common_statements_that_end_the_transaction_are_rejected(counter):
+def test_statements_that_end_the_transaction_are_rejected(counter):
     for sql in ENDINGS[counter.on]:
-        if not re.search(f"(?i){ADMINISTRATION}|{COMPOUND_STATEMENTS}|{RARE_SYNTAX}", sql):
-            assert counter.deliver(handlers.sending_raw(sql)) == rolled_back(), sql
+        assert counter.deliver(handlers.sending_raw(sql)) == rolled_back(), sql
     counter.assert_intact()
 
 
 @pytest.mark.reduced_matrix
 @pytest.mark.parametrize("on", ENDINGS)
-def test_keywords_in_quotes_are_allowed_unless_a_backslash_escapes_a_quote(isolated_on, on):
+def test_keywords_in_quotes_are_allowed(isolated_on, on):
     counter = isolated_on(on)
     for sql in (*statements.ALLOWED["everywhere"], *statements.ALLOWED[on]):
         result = Counter(counter.package, counter.engine).deliver(handlers.sending_raw(sql))
-        assert result == (rolled_back() if r"\'" in sql else PROCESSED), sql
+        assert result == PROCESSED, sql
 
 
 @pytest.mark.reduced_matrix("sqlite-single-*")
 @pytest.mark.parametrize("handle", caught_errors.ALLOWED)
-def test_only_a_rollback_to_a_savepoint_may_follow_an_error(counter, handle):
-    """The runtime allows other statements before that rollback. PostgreSQL rejects them by itself."""
-    continues = handle is caught_errors.after_a_long_comment
-    only_for_postgresql = (standalone("postgresql"), standalone("postgresql", extras=ALL_EXTRAS))
-    is_rejected = continues and counter.package not in only_for_postgresql
-    assert counter.deliver(handle) == (rolled_back() if is_rejected else PROCESSED)
+def test_a_rollback_to_a_savepoint_recovers_from_an_error(counter, handle):
+    assert counter.deliver(handle) == PROCESSED
 
 
 @pytest.mark.reduced_matrix("sqlite-single-*", "postgresql-single-*")

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from sqlalchemy import NullPool, create_engine, text
 
-from tests.runtime.guards.delivery import PROCESSED, DeliveryResult, rolled_back
+from tests.runtime.guards.delivery import PROCESSED, rolled_back
 from tests.runtime.guards.handlers import after_applying
 from tests.runtime.guards.table_faults import alter_schema
 from tests.runtime.standalone.managed.conftest import standalone
@@ -30,9 +30,9 @@ def read_all(result):
 
 
 @on_each_server
-def test_a_rollback_is_noticed_only_if_the_result_is_read(on, full_counter_on):
+def test_a_rollback_is_noticed_even_if_the_result_is_not_read(on, full_counter_on):
     body = "ROLLBACK; SELECT 'failed'"
-    assert call(full_counter_on(on, standalone(on)), body, lambda result: None) == DeliveryResult("PROCESSED", 0, 0)
+    assert call(full_counter_on(on, standalone(on)), body, lambda result: None) == rolled_back()
     assert call(full_counter_on(on, standalone(on)), body, read_all) == rolled_back()
 
 
