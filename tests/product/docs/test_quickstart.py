@@ -63,7 +63,7 @@ def test_the_quickstart_applies_each_credit_once_without_the_runtime(terminal):
     assert query(terminal, "SELECT balance FROM account WHERE balance != 10") == [(20,)] * 7
     assert query(terminal, "SELECT 10 * COUNT(*) FROM inbox") == query(terminal, "SELECT SUM(balance) FROM account")
     assert query(terminal, "SELECT DISTINCT consumer, event_type FROM inbox") == [("credit", None)]
-    assert not (terminal.directory / "orders_inbox/_core").exists()
+    assert not (terminal.directory / "orders_inbox/runtime.py").exists()
     assert not (terminal.directory / "orders_inbox/testing.py").exists()  # an optional part
 
 
