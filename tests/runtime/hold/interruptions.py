@@ -65,6 +65,7 @@ def raise_at_call(package, count, error):
         if event == "call" and frame.f_code.co_filename.startswith(folder) and not frame.f_code.co_flags & _RESUMABLE:
             count -= 1
             if count == 0:
+                error.add_note(f"raised at the start of {frame.f_code.co_qualname}")
                 raise error
 
     previous = sys.getprofile()

@@ -6,6 +6,8 @@ In each, a sender tries twice. The work is "a" and "b", and "c" is written after
 from tests.runtime.hold.application import RETURNED, Result
 from tests.runtime.hold.drivers import EVERY_DRIVER, MYSQL, POSTGRESQL
 
+AUTOCOMMITS = ("asyncpg",)  # After a ROLLBACK or COMMIT of the application, each statement commits by itself.
+
 REJECTED = Result(("AtomicityError", "AtomicityError"), "", 0)
 
 # A commit escapes, and the work then fails once. The marker is deleted, so the redelivery repeats "a".
@@ -17,8 +19,9 @@ REPEATED_ALWAYS = Result(("AtomicityError", "AtomicityError"), "cc", 0)
 REPEATS_WORK = {
     "driver's commit()": (MYSQL, REPEATED_ONCE),
     "procedure commits": (MYSQL, REPEATED_ONCE),
-    "StaticPool, other session commits": (MYSQL, REPEATED_ONCE),
+    "StaticPool, unused session commits": (MYSQL, REPEATED_ONCE),
     "restart on the driver": (POSTGRESQL + MYSQL, REPEATED_ALWAYS),
+    "rollback and write on the driver": (AUTOCOMMITS, REPEATED_ALWAYS),
 }
 
 LOSES_THE_REST = Result(("TimeoutError", RETURNED), "a", 1)
@@ -32,8 +35,9 @@ WITHOUT_A_BLOCK = {
     "session.commit(), caught, twice": (EVERY_DRIVER, Result((RETURNED,), "abc", 1)),
     "driver's commit()": (MYSQL, LOSES_THE_REST),
     "procedure commits": (MYSQL, LOSES_THE_REST),
-    "StaticPool, other session commits": (MYSQL, LOSES_THE_REST),
+    "StaticPool, unused session commits": (MYSQL, LOSES_THE_REST),
     "restart on the driver": (POSTGRESQL + MYSQL, REPEATED_ALWAYS),
+    "rollback and write on the driver": (AUTOCOMMITS, REPEATED_ALWAYS),
 }
 
 

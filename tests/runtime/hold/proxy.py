@@ -11,7 +11,7 @@ _QUERY_AND_PARSE = (b"Q", b"P")
 _DECLARE = re.compile(rb"\bDECLARE\b(?:'[^']*'|[^;'\0])*", re.IGNORECASE)
 # Statements with which a real server answers as one without cursors might.
 NOT_SUPPORTED = b"DECLARE rejected CURSOR WITH HOLD FOR SELECT FROM work FOR UPDATE"  # 0A000
-SYNTAX_ERROR = b"NO SUCH STATEMENT"  # 42601
+SYNTAX_ERROR = b"DECLARE rejected DECLARE"  # 42601, at or near "DECLARE"
 
 
 class StatementProxy:

@@ -48,12 +48,19 @@ def draw_plan(seed, app):
         and not mistake.shares_connection
         and not listed_result(REPEATS_WORK, name, app.driver)
     ]
-    steps = choices.choices(WRITES, k=len(PARTS)) + choices.sample(HARMLESS, choices.randint(0, 2))
+    writes = WRITES
+    if app.driver == "asyncpg":
+        # A statement on its cursor can commit by itself, and hides a lost connection from SQLAlchemy.
+        writes = tuple(step for step in WRITES if step != "write on driver")
+        mistakes.remove("caught error on the driver")
+    steps = choices.choices(writes, k=len(PARTS)) + choices.sample(HARMLESS, choices.randint(0, 2))
     steps += [choices.choice(("", CAUGHT)) + choices.choice(mistakes) for _ in range(choices.choice((0, 0, 1, 1, 2)))]
     if choices.random() < 0.25:
         steps.append(choices.choice(FAULTS))
     choices.shuffle(steps)
     interruption = choices.choice((None, None, None, "time limit", "shutdown", *2 * app.is_async * ["cancel"]))
+    if interruption != "cancel" and any(step.startswith("kill") for step in steps):
+        interruption = None  # SQLAlchemy does not survive an exception while it invalidates a connection.
     count = choices.randint(1, 15 if interruption == "cancel" else choices.choice((30, 150)))
     return Plan(choices.choice(GUARDED_FORMS), tuple(steps), interruption, count)
 

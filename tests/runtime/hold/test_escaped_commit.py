@@ -11,6 +11,7 @@ from sqlalchemy.orm import Session
 
 from tests.runtime.hold.application import BLOCK, CONSUME, EXPLICIT, GUARDED_FORMS, RETURNED, Result, fail, sql, write
 from tests.runtime.hold.drivers import MYSQL, POSTGRESQL, SQL_SERVER_DRIVERS, on, on_sync
+from tests.runtime.hold.limits import AUTOCOMMITS
 from tests.runtime.hold.mistakes import commit_on_driver, roll_back_on_driver
 from tests.runtime.hold.packages import WITHOUT_CURSOR
 
@@ -64,6 +65,8 @@ def results_of_each_form(app, works):
 @pytest.mark.parametrize("case", RESULTS)
 def test_commit_on_the_driver(app, case):
     attempts, expected = RESULTS[case]
+    if case == "fails after a further write" and app.driver in AUTOCOMMITS:
+        expected = expected._replace(work="aabb")
     assert results_of_each_form(app, list(map(steps, attempts))) == dict.fromkeys(GUARDED_FORMS, expected)
 
 
@@ -88,7 +91,7 @@ def test_every_marker_of_a_failed_batch_is_deleted(app):
 # The marker stays.
 
 
-@on(*DRIVERS)
+@on(*(driver for driver in DRIVERS if driver != "psycopg2"))  # It accepts no wrapper for a connection.
 @pytest.mark.reduced_matrix
 @each_form
 def test_marker_stays_after_its_own_commit_raised(app, form):

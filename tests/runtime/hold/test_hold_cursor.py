@@ -9,7 +9,7 @@ import pytest
 
 from tests.runtime.hold.application import BLOCK, CONSUME, EXPLICIT, GUARDED_FORMS, RETURNED, Result, write
 from tests.runtime.hold.drivers import POSTGRESQL, on
-from tests.runtime.hold.limits import REJECTED, REPEATED_ALWAYS, REPEATED_ONCE
+from tests.runtime.hold.limits import REJECTED, REPEATED_ONCE, REPEATS_WORK, listed_result
 from tests.runtime.hold.mistakes import MISTAKES, send_with_mistake
 from tests.runtime.hold.packages import WITHOUT_CURSOR
 from tests.runtime.hold.proxy import NOT_SUPPORTED, SYNTAX_ERROR, StatementProxy
@@ -19,10 +19,9 @@ pytestmark = pytest.mark.filterwarnings("ignore:transaction already deassociated
 without_cursor = pytest.mark.parametrize("spec", [WITHOUT_CURSOR], ids=["without cursor"])
 EVERY_FORM = (*GUARDED_FORMS, EXPLICIT)
 # As on MySQL, these repeat work, and lose none.
-LIMITS = {
-    "driver's commit()": REPEATED_ONCE,
-    "StaticPool, other session commits": REPEATED_ONCE,
-    "restart on the driver": REPEATED_ALWAYS,
+LIMITS = REPEATS_WORK | {
+    "driver's commit()": (POSTGRESQL, REPEATED_ONCE),
+    "StaticPool, unused session commits": (POSTGRESQL, REPEATED_ONCE),
 }
 
 
@@ -78,4 +77,4 @@ def test_mistakes_follow_the_rule_of_mysql(app, name):
     for form in (CONSUME, BLOCK):
         app.tables.clear()
         results[form] = send_with_mistake(app, form, name)
-    assert results == dict.fromkeys(results, LIMITS.get(name, REJECTED))
+    assert results == dict.fromkeys(results, listed_result(LIMITS, name, app.driver) or REJECTED)

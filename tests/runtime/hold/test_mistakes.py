@@ -27,8 +27,7 @@ ERRORS_WITHOUT_A_BLOCK = {
     "driver's commit()": DRIVERS_ERROR,
     "executescript": DRIVERS_ERROR,
     "restart on the driver": DRIVERS_ERROR,
-    "StaticPool, other session commits": WRAPPED_ERROR,
-    "connection.rollback()": dict.fromkeys(EVERY_DRIVER, "InvalidRequestError"),
+    "StaticPool, unused session commits": WRAPPED_ERROR,
 }
 
 

@@ -10,9 +10,9 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.runtime.hold.application import BLOCK, CONSUME, GUARDED_FORMS, awaited, fail, sql, write
+from tests.runtime.hold.application import BLOCK, CONSUME, GUARDED_FORMS, RETURNED, awaited, fail, sql, write
 from tests.runtime.hold.drivers import EVERY_DRIVER, MAIN_DRIVERS, MYSQL, POSTGRESQL, on, on_async, on_sync
-from tests.runtime.hold.interruptions import cancel_at_await
+from tests.runtime.hold.interruptions import SoftTimeLimit, cancel_at_await, raise_at_call
 from tests.runtime.hold.tables import NOTHING
 
 each_form = pytest.mark.parametrize("form", [BLOCK, CONSUME])
@@ -217,3 +217,21 @@ def test_canceled_at_each_await(app, form):
         app.deliver(form)
         assert app.stored() == ("a", 1), count
     assert 3 < count < 199
+
+
+@on("psycopg", "asyncpg", "sqlite3", "pymysql")
+@pytest.mark.reduced_matrix
+@each_form
+@pytest.mark.parametrize("work", [write, lambda db: (write(db), fail())], ids=["succeeds", "fails"])
+def test_signal_handler_raises_at_each_call(app, form, work):
+    app.deliver(form)
+    for count in range(1, 1000):
+        app.tables.clear()
+        signal = SoftTimeLimit()  # It stays alive with its traceback, as while a task queue reports it.
+        with suppress(Exception), raise_at_call(app.package_of(form), count, signal):
+            app.deliver(form, work)
+        if not signal.__traceback__:
+            break
+        assert app.stored() in ((NOTHING, ("a", 1)) if work is write else (NOTHING,)), signal.__notes__
+        assert app.send(form, write) == ((RETURNED,), "a", 1), signal.__notes__
+    assert 20 < count < 999

@@ -81,15 +81,15 @@ def replace_first_marker(app):
         write(db)
 
 
-@on(*MYSQL, *SQLITE)
+@on(*MYSQL)
 def test_work_deletes_the_transactions_first_marker(app):
     with pytest.raises(app.caller.AtomicityError):
         replace_first_marker(app)
     assert app.stored() == NOTHING
 
 
-@on(*POSTGRESQL)
-def test_postgresql_allows_that_deletion(app):
+@on(*POSTGRESQL, *SQLITE)
+def test_other_databases_allow_that_deletion(app):
     replace_first_marker(app)
     assert app.stored() == ("a", 1)
 
