@@ -3,7 +3,7 @@
 In each, a sender tries twice. The work is "a" and "b", and "c" is written after the transaction has ended.
 """
 
-from tests.runtime.hold.application import RETURNED, Result
+from tests.runtime.hold.application import CONSUME, RETURNED, Result
 from tests.runtime.hold.drivers import EVERY_DRIVER, MYSQL, POSTGRESQL
 
 AUTOCOMMITS = ("asyncpg",)  # After a ROLLBACK or COMMIT of the application, each statement commits by itself.
@@ -45,3 +45,10 @@ def listed_result(limits, name, driver):
     """Return the result that `limits` lists for a mistake on a driver, if it has one."""
     drivers, result = limits.get(name, ((), None))
     return result if driver in drivers else None
+
+
+def guarded_result(app, form, name, limits=REPEATS_WORK):
+    """Return the result of a mistake in a handler or in a block."""
+    if (app.runtime, form, name) == ("copy", CONSUME, "StaticPool, unused session commits"):
+        return REJECTED  # The runtime watches the commits of every session during a handler.
+    return listed_result(limits, name, app.driver) or REJECTED

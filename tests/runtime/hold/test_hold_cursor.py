@@ -9,7 +9,7 @@ import pytest
 
 from tests.runtime.hold.application import BLOCK, CONSUME, EXPLICIT, GUARDED_FORMS, RETURNED, Result, write
 from tests.runtime.hold.drivers import POSTGRESQL, on
-from tests.runtime.hold.limits import REJECTED, REPEATED_ONCE, REPEATS_WORK, listed_result
+from tests.runtime.hold.limits import REPEATED_ONCE, REPEATS_WORK, guarded_result
 from tests.runtime.hold.mistakes import MISTAKES, send_with_mistake
 from tests.runtime.hold.packages import WITHOUT_CURSOR
 from tests.runtime.hold.proxy import NOT_SUPPORTED, SYNTAX_ERROR, StatementProxy
@@ -51,7 +51,6 @@ def test_error_of_a_server_that_rejects_the_cursor_names_the_key(proxy, app, rep
             app.deliver(form)
         assert app.stored() == NOTHING
     proxy.replacement = None
-    app.engine.dispose()  # The driver may have prepared the replacement.
 
 
 @on(*POSTGRESQL)
@@ -77,4 +76,4 @@ def test_mistakes_follow_the_rule_of_mysql(app, name):
     for form in (CONSUME, BLOCK):
         app.tables.clear()
         results[form] = send_with_mistake(app, form, name)
-    assert results == dict.fromkeys(results, listed_result(LIMITS, name, app.driver) or REJECTED)
+    assert results == {form: guarded_result(app, form, name, LIMITS) for form in results}

@@ -5,7 +5,7 @@ import sqlalchemy as sa
 
 from tests.runtime.hold.application import BATCH, BLOCK, CONSUME, EXPLICIT, GUARDED_FORMS, RETURNED, Result, fail, write
 from tests.runtime.hold.drivers import EVERY_DRIVER, POSTGRESQL, on
-from tests.runtime.hold.limits import REJECTED, REPEATS_WORK, WITHOUT_A_BLOCK, listed_result
+from tests.runtime.hold.limits import REJECTED, WITHOUT_A_BLOCK, guarded_result, listed_result
 from tests.runtime.hold.mistakes import MISTAKES, caught, execute, send_with_mistake
 
 pytestmark = pytest.mark.filterwarnings("ignore:transaction already deassociated")
@@ -38,12 +38,11 @@ def write_both(db):
 
 @every_mistake
 def test_in_a_handler_and_in_a_block(app, name):
-    expected = listed_result(REPEATS_WORK, name, app.driver) or REJECTED
     results = {}
     for form in (CONSUME, BLOCK, BATCH):
         app.tables.clear()
         results[form] = send_with_mistake(app, form, name)
-    assert results == dict.fromkeys(results, expected)
+    assert results == {form: guarded_result(app, form, name) for form in results}
 
 
 @every_mistake
