@@ -72,7 +72,9 @@ class Classifier:
                 statement = cause.statement or ""
             # SQLAlchemy's TimeoutError means that the connection pool is exhausted.
             is_lost = isinstance(cause, exc.TimeoutError | exc.DisconnectionError)
-            if is_lost or follows_disconnect(cause) or failed_to_connect(cause):
+            # A block that has discarded its own connection sets a cause.
+            is_lost |= cause.__cause__ is None and follows_disconnect(cause)
+            if is_lost or failed_to_connect(cause):
                 no_connection = True
             if self._caller_transaction and _lost_by_earlier_work(cause):
                 return Fault.RETRY

@@ -293,8 +293,12 @@ class Hold:
         if self._is_running and self._dialect.is_async and not self.database.is_local:
             # A ROLLBACK during another task's statement would break the connection.
             self.connection.invalidate()
-        else:
+            return
+        try:
             self._rollback()
+        except Exception as error:
+            self._discard_if_interrupted(error)
+            raise
 
     def explain(self, error: BaseException) -> AtomicityError | None:
         """Return what to raise instead of the work's error, after the rollback."""

@@ -147,7 +147,8 @@ def test_rollbacks_and_savepoints_still_work(app):
         session.rollback()
         with suppress(Rejected), block(app, session, [""]):
             raise Rejected
-        session.execute(sa.select(1))
+        with pytest.raises(app.package.AtomicityError, match="block has failed"):
+            session.execute(sa.select(1))
         session.rollback()
         with suppress(sa.exc.IntegrityError), session.begin_nested(), block(app, session, [""]):
             app.insert(session, "twice")

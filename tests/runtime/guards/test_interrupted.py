@@ -11,7 +11,6 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from time import perf_counter
 from types import FrameType
-from typing import Any
 from uuid import uuid4
 
 import pytest
@@ -133,25 +132,23 @@ def translating(request: pytest.FixtureRequest, counter: Counter) -> Iterator[Co
 @pytest.mark.parametrize("where", ["SELECT 1", "commit"])
 def test_interrupted_connection_is_discarded(translating: Counter, where: str) -> None:
     """The driver's state is unknown, even if a listener translates the exception."""
-    engine, discarded, interrupted = create_engine(translating.engine.url), [], []
+    engine, discarded = create_engine(translating.engine.url), []
 
     @event.listens_for(engine, "do_execute")
     def interrupt(_: object, sql: str, *__: object) -> None:
         if sql == where:
             raise TimeLimit
 
-    def commit(driver: Any) -> None:
-        if where == "commit" and not interrupted:
-            interrupted.append(driver)
-            raise TimeLimit
-        type(engine.dialect).do_commit(engine.dialect, driver)
+    def commit() -> None:
+        raise TimeLimit
 
     event.listen(engine, "invalidate", lambda driver, *_: discarded.append(driver))
 
     def handle(session: Session, message: str) -> None:
         apply(session, message)
         session.execute(text("SELECT 1"))
-        vars(engine.dialect)["do_commit"] = commit
+        hold = translating.package._core.holds.hold.hold_of(session.connection())
+        vars(hold)["_commit"] = commit  # A driver that is written in C cannot be patched.
 
     assert translating.deliver(handle, sessions=sessionmaker(engine)) == rolled_back("LookupError")
     assert len(discarded) == 1
