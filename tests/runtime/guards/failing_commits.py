@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import sqlite3
+from collections.abc import Callable
 
 import pytest
 from sqlalchemy import create_engine
 from sqlalchemy.exc import DBAPIError
-from sqlalchemy.orm import sessionmaker
+from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.delivery import Counter, DeliveryResult, apply
 from tests.support.generated import consume
@@ -17,6 +18,22 @@ KILL = {
     "mariadb": ("SELECT connection_id()", "KILL {}"),
     "mysql": ("SELECT connection_id()", "KILL {}"),
 }
+
+
+def evaluate_at_commit(expression: str) -> Callable[[Session], None]:
+    """Return work that makes PostgreSQL evaluate `expression` during the COMMIT, in a deferred trigger."""
+
+    def defer(session: Session) -> None:
+        for statement in (
+            "CREATE TEMPORARY TABLE late (number int)",
+            f"CREATE FUNCTION pg_temp.run() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM {expression}; END'",
+            "CREATE CONSTRAINT TRIGGER late AFTER INSERT ON late INITIALLY DEFERRED "
+            "FOR EACH ROW EXECUTE FUNCTION pg_temp.run()",
+            "INSERT INTO late VALUES (1)",
+        ):
+            session.connection().exec_driver_sql(statement)
+
+    return defer
 
 
 def busy_at_commit(counter: Counter) -> tuple[BaseException, DeliveryResult]:

@@ -1,7 +1,12 @@
-"""On psycopg, BEGIN and the claim share a round trip, in any release that has the functions for it."""
+"""On psycopg, BEGIN, the hold's cursor and the claim share a round trip, and so do CLOSE and COMMIT.
+
+`.ci/releases` runs this on the oldest supported releases.
+"""
 
 import asyncio
 import logging
+import sys
+from contextlib import closing
 from dataclasses import replace
 from functools import partial, wraps
 from uuid import uuid4
@@ -14,7 +19,9 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.benchmarks.round_trips import counting
 from tests.runtime.guards import async_delivery
-from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, apply, rolled_back
+from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, apply, fail, rolled_back
+from tests.runtime.guards.failing_commits import evaluate_at_commit
+from tests.runtime.guards.handlers import after_applying
 from tests.runtime.guards.raw_driver import execute_raw
 from tests.support.generated import ASYNC, SYNC, generated
 from tests.support.library import runtime_module
@@ -67,13 +74,18 @@ class Client:
     def query(self, sql):
         return self.on_connection(lambda connection: connection.exec_driver_sql(sql).scalar())
 
-    def describe_claim(self):
-        database = self.counter.package.runtime.INBOX.backend(self.engine.dialect).database
-        return self.on_connection(database.describe_claim)
+    @property
+    def driver(self):
+        return self.on_connection(lambda connection: connection.connection.driver_connection)
 
     def set_cursor_factory(self, derive):
-        driver = self.on_connection(lambda connection: connection.connection.driver_connection)
-        driver.cursor_factory = derive(driver.cursor_factory)
+        self.driver.cursor_factory = derive(self.driver.cursor_factory)
+
+    def collect_notices(self):
+        """Return a list that gets the server's warnings, such as the one for a second BEGIN."""
+        notices = []
+        self.driver.add_notice_handler(lambda notice: notices.append(notice.message_primary))
+        return notices
 
     def close(self):
         if self._runner:
@@ -105,7 +117,7 @@ def subclass(base):
 
 @pytest.fixture(params=["pipelined", "unpipelined"])
 def connect_either_way(request, connect, monkeypatch):
-    """Like `connect`. Without pipeline mode, only the flag is sent with BEGIN."""
+    """Like `connect`. Without pipeline mode, only the cursor is sent with BEGIN."""
     if request.param == "unpipelined":
         monkeypatch.setattr(psycopg.Pipeline, "is_supported", lambda: False)
     return connect
@@ -121,12 +133,20 @@ def test_first_and_later_messages_take_three_round_trips(connect):
     for _ in range(PAST_PREPARING):
         assert client.deliver() == PROCESSED
         trips.append(client.trips)
-    # Preparing the handler's statement takes one more, once. The claim is never prepared.
+    # Preparing the handler's statement takes one more, once. The claim is prepared in its pipeline.
     assert trips == [3, 3, 3, 3, 3, 4, 3, 3]
-    assert client.query("SELECT count(*) FROM pg_prepared_statements WHERE statement LIKE 'INSERT%%'") == 1
+    assert client.query("SELECT array_agg(left(statement, 6)) FROM pg_prepared_statements") == ["INSERT", "INSERT"]
 
 
-def test_duplicate_drops_the_prepared_statements_as_on_the_ordinary_path(connect):
+def test_a_claim_that_failed_while_it_was_prepared_works_again(connect):
+    client = connect(connect_args={"prepare_threshold": 0})
+    client.on_connection(lambda connection: connection.exec_driver_sql("SET search_path = elsewhere"))
+    assert [client.deliver(), client.deliver()] == [rolled_back("ProgrammingError")] * 2
+    client.on_connection(lambda connection: connection.exec_driver_sql("RESET search_path"))
+    assert [client.deliver(), client.deliver(new=False)] == [PROCESSED, DUPLICATE]
+
+
+def test_duplicate_drops_the_prepared_statements(connect):
     """A statement that outlived the rollback could keep a parameter type that a migration has changed."""
     client = connect()
     for _ in range(PAST_PREPARING):
@@ -183,8 +203,8 @@ def test_read_only_engine_cannot_claim(connect_either_way):
 
 def test_claim_is_skipped_if_begin_fails(connect_either_way, monkeypatch):
     client = connect_either_way()
-    module = runtime_module(client.counter.package, "guards.psycopg_internals")
-    monkeypatch.setattr(module, "_begin_sql", lambda _: b"BEGIN NONSENSE")
+    module = runtime_module(client.counter.package, "databases.psycopg_internals")
+    monkeypatch.setattr(module, "_begin", lambda _: "BEGIN NONSENSE")
     result = client.deliver()
     assert result == rolled_back("ProgrammingError")
     assert "NONSENSE" in str(result.error.orig)
@@ -224,6 +244,39 @@ def test_terminated_backend_is_transient(connect_either_way):
     assert result.error.connection_invalidated
     assert client.counter.package.classify(result.error).name == "TRANSIENT"
     assert client.deliver(new=False) == PROCESSED
+
+
+def test_backend_that_is_terminated_before_the_commit_is_transient(connect):
+    client = connect()
+    backend = client.query("SELECT pg_backend_pid()")
+    result = client.deliver(after_applying(lambda _: terminate(client, backend)))
+    assert result == rolled_back("OperationalError")
+    assert result.error.connection_invalidated
+    assert client.counter.package.classify(result.error).name == "TRANSIENT"
+    assert client.deliver(new=False) == PROCESSED
+
+
+@pytest.mark.parametrize(
+    ("expression", "error", "is_lost"),
+    [("1 / 0", "DataError", False), ("pg_terminate_backend(pg_backend_pid())", "OperationalError", True)],
+)
+def test_error_of_the_commit_keeps_its_class(connect, expression, error, is_lost):
+    client = connect()
+    result = client.deliver(after_applying(evaluate_at_commit(expression)))
+    assert result == rolled_back(error)
+    assert result.error.connection_invalidated == is_lost
+    assert client.deliver(new=False) == PROCESSED
+
+
+def test_the_connection_has_transactions_after_each_outcome(connect_either_way):
+    """The pipeline sets psycopg's own autocommit flag for a moment."""
+    client = connect_either_way()
+    notices = client.collect_notices()
+    for handler, new in ((apply, True), (apply, False), (fail, True), (restart, True)):
+        client.deliver(handler, new=new)
+        assert client.driver.autocommit is False
+        assert client.query("SELECT count(*) FROM pg_cursors WHERE is_holdable") == 0
+    assert not notices
 
 
 def test_duplicate_survives_a_failed_rollback(connect):
@@ -338,8 +391,8 @@ def test_wrapped_cursor_sees_the_claim(connect, monkeypatch):
         "execute",
         lambda self, sql, *rest, **more: statements.append(sql) or original(self, sql, *rest, **more),
     )
-    assert (client.deliver(), client.trips) == (PROCESSED, 4)
-    assert is_claim(statements[0])
+    assert (client.deliver(), client.trips) == (PROCESSED, 3)
+    assert sum(map(is_claim, statements)) == 1
 
 
 def test_log_has_the_claim(connect, caplog):
@@ -359,8 +412,7 @@ def test_schema_map_applies_to_the_claim(connect):
 
 def test_listener_can_begin_the_transaction(connect):
     client = connect()
-    warnings = []  # a second BEGIN would cause one
-    client.on_connection(lambda connection: connection.connection.driver_connection.add_notice_handler(warnings.append))
+    notices = client.collect_notices()
 
     @sa.event.listens_for(client.engine, "begin")
     def set_tenant(connection):
@@ -370,7 +422,7 @@ def test_listener_can_begin_the_transaction(connect):
 
     assert (client.deliver(), client.trips) == (PROCESSED, 5)
     assert client.deliver(new=False) == DUPLICATE
-    assert not warnings
+    assert not notices
 
 
 def test_listener_can_query_on_the_cursor_of_the_claim(connect_either_way):
@@ -401,7 +453,7 @@ def test_claim_can_exceed_the_buffer_of_the_socket(connect):
 
 def test_connection_that_was_closed_in_the_pool_is_transient(connect):
     client = connect()
-    client.on_connection(lambda connection: connection.connection.driver_connection).pgconn.finish()
+    client.driver.pgconn.finish()
     result = client.deliver()
     assert result == rolled_back("OperationalError")
     assert result.error.connection_invalidated
@@ -427,95 +479,96 @@ def choose_isolation_level(session, message):
     apply(session, message)
 
 
-def test_consumer_without_markers_takes_three_round_trips(connect_either_way, monkeypatch):
-    client = connect_either_way()
+def test_consumer_without_markers_is_held_too(connect, monkeypatch):
+    client = connect()
     deliver_without_markers(client, monkeypatch)
     assert (client.deliver(), client.trips) == (APPLIED, 3)
     assert client.deliver(choose_isolation_level) == APPLIED
     assert client.deliver(restart) == rolled_back()
 
 
-@pytest.mark.parametrize("obstacle", ["default", "cursor_factory"])
-def test_handler_can_choose_the_isolation_level_without_the_flag(connect, monkeypatch, obstacle):
-    if obstacle == "default":
-        client = connect(connect_args=READ_ONLY, execution_options={"postgresql_readonly": False})
-    else:
-        client = connect()
-        client.set_cursor_factory(partial)
-    deliver_without_markers(client, monkeypatch)
-    assert client.deliver(choose_isolation_level) == APPLIED
-    assert client.deliver(restart) == rolled_back()
-
-
-def test_later_releases_take_the_same_path(connect, monkeypatch):
-    client = connect()
-    for library in (psycopg, sa):
-        monkeypatch.setattr(library, "__version__", "9.0.0")
-    assert client.describe_claim() == "sent together with BEGIN"
-    assert (client.deliver(), client.trips) == (PROCESSED, 3)
-    assert client.deliver(restart) == rolled_back()
-
-
-def assert_slower_path(client, trips, reason):
-    assert client.describe_claim() == f"sent after BEGIN, because {reason}"
+def assert_guarded(client, trips):
+    notices = client.collect_notices()
     assert (client.deliver(), client.trips) == (PROCESSED, trips)
-    assert (client.deliver(new=False), client.trips) == (DUPLICATE, 4)
+    assert client.deliver(new=False) == DUPLICATE
+    assert client.deliver(fail) == rolled_back("LookupError")
     assert client.deliver(restart) == rolled_back()
+    assert client.deliver(after_applying(lambda session: execute_raw(session, "COMMIT"))) == rolled_back()
+    assert not notices
 
 
-def test_execution_option_turns_the_shortcuts_off(connect):
-    client = connect(execution_options={"inbox_shortcuts": False})
-    assert_slower_path(client, 6, "the execution option inbox_shortcuts is false")
+def without_options(base):
+    """Return a cursor class that accepts only what SQLAlchemy passes."""
+    return type("Logging", (base,), {"execute": lambda self, sql, values=None: base.execute(self, sql, values)})
 
 
-def test_cursor_subclass_turns_the_pipeline_off(connect):
+def binding_on_the_client(base):
+    return psycopg.AsyncClientCursor if base is psycopg.AsyncCursor else psycopg.ClientCursor
+
+
+@pytest.mark.parametrize("derive", [subclass, partial, without_options, binding_on_the_client])
+def test_custom_cursor_factory(connect, derive):
     client = connect()
-    client.set_cursor_factory(subclass)
-    assert_slower_path(client, 4, "the connection has a custom cursor_factory")
-
-
-def test_cursor_factory_can_be_a_function(connect):
-    client = connect()
-    client.set_cursor_factory(partial)
-    assert_slower_path(client, 6, "the connection has a custom cursor_factory")
+    client.set_cursor_factory(derive)
+    assert_guarded(client, 3)
 
 
 def test_old_libpq_needs_no_pipeline(connect, monkeypatch):
     monkeypatch.setattr(psycopg.Pipeline, "is_supported", lambda: False)
-    assert_slower_path(connect(), 4, "libpq is older than version 14")
+    assert_guarded(connect(), 4)
 
 
-def test_connection_subclass_turns_the_pipeline_off(counter_on):
-    counter = counter_on("postgresql")
-    cache_sequences(counter.engine)
-    with counting(counter.engine.url) as proxy:
-        url = proxy.url.set(drivername="postgresql").render_as_string(hide_password=False)
-        client = Client(counter, proxy, None, {"creator": lambda: subclass(psycopg.Connection).connect(url)})
-        assert_slower_path(client, 4, "the connection has a custom class")
-        client.close()
+class Traced:
+    """A proxy like a tracer's. It does not forward assignments."""
 
-
-class Without:
-    """A view of a module or class that lacks a dotted name. psycopg itself still needs that name."""
-
-    def __init__(self, owner, name):
-        self._owner = owner
-        self._first, _, self._rest = name.partition(".")
+    def __init__(self, connection):
+        self.__wrapped__ = connection
 
     def __getattr__(self, name):
-        value = getattr(self._owner, name)
-        if name != self._first:
-            return value
-        if self._rest:
-            return Without(value, self._rest)
+        return getattr(self.__wrapped__, name)
+
+
+class Renamed(psycopg.Connection):
+    """Acts like a release of psycopg in which `_autocommit` has another name."""
+
+    def __getattribute__(self, name):
+        if name != "_autocommit":
+            return super().__getattribute__(name)
+        if sys._getframe(1).f_globals["__name__"].startswith("psycopg."):
+            return False
         raise AttributeError(name)
 
 
-def test_any_missing_name_turns_the_shortcuts_off(connect, monkeypatch, request):
-    client = connect()
-    module = runtime_module(client.counter.package, "guards.psycopg_internals")
-    request.addfinalizer(module.missing_name.cache_clear)
-    for name in module._REQUIRED_NAMES:
-        monkeypatch.setattr(module, "load_psycopg", partial(Without, psycopg, name))
-        module.missing_name.cache_clear()
-        assert_slower_path(client, 6, f"this release of psycopg has no {name}")
+@pytest.mark.parametrize(
+    ("open_connection", "trips"),
+    [
+        (subclass(psycopg.Connection).connect, 3),
+        (lambda url: Traced(psycopg.connect(url)), 3),
+        (Renamed.connect, 4),
+    ],
+    ids=["subclass", "proxy", "without the private name"],
+)
+def test_custom_connection(counter_on, open_connection, trips):
+    counter = counter_on("postgresql")
+    with counting(counter.engine.url) as proxy:
+        url = proxy.url.set(drivername="postgresql").render_as_string(hide_password=False)
+        options = {"creator": lambda: open_connection(url), "use_native_hstore": False}
+        with closing(Client(counter, proxy, None, options)) as client:
+            assert_guarded(client, trips)
+
+
+@pytest.mark.parametrize("is_busy", [False, True], ids=["first statement", "after a queued statement"])
+def test_claim_inside_the_applications_pipeline(counter_on, is_busy):
+    counter = counter_on("postgresql", generated(SYNC + "transaction: caller\n"))
+    outcomes = []
+    for _ in range(2):
+        with sessionmaker(counter.engine).begin() as session:
+            driver = session.connection().connection.driver_connection
+            with driver.pipeline():
+                if is_busy:
+                    driver.execute("SET LOCAL app.tenant = 'one'")
+                is_new = counter.package.claim_credit(session, counter.key)
+            if is_new:
+                apply(session, counter.message)
+        outcomes.append(counter.result("PROCESSED" if is_new else "DUPLICATE"))
+    assert outcomes == [PROCESSED, DUPLICATE]

@@ -46,7 +46,7 @@ def test_a_delivery_stays_guarded_after_another_has_ended(deliver):
         deliver(lambda *_: None)
         session.execute(text("COMMIT"))
 
-    with pytest.raises(generated().AtomicityError, match="executed COMMIT"):
+    with pytest.raises(generated().AtomicityError, match="COMMIT would end the transaction"):
         deliver(handler)
 
 
