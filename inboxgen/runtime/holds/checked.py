@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError
 
 from ..errors import AtomicityError
 from .hold import ENDED, HOLD, Hold, Send
@@ -91,9 +92,12 @@ class CheckedHold(Hold):
             self.connection.exec_driver_sql(RELEASE_WITNESS)
         elif not _is_stored(self.connection, self._markers[0]):
             raise AtomicityError(ENDED)
-        # A COMMIT that raises may still have stored everything.
-        self._markers.clear()
         self._has_witness = False
+
+    def _commit(self) -> None:
+        self.release()
+        self._markers.clear()  # A COMMIT that raises may still have stored everything.
+        self._dbapi.commit()
 
     def _undo(self, since: int) -> None:
         super()._undo(since)
@@ -117,16 +121,30 @@ class CheckedHold(Hold):
             connection.execution_options(schema_translate_map=schemas)
             try:
                 # Read first, because the DELETE of a missing row would lock a gap.
-                survivors = [item for item in markers if _is_stored(connection, item)]
+                survivors = self._find_survivors(connection, markers)
                 for inbox, values, _, companions in survivors:
                     connection.execute(inbox.delete_own, values)
                     if companions:
                         connection.execute(inbox.delete_by_key, companions)
                 if survivors:
-                    connection.commit()
+                    self._commit_deletion(connection)
                     self._has_deleted = True
             finally:
                 connection.rollback()
+
+    def _find_survivors(
+        self, connection: sa.Connection, markers: list[OwnMarker]
+    ) -> list[OwnMarker]:
+        try:
+            return [marker for marker in markers if _is_stored(connection, marker)]
+        except DBAPIError as error:  # It must not replace the work's error.
+            self.inbox.log.warning(
+                "could not check that the rollback removed the marker: %s", error.orig
+            )
+            return []
+
+    def _commit_deletion(self, connection: sa.Connection) -> None:
+        connection.commit()
 
 
 def _is_stored(connection: sa.Connection, marker: OwnMarker) -> bool:

@@ -1,6 +1,9 @@
 """The hold on SQL Server, which nests transactions, and whose drivers hide errors."""
 
+from contextlib import suppress
 from typing import Any
+
+from sqlalchemy import Connection, Select
 
 from ..databases.mssql import TRANCOUNT, XACT_ABORT
 from ..databases.mssql_internals import skip_row_counts
@@ -8,20 +11,32 @@ from ..errors import AtomicityError
 from .checked import CheckedHold
 from .hold import ENDED, Send
 
+_BEGIN_IF_ENDED = "IF @@TRANCOUNT = 0 BEGIN TRANSACTION"
+_LEAVE_NESTED = "IF @@TRANCOUNT > 1 COMMIT TRANSACTION"
+
 
 class SQLServerHold(CheckedHold):
     """Asks the server for the state of the transaction."""
+
+    _may_have_written = False
+
+    def release(self) -> None:
+        """Check even a transaction without a new marker, if it has writes to lose."""
+        if self._may_have_written:
+            self.take()
+        super().release()
 
     def resume_after_rejection(self) -> bool:
         """Raise if the rejected INSERT has ended the transaction."""
         super().resume_after_rejection()
         if self.connection.exec_driver_sql(XACT_ABORT).scalar():
-            self.connection.invalidate()  # Later statements could commit by themselves.
+            self._close()  # Later statements could commit by themselves.
             raise AtomicityError("XACT_ABORT ended the transaction. Retry.") from None
         return True
 
     def _send(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
         """Raise any error that the driver has held back."""
+        self._may_have_written |= not isinstance(context.invoked_statement, Select)
         row_count = super()._send(send, cursor, sql, context)
         skip_row_counts(cursor, context)
         return row_count
@@ -43,6 +58,11 @@ class SQLServerHold(CheckedHold):
             query = inbox.backend(self._dialect).confirm_claim
             assert query is not None  # SQLServer provides it.
             depth = self.connection.scalar(query, values)
+            if depth == 0:
+                # Another commit has stored the marker, and each later statement has
+                # committed by itself. The driver's COMMIT needs a transaction.
+                self.connection.exec_driver_sql(_BEGIN_IF_ENDED)
+                return
         elif self._has_begun:
             depth = self.connection.scalar(TRANCOUNT)
         else:
@@ -50,14 +70,19 @@ class SQLServerHold(CheckedHold):
         if not depth:
             raise AtomicityError(ENDED)
         if depth != 1:
-            self.connection.invalidate()  # The cause can outlast a rollback.
+            self._close()  # The cause can outlast a rollback.
             raise AtomicityError(
                 f"@@TRANCOUNT must be 1 at commit, got {depth}. Look for an unmatched "
                 "BEGIN TRANSACTION or for SET IMPLICIT_TRANSACTIONS ON."
             )
-        self._markers.clear()
 
-    def release(self) -> None:
-        """Check even a transaction without a new marker, whose work can be lost too."""
-        self.take()
-        super().release()
+    def _commit_deletion(self, connection: Connection) -> None:
+        """With IMPLICIT_TRANSACTIONS, the driver's BEGIN has opened two levels."""
+        connection.exec_driver_sql(_LEAVE_NESTED)
+        connection.commit()
+
+    def _close(self) -> None:
+        """Close the connection, after a rollback that deletes any escaped marker."""
+        with suppress(Exception):  # It must not hide the reason for closing.
+            self.rollback()
+        self.connection.invalidate()
