@@ -46,8 +46,8 @@ def test_losing_a_race_for_one_key_keeps_the_others(scripted, spec):
 
         @event.listens_for(session.connection(), "before_cursor_execute", named=True)
         def rival(statement, **_):
-            # The stand-in locks its whole database at the runtime's savepoint.
-            if statement.startswith(("INSERT", "IF @@TRANCOUNT", "SAVE")) and scripted.count("a") == (0, 0):
+            # The stand-in locks its whole database at the claim's savepoint.
+            if statement.startswith("SAVE") and scripted.count("a") == (0, 0):
                 with scripted.sessions().begin() as other:
                     deliver(spec, other, "a")
 

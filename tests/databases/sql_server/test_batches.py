@@ -60,6 +60,19 @@ def test_message_that_breaks_atomicity_is_rejected(bench: Bench, faulty: Handler
     assert left(bench, messages) == {(1, 1): 6, (0, 0): 1}
 
 
+def test_markers_that_a_hidden_commit_stored_are_deleted_if_the_batch_fails(bench: Bench) -> None:
+    """The earlier messages are repeated, and the later ones are not mistaken for duplicates."""
+
+    def commit_and_fail(session: Any, message: str) -> None:
+        raw("COMMIT")(session, message)
+        raise LookupError
+
+    messages = [bench.message() for _ in range(5)]
+    ends = deliver(bench, bench.sessions(), messages, commit_and_fail)
+    assert ends == ["PROCESSED", "PROCESSED", "AtomicityError", "PROCESSED", "PROCESSED"]
+    assert [bench.count(message) for message in messages] == [(2, 1), (2, 1), (2, 0), (1, 1), (1, 1)]
+
+
 def done_twice(bench: Bench, faulty: Handler) -> bool:
     """Deliver a partly processed batch, and return whether any message was applied twice."""
     bench.database.configure(ignore_dup_key=True)

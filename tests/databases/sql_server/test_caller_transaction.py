@@ -61,9 +61,10 @@ def test_undone_block_does_not_leave_a_nested_transaction(bench):
             session.commit()
 
 
-def test_swallowed_error_is_raised_although_the_transaction_survived(bench):
+def test_swallowed_error_fails_the_block_although_the_transaction_survived(bench):
     message = bench.message()
-    with bench.sessions()() as session, pytest.raises(exc.DBAPIError), block(session, message):
+    refusal = pytest.raises(generated(CALLER).AtomicityError, match="caught")
+    with bench.sessions().begin() as session, refusal, block(session, message):
         swallow_an_error(session)
         apply(session, message)
     assert bench.count(message) == (0, 0)
@@ -84,7 +85,16 @@ def test_claimed_message_is_applied_once(bench, setting):
     assert bench.count(message) == (1, 1)
 
 
-@pytest.mark.parametrize("mistake", [swallow_an_error, lambda session: session.execute(text("BEGIN TRANSACTION"))])
+def swallow_a_refused_begin(session):
+    with pytest.raises(generated(CALLER).AtomicityError, match="BEGIN TRANSACTION"):
+        session.execute(text("BEGIN TRANSACTION"))
+
+
+def begin_unseen(session):
+    raw("BEGIN TRANSACTION")(session, "unrelated")
+
+
+@pytest.mark.parametrize("mistake", [swallow_an_error, swallow_a_refused_begin, begin_unseen])
 def test_commit_after_a_claim_raises_if_it_would_lose_work(bench, mistake):
     message = bench.message()
     with bench.sessions()() as session:

@@ -5,8 +5,6 @@ They run on the stand-in server, and on a real one if INBOXGEN_TEST_MSSQL_URL is
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 import pytest
 from sqlalchemy import event
 from sqlalchemy.orm import Session
@@ -18,6 +16,7 @@ from tests.databases.sql_server.deliveries import (
     REFUSED,
     Bench,
     DeliveryResult,
+    Handler,
     apply,
     faulty,
     raw,
@@ -103,34 +102,65 @@ def test_implicit_transactions_set_through_the_driver_loses_no_message(bench: Be
         assert bench.deliver(sessions, message) == DUPLICATE
 
 
-UNSEEN_COMMIT = raw("COMMIT")
+def test_work_that_succeeds_after_a_hidden_commit_is_processed(bench: Bench) -> None:
+    """If the driver begins no new transaction, the later statements commit by themselves."""
 
+    def commit_and_continue(session: Session, message: str) -> None:
+        raw("COMMIT")(session, message)
+        apply(session, message)
 
-@pytest.mark.parametrize("act", [UNSEEN_COMMIT, sent("EXEC commits")], ids=["unseen", "procedure"])
-def test_hidden_commit_is_detected_afterwards(bench: Bench, act: Callable[..., None]) -> None:
-    """The commit cannot be prevented, so the work before it is durable.
-
-    If the next statement begins a transaction implicitly, only the procedure's error reveals the commit.
-    """
-    sessions = bench.sessions()
-    message, next_one = bench.message(), bench.message()
-    result = bench.deliver(sessions, message, act)
-    assert result.left == NEW.left
-    assert result.status not in ("PROCESSED", "DUPLICATE") or (bench.begins_by_itself and act is UNSEEN_COMMIT)
+    sessions, message, next_one = bench.sessions(), bench.message(), bench.message()
+    assert bench.deliver(sessions, message, commit_and_continue) == DeliveryResult("PROCESSED", (2, 1))
+    assert bench.deliver(sessions, message) == DeliveryResult("DUPLICATE", (2, 1))
+    assert bench.deliver(sessions, next_one, faulty(lambda _: 1 / 0)).left == REFUSED
     assert [bench.deliver(sessions, next_one), bench.deliver(sessions, next_one)] == [NEW, DUPLICATE]
-    assert bench.deliver(sessions, message) == DUPLICATE
+
+
+def then_fail(handler: Handler) -> Handler:
+    def handle(session: Session, message: str) -> None:
+        handler(session, message)
+        raise LookupError
+
+    return handle
+
+
+FAILS_AFTER_A_COMMIT = {
+    "exception": then_fail(raw("COMMIT")),
+    # The server raises error 266 for a procedure that changes @@TRANCOUNT.
+    "procedure": sent("EXEC commits"),
+    "nested transaction": raw("COMMIT; BEGIN TRANSACTION; BEGIN TRANSACTION"),
+    "IMPLICIT_TRANSACTIONS": then_fail(raw("COMMIT; SET IMPLICIT_TRANSACTIONS ON")),
+}
+
+
+@pytest.mark.parametrize("way", FAILS_AFTER_A_COMMIT)
+def test_marker_of_work_that_fails_after_a_hidden_commit_is_deleted(bench: Bench, way: str) -> None:
+    """The commit cannot be prevented, so the redelivery repeats the work before it."""
+    message = bench.message()
+    result = bench.deliver(bench.sessions(), message, FAILS_AFTER_A_COMMIT[way])
+    assert result == DeliveryResult("AtomicityError", (1, 0))
+    assert bench.deliver(bench.sessions(), message) == DeliveryResult("PROCESSED", (2, 1))
+
+
+def test_failed_search_for_an_escaped_marker_does_not_replace_the_error(scripted: Bench, caplog) -> None:
+    def fail(session: Session, message: str) -> None:
+        scripted.database.script(r"^SELECT \[inbox\]\.\[?id", {"number": 1222, "text": "Lock time out."})
+        raise LookupError
+
+    sessions, message = scripted.sessions(), scripted.message()
+    assert scripted.deliver(sessions, message, fail) == DeliveryResult("LookupError", REFUSED)
+    assert "could not check that the rollback removed the marker" in caplog.text
+    scripted.database.configure(script={})
+    assert scripted.deliver(sessions, message) == NEW
 
 
 def test_connection_left_without_a_transaction_stays_safe(bench: Bench) -> None:
     """A handler that ends the transaction directly and then fails leaves the driver's state out of date."""
     sessions = bench.sessions()
     first, second = bench.message(), bench.message()
-
-    def end_and_fail(session: object, message: str) -> None:
-        raw("COMMIT")(session, message)
-        raise LookupError
-
-    assert bench.deliver(sessions, first, end_and_fail).status == "LookupError"
+    result = bench.deliver(sessions, first, then_fail(raw("COMMIT")))
+    assert result == DeliveryResult("AtomicityError", (1, 0))
+    assert "marker has been deleted" in result.text
 
     def fail(session: object, message: str) -> None:
         apply(session, message)

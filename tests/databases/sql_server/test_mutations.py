@@ -14,21 +14,36 @@ from tests.support.generated import Change, generated
 Scenario = Callable[[Bench], None]
 
 MSSQL = "_core/databases/mssql"
-NO_QUESTION = Change("_core/guards/listeners", "guard.database.check_server(guard)", "pass")
-NO_DEPTH = Change("_core/guards/mssql", "if depth != 1:", "if False:")
-NO_IDENTITY = Change("_core/definition", "self.table.c[self.id] == sa.bindparam(self.id)", "sa.true()")
+HOLD = "_core/holds/mssql"
+NO_QUESTION = Change(HOLD, "super().release()", "self.check()")
+NO_DEPTH = Change(HOLD, "if depth != 1:", "if False:")
+NO_IDENTITY = Change("_core/inbox", "self.table.c[id] == sa.bindparam(id)", "sa.true()")
+NO_NEW_TRANSACTION = Change(HOLD, "self.connection.exec_driver_sql(_BEGIN_IF_ENDED)", "pass")
+NO_OUTER_COMMIT = Change(HOLD, "connection.exec_driver_sql(_LEAVE_NESTED)", "pass")
+NO_ROLLBACK = Change(HOLD, "self.rollback()", "pass")
 NO_COUNTS = Change(
     "_core/databases/mssql_internals", "cursor.description is None and _next_result(", "False and _next_result("
 )
 NO_ROW_COUNT = Change(MSSQL, "@@ROWCOUNT = 1 AND ", "")
 NO_NEWNESS = Change(MSSQL, " AND SCOPE_IDENTITY() <> COALESCE(@last, 0)", "")
 NO_WAIT = Change("_core/sync/transactions", "session.invalidate()\n", "raise\n")
-NO_INVALIDATION = Change("_core/sync/transactions", "connection.invalidate()", "pass")
+NO_INVALIDATION = (
+    Change(HOLD, "self.connection.invalidate()", "pass"),
+    Change("_core/sync/transactions", "connection.invalidate()", "pass"),
+)
 NO_PRECONDITION = Change(MSSQL, "THROW 50001", "PRINT '50001' --")
 
 
 def refused(way: str) -> Scenario:
     return lambda bench: test_deliveries.test_breaking_atomicity_is_rejected(bench, way)
+
+
+def deleted(way: str) -> Scenario:
+    return lambda bench: test_deliveries.test_marker_of_work_that_fails_after_a_hidden_commit_is_deleted(bench, way)
+
+
+def processed(bench: Bench) -> None:
+    test_deliveries.test_work_that_succeeds_after_a_hidden_commit_is_processed(bench)
 
 
 def without_a_transaction(bench: Bench) -> None:
@@ -64,7 +79,7 @@ def failing_rollback(bench: Bench) -> None:
     assert bench.deliver(sessions, message).status == "DUPLICATE"
 
 
-MUTATIONS: dict[str, tuple[str, Change, Scenario]] = {
+MUTATIONS: dict[str, tuple[str, Change | tuple[Change, ...], Scenario]] = {
     "question, of pymssql": ("pymssql", NO_QUESTION, refused("BEGIN TRANSACTION unseen")),
     "question, of pyodbc": ("pyodbc", NO_QUESTION, refused("ROLLBACK unseen")),
     "depth": ("pyodbc", NO_DEPTH, refused("BEGIN and work")),
@@ -75,12 +90,16 @@ MUTATIONS: dict[str, tuple[str, Change, Scenario]] = {
     "no autocommit": ("pymssql", NO_PRECONDITION, without_a_transaction),
     "rollback that hides nothing": ("pymssql", NO_WAIT, failing_rollback),
     "errors behind counts": ("pyodbc", NO_COUNTS, refused("half of a batch")),
+    "transaction for the driver's COMMIT": ("pymssql", NO_NEW_TRANSACTION, processed),
+    "deletion in a nested transaction": ("pymssql", NO_OUTER_COMMIT, deleted("IMPLICIT_TRANSACTIONS")),
+    "deletion before closing": ("pymssql", NO_ROLLBACK, deleted("nested transaction")),
 }
 
 
 @pytest.mark.parametrize("rule", MUTATIONS)
 def test_mutation_is_detected(new_bench, rule: str) -> None:
     name, change, scenario = MUTATIONS[rule]
+    changes = (change,) if isinstance(change, Change) else change
     scenario(new_bench(name))
     with pytest.raises(AssertionError):
-        scenario(new_bench(name, generated(SPEC, changes=(change,))))
+        scenario(new_bench(name, generated(SPEC, changes=changes)))

@@ -27,7 +27,8 @@ def lose_race(bench, session, message):
 
     @event.listens_for(session.connection(), "before_cursor_execute", named=True)
     def rival(statement, **_):
-        if statement.startswith("INSERT"):
+        # The stand-in locks its whole database at the claim's savepoint.
+        if statement.startswith("SAVE") and bench.count(message) == (0, 0):
             with bench.sessions().begin() as other:
                 assert deliver(other, message)
 
@@ -48,18 +49,20 @@ def test_message_is_applied_once(bench, setting, extras):
 
 
 def test_listener_that_reuses_the_cursor_loses_no_message(bench):
-    message = bench.message()
-    with bench.sessions()() as session:
+    message, sessions, reused = bench.message(), bench.sessions(), []
 
-        @event.listens_for(session.connection(), "after_cursor_execute", named=True)
-        def reuse(cursor, statement, **_):
-            if statement.startswith("INSERT"):
-                cursor.fetchall()
-                cursor.execute("SELECT 1 AS warning WHERE 1 = 0")
+    @event.listens_for(sessions.kw["bind"], "after_cursor_execute", named=True)
+    def reuse(cursor, statement, **_):
+        if "SCOPE_IDENTITY" in statement:
+            cursor.fetchall()
+            cursor.execute("SELECT 1 AS warning WHERE 1 = 0")
+            reused.append(statement)
 
-        with pytest.raises(generated(STANDALONE).AtomicityError, match="cursor"):
-            deliver(session, message)
-    assert bench.count(message) == (0, 0)
+    for is_new in (True, False):
+        with sessions.begin() as session:
+            assert deliver(session, message) is is_new
+    assert reused
+    assert bench.count(message) == (1, 1)
 
 
 @pytest.mark.parametrize("ignore_dup_key", [False, True])
@@ -92,15 +95,23 @@ def test_loser_of_a_race_cannot_commit_after_xact_abort(scripted):
     with scripted.sessions("SET XACT_ABORT ON")() as session:
         with pytest.raises(generated(STANDALONE).AtomicityError, match="XACT_ABORT"):
             lose_race(scripted, session, "a")
-        with pytest.raises(exc.PendingRollbackError):
+        with pytest.raises(generated(STANDALONE).AtomicityError, match="ended"):
             session.commit()
 
 
-def test_insert_trigger_is_an_error(scripted):
-    """The runtime accepts a harmless trigger, but needs private parts of SQLAlchemy to read the INSERT's results."""
+def test_trigger_that_deletes_the_marker_prevents_the_commit(scripted):
     scripted.database.query("CREATE TRIGGER t AFTER INSERT ON inbox BEGIN DELETE FROM inbox; END")
-    with scripted.sessions()() as session, pytest.raises(exc.DBAPIError, match="triggers"):
+    with pytest.raises(generated(STANDALONE).AtomicityError), scripted.sessions().begin() as session:
         deliver(session, "a")
+    assert scripted.count("a") == (0, 0)
+
+
+def test_harmless_trigger_is_accepted(scripted):
+    scripted.database.query("CREATE TRIGGER t AFTER INSERT ON inbox BEGIN INSERT INTO orders VALUES (NULL, 1); END")
+    for is_new in (True, False):
+        with scripted.sessions().begin() as session:
+            assert deliver(session, "a") is is_new
+    assert scripted.count("a") == (1, 1)
 
 
 @pytest.mark.parametrize("fault", ["caught error", "nested transaction"])

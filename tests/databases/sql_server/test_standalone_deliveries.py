@@ -7,6 +7,7 @@ from tests.databases.sql_server.deliveries import (
     BREAKS_TRANSACTION,
     DUPLICATE,
     NEW,
+    NOCOUNT_SETTINGS,
     REFUSED,
     SPEC,
     DeliveryResult,
@@ -16,9 +17,6 @@ from tests.databases.sql_server.deliveries import (
 )
 from tests.runtime.standalone.managed.conftest import reused, standalone
 from tests.runtime.standalone.specs import ALL_EXTRAS, NO_EXTRAS
-
-# Only the runtime reads every result of a batch. This one's error leaves the transaction intact.
-UNDETECTED_WITH_ODBC = "half of a batch"
 
 
 @pytest.fixture(params=["single", "mixed", "all extras"])
@@ -44,6 +42,12 @@ test_implicit_transactions_set_through_the_driver_loses_no_message = reused(
 test_connection_left_without_a_transaction_stays_safe = reused(
     test_deliveries.test_connection_left_without_a_transaction_stays_safe
 )
+test_work_that_succeeds_after_a_hidden_commit_is_processed = reused(
+    test_deliveries.test_work_that_succeeds_after_a_hidden_commit_is_processed
+)
+test_marker_of_work_that_fails_after_a_hidden_commit_is_deleted = reused(
+    test_deliveries.test_marker_of_work_that_fails_after_a_hidden_commit_is_deleted
+)
 test_marker_of_another_instance_does_not_hide_a_rollback = reused(
     test_deliveries.test_marker_of_another_instance_does_not_hide_a_rollback
 )
@@ -56,18 +60,16 @@ test_handler_continues_after_an_error_inside_a_savepoint = reused(
 
 
 @pytest.mark.reduced_matrix("*procedure that fails*")
-@pytest.mark.parametrize("way", [way for way in BREAKS_TRANSACTION if way != UNDETECTED_WITH_ODBC])
+@pytest.mark.parametrize("way", BREAKS_TRANSACTION)
 def test_breaking_atomicity_is_rejected(bench, way):
     test_deliveries.test_breaking_atomicity_is_rejected(bench, way)
 
 
-def test_an_error_that_keeps_the_transaction_is_seen_with_pymssql_or_nocount(bench):
-    handler = BREAKS_TRANSACTION[UNDETECTED_WITH_ODBC]
-    result = bench.deliver(bench.sessions("SET NOCOUNT ON"), bench.message(), handler)
+@pytest.mark.parametrize("setting", NOCOUNT_SETTINGS)
+def test_an_error_that_keeps_the_transaction_is_seen(bench, setting):
+    """With ODBC, it waits behind the row count of an earlier statement."""
+    result = bench.deliver(bench.sessions(setting), bench.message(), BREAKS_TRANSACTION["half of a batch"])
     assert result == DeliveryResult("IntegrityError", REFUSED)
-    result = bench.deliver(bench.sessions(), bench.message(), handler)
-    is_pymssql = bench.sessions().kw["bind"].driver == "pymssql"
-    assert result == (DeliveryResult("IntegrityError", REFUSED) if is_pymssql else NEW)
 
 
 @pytest.mark.parametrize("bench", ["server"], indirect=True)
