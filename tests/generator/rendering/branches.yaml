@@ -271,3 +271,4 @@
 - {steps: [{transaction: caller, consumers: {credit: {batch: whole}, email: {}}}, {api: async}]}
 - {steps: [{dialects: [sqlite], messages: {Paid: {amount: int}}, consumers: {credit: {handles: Paid, fingerprint: all}}, broker: {
           kind: kafka, client: confluent-kafka, lock_duration: 10m}}]}
+- {steps: [{runtime: none, dialects: [postgresql], hold_cursor: false, transaction: caller, consumers: {credit: {batch: whole}}}]}
