@@ -1,6 +1,8 @@
 """The exceptions that the runtime raises. Those that handlers raise are generated."""
 
-from .guards import AtomicityError as AtomicityError
+from .guards import AtomicityError
+
+__all__ = ["NO_MARKER", "AtomicityError", "RefusedWithoutMarker"]
 
 NO_MARKER = (
     "the claim was rejected, but no marker exists. After a key change, the previous "

@@ -9,7 +9,8 @@ from sqlalchemy.orm import Session
 def mark_changed_for_zope(session: Session) -> None:
     """Make zope.sqlalchemy commit the session. It notices only the ORM's writes."""
     if zope := sys.modules.get("zope.sqlalchemy"):
-        for listener in session.dispatch.after_flush:
+        dispatch: Any = session.dispatch
+        for listener in dispatch.after_flush:
             events: Any = getattr(listener, "__self__", None)
             if isinstance(events, zope.ZopeTransactionEvents):
                 events.mark_changed(session)

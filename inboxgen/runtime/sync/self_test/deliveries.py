@@ -110,24 +110,27 @@ def a_handler_cannot_hide_an_error(trial: Trial[Any]) -> None:
 
 def a_duplicate_requires_a_stored_marker(trial: Trial[Any]) -> None:
     """Delete the marker after it has rejected the claim, but before it is read back."""
+    table = trial.inbox.table
+    is_marker = table.c[trial.inbox.consumer] == "marker"
+    delete = sa.delete(table).where(*trial.matches_key, is_marker)
 
-    def assign_transaction_id(connection: sa.Connection) -> None:
-        # Without a transaction id, the marker would be read back before the rollback.
-        # The condition sends the call to the Citus node that has the marker.
-        if connection.dialect.name == "postgresql":
-            query = sa.select(sa.func.txid_current()).where(*trial.matches_key)
-            connection.execute(query)
+    def hide_marker(connection: sa.Connection, statement: object, *_: object) -> None:
+        # Some databases first look in the claim's transaction, which is rolled back.
+        if statement is trial.inbox.backend(connection.dialect).find_in_transaction:
+            connection.execute(delete)
 
     def delete_marker(connection: sa.Connection) -> None:
-        table = trial.inbox.table
-        is_marker = table.c[trial.inbox.consumer] == "marker"
-        connection.execute(sa.delete(table).where(*trial.matches_key, is_marker))
-        connection.connection.commit()
+        connection.execute(delete)
+        connection.connection.commit()  # The new transaction has no hold yet.
+
+    def after_claim(_connection: sa.Connection) -> None:
+        event.remove(engine, "before_execute", hide_marker)
+        event.listen(engine, "begin", delete_marker, once=True)
 
     _deliver(trial, _add_effect)
     engine = trial.run(lambda: engine_of(trial.inbox, trial.sessions))
-    event.listen(engine, "begin", assign_transaction_id, once=True)
-    event.listen(engine, "rollback", delete_marker, once=True)
+    event.listen(engine, "before_execute", hide_marker)
+    event.listen(engine, "rollback", after_claim, once=True)
     expect(_deliver(trial, _add_effect), "processed")
     trial.expect_rows("effect", "effect", "marker")
 
