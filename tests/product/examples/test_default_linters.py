@@ -61,11 +61,12 @@ def test_flake8(project):
     assert_passes(project, "flake8", "--extend-ignore=E501")
 
 
-def test_pydocstyle_and_w503_on_the_packages(project):
+def test_pydocstyle_and_w503_on_the_generated_modules(project):
+    """The copied modules have no docstring for `__init__`, and keep black's line breaks."""
     packages = sorted(path.name for path in project.glob("*_inbox"))
     assert packages
-    assert_passes(project, "pydocstyle", *packages)
-    assert_passes(project, "pycodestyle", "--ignore=E501", *packages)
+    assert_passes(project, "pydocstyle", "--match-dir=(?!_core).*", *packages)
+    assert_passes(project, "pycodestyle", "--ignore=E501", "--exclude=_core", *packages)
 
 
 @pytest.mark.parametrize("target", OLDEST_AND_NEWEST)
