@@ -31,8 +31,7 @@ from .errors import AtomicityError
 _AMBIGUOUS = (
     "the scoped session cannot tell which delivery or service the running thread "
     "belongs to, because its scope is shared or nested. Start the thread with "
-    "contextvars.copy_context().run, or give each delivery a scope of its own in "
-    "`app.context`."
+    "contextvars.copy_context().run, or give each delivery a scope of its own."
 )
 _NO_HOME = object()
 

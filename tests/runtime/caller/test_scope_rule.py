@@ -12,7 +12,7 @@ from sqlalchemy.orm import scoped_session, sessionmaker
 
 from tests.runtime.caller.application import Rejected
 from tests.runtime.caller.conftest import on
-from tests.runtime.caller.modes import Managed
+from tests.runtime.caller.modes import Caller, Managed
 from tests.runtime.caller.scoped_sessions import scoped_like
 from tests.runtime.caller.shared_scope import Overlap, deliver_with, for_another_message, no_request
 from tests.support.generated import package_sources
@@ -20,6 +20,7 @@ from tests.support.generated import package_sources
 SCOPE = ContextVar("scope", default=None)
 ADD_THE_EXTRA = r"needs `extras: \[service_session, scoped_session, simulate_commits\]` in the spec. Write that line"
 UNSCOPED = "runtime: none\nextras: [service_session, simulate_commits]\n"
+MODES = {"managed": Managed, "caller": Caller, "standalone": lambda app: Managed(app, "runtime: none\n")}
 with_threads = pytest.mark.parametrize("app", ["psycopg"], indirect=True)
 each_runtime = pytest.mark.parametrize("runtime", ["copy", "none"])
 
@@ -154,6 +155,7 @@ def test_a_standalone_delivery_inside_another_has_its_own_transaction(app, scope
 
 
 @with_threads
+@pytest.mark.parametrize("mode", MODES.values(), ids=list(MODES), indirect=True)
 @pytest.mark.parametrize("is_first", ["child", "service"])
 @pytest.mark.parametrize("context", [Context, copy_context])
 def test_a_child_must_not_be_first_in_a_services_nested_scope(app, mode, scoped, is_first, context):
