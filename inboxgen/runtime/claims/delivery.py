@@ -21,6 +21,7 @@ class Delivery:
         self._hold: Hold | None = None
         self._root: SessionTransaction | None = None
         self._simulated: SimulatedCommit | None = None
+        self._is_new = False
         if session.in_transaction():
             raise _misconfigured(
                 "the session is already in a transaction. Commit or roll back first."
@@ -44,17 +45,18 @@ class Delivery:
         if self._is_simulated:
             self._simulated = SimulatedCommit(self._inbox, session, connection)
         self._hold = hold = self._inbox.hold(connection)
-        is_new = insert_marker(self._inbox, session, hold, consumer, key)
+        self._is_new = insert_marker(self._inbox, session, hold, consumer, key)
         self._root = session.get_transaction()
         assert self._root is not None
-        watch_session(self._root, hold, has_marker=is_new)
-        return is_new
+        watch_session(self._root, hold, has_marker=self._is_new)
+        return self._is_new
 
     def allow_commit(self) -> None:
         """Let the block commit, now that the handler has returned."""
         assert self._hold and self._root  # The claim has set them.
         self._hold.check()
-        if not self._root.is_active:
+        # A rollback to a savepoint that precedes the claim leaves the hold untaken.
+        if not self._root.is_active or (self._is_new and not self._hold.is_taken):
             raise AtomicityError(ENDED)
         if self._simulated:
             self._simulated.may_commit = True

@@ -44,11 +44,11 @@ VALID_STATEMENTS = [
 
 
 class Client:
-    """Delivers new messages to a sync handler, through the async runtime if it has a runner."""
+    """Delivers new messages to a sync handler, through an async package if it has a runner."""
 
-    def __init__(self, url, runner, *, custom_cursor=False, **execution_options):
+    def __init__(self, url, runner, *, custom_cursor=False, runtime="copy", **execution_options):
         self._runner = runner
-        self.package = generated(ASYNC if runner else SYNC)
+        self.package = generated((ASYNC if runner else SYNC) + ("runtime: none\n" if runtime == "none" else ""))
         arguments = {"prepare_threshold": None}
         self._observer = create_engine(url, connect_args=arguments)
         if custom_cursor:
@@ -203,8 +203,9 @@ def test_read_only_default_is_respected(server, connect, scope):
         assert_endings_are_detected(connect(server.url(), postgresql_readonly=False))
 
 
-def test_rollback_to_a_savepoint_before_the_claim_is_detected(server, connect):
-    client = connect(server.url())
+@pytest.mark.parametrize("runtime", ["none", "copy"])
+def test_rollback_to_a_savepoint_before_the_claim_is_detected(server, connect, runtime):
+    client = connect(server.url(), runtime=runtime)
 
     @event.listens_for(client.sync_engine, "begin")
     def set_savepoint(connection):
