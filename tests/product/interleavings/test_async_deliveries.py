@@ -28,13 +28,9 @@ def test_async_deliveries(explore, name, first_fails):
     explore(deliveries(name, first_fails, AsyncShop))
 
 
-def test_a_claim_that_returns_no_transaction_id_but_proceeds_is_found(open_database):
+def test_a_claim_that_inserts_no_row_but_proceeds_is_found(open_database):
     pytest.importorskip("asyncpg")
-    proceeds = Change(
-        "_core/guards/transaction_ids",
-        "if guard.transaction_id is None:\n        return False",
-        "if guard.transaction_id is None:\n        return True",
-    )
+    proceeds = Change("_core/holds/hold", "return count == 1", "return True")
     database = open_database("postgresql", "READ COMMITTED", async_driver="asyncpg")
     with pytest.raises(Violation, match="applied twice"):
         search.explore(database, deliveries("copies", False, lambda database: AsyncShop(database, (proceeds,))))
