@@ -25,6 +25,7 @@ from .lost_work_internals import (
     fail_connection_commit,
     fail_session_commit,
     restore_as_failed,
+    set_savepoint_again,
 )
 from .nesting import innermost_block
 
@@ -43,6 +44,7 @@ class Block:
         self._session = session
         self._consumer = consumer
         self._key = key
+        self._is_new = False
         with ExitStack() as cleanup:
             cleanup.enter_context(innermost_block(session))
             self._begin(session, deduplicator.guards)
@@ -90,9 +92,11 @@ class Block:
 
     def _claim(self) -> bool:
         session, hold = self._session, self._hold
-        is_new = insert_marker(self._inbox, session, hold, self._consumer, self._key)
+        self._is_new = insert_marker(
+            self._inbox, session, hold, self._consumer, self._key
+        )
         self._guard.errors.clear()  # A duplicate's claim can fail.
-        return is_new
+        return self._is_new
 
     def exit(self, error: BaseException | None) -> None:
         """Keep the marker and the block's writes, or undo both after an error."""
@@ -141,7 +145,12 @@ class Block:
             if not self._is_intact():
                 raise AtomicityError(TRANSACTION_ENDED)
             self._hold.check()
-            if self._ends_hold():
+            # SQL Server has no RELEASE, which could fail.
+            releases = self._is_new and self._dialect.name != "mssql"
+            if releases and self._hold.finds_marker_without_savepoints():
+                # Raising after an escaped commit would repeat the work each time.
+                set_savepoint_again(self._connection)
+            elif self._ends_hold():
                 self._hold.release()
             self._guard.may_release = True
             self._savepoint.commit()

@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from sqlalchemy import Connection, RootTransaction
+from sqlalchemy import Connection, NestedTransaction, RootTransaction
 from sqlalchemy.orm.session import Session, SessionTransaction, SessionTransactionState
 
 from ..private_names import require_names
@@ -17,6 +17,7 @@ _require = partial(
     require_names, library="SQLAlchemy", purpose="fail a commit whose work was lost"
 )
 _require(Connection, "_transaction", "_dbapi_connection")
+_require(NestedTransaction, "_savepoint")
 _require(Session, "_transaction")
 _require(SessionTransaction, "_state", "_rollback_exception")
 _require(SessionTransaction, "_transaction_is_active", "_transaction_is_closed")
@@ -55,3 +56,9 @@ def fail_connection_commit(transaction: RootTransaction) -> None:
         connection.connection.close()
         connection._dbapi_connection = None
     connection.invalidate()
+
+
+def set_savepoint_again(connection: Connection) -> None:
+    """Let the RELEASE of the innermost savepoint succeed, even if that has ended."""
+    innermost: Any = connection.get_nested_transaction()
+    connection.dialect.do_savepoint(connection, innermost._savepoint)

@@ -62,6 +62,10 @@ class CheckedHold(Hold):
         if self._markers:
             self._markers[-1].companions.extend(keys)
 
+    def finds_marker_without_savepoints(self) -> bool:
+        """Look for the newest marker, which a rollback would have removed."""
+        return bool(self._markers) and _is_stored(self.connection, self._markers[-1])
+
     def explain(self, error: BaseException) -> AtomicityError | None:
         """Report an escaped commit, which is otherwise silent."""
         if not self._has_deleted or not isinstance(error, Exception):

@@ -256,6 +256,10 @@ class Hold:
                 raise AtomicityError("the connection was lost") from cause
             raise AtomicityError(reason)
 
+    def finds_marker_without_savepoints(self) -> bool:
+        """Return True if the work is intact, but a commit may have ended savepoints."""
+        return False
+
     def release(self) -> None:
         """Let the database accept a COMMIT, or raise if it would store only a part."""
         self._check_driver()

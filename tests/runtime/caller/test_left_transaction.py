@@ -42,3 +42,37 @@ def test_conflict_that_rolls_back_is_raised(app):
             roll_back_by_conflict(session)
             keep_writing(app, session)
         assert_commits_nothing(app, session)
+
+
+@on("mariadb", "mysql")
+@pytest.mark.parametrize("follows_a_claim", [False, True])
+def test_an_escaped_commit_fails_no_block_whose_work_succeeds(app, follows_a_claim):
+    with app.session() as session:
+        assert not follows_a_claim or app.claim(session, "email")
+        with app.block(session):
+            app.insert(session, "before")
+            session.connection().connection.dbapi_connection.commit()
+            app.insert(session, "after")
+        session.commit()
+    assert app.committed() - {"email"} == {"credit", "before", "after"}
+
+
+@on("mariadb", "mysql")
+def test_an_escaped_marker_is_deleted_if_its_block_fails(app):
+    with app.session() as session:
+        with pytest.raises(app.package.AtomicityError, match="has been deleted"), app.block(session):
+            app.insert(session, "before")
+            session.connection().connection.dbapi_connection.commit()
+            raise LookupError
+    assert app.committed() == {"before"}
+
+
+@on("sqlite", "postgresql")
+def test_a_commit_on_the_driver_fails_the_block(app):
+    with app.session() as session:
+        with pytest.raises(app.package.AtomicityError, match="service_session"), app.block(session):
+            app.insert(session, "before")
+            session.connection().connection.dbapi_connection.commit()
+        with suppress(exc.PendingRollbackError):
+            session.commit()
+    assert app.committed() == set()
