@@ -25,10 +25,14 @@ def test_a_module_reads_the_manual_directly_or_through_an_import(source, expecte
     assert reads_manual(module) == expected
 
 
-def test_a_module_reads_the_manual_through_a_fixture():
-    classifier = ROOT / "tests/databases/classifier"
-    assert reads_manual(classifier / "test_codes.py")
-    assert not reads_manual(classifier.parent / "probe" / "__init__.py")
+def test_a_module_reads_the_manual_through_a_fixture(tmp_path, monkeypatch):
+    monkeypatch.setattr("tests.support.page_readers.ROOT", tmp_path)
+    for folder, conftest in (("reading", 'PAGE = "README.md"'), ("other", "")):
+        (tmp_path / folder).mkdir()
+        (tmp_path / folder / "conftest.py").write_text(conftest)
+        (tmp_path / folder / "test_module.py").touch()
+    assert reads_manual(tmp_path / "reading/test_module.py")
+    assert not reads_manual(tmp_path / "other/test_module.py")
 
 
 def test_each_test_of_the_manual_counts():

@@ -29,7 +29,7 @@ SENT = {
     "sqlite": ("claim, set savepoint, unfinished, files, release savepoint", "claim, find"),
     "mysql": ("storage, claim, find own", "claim, find"),
     "mariadb": ("storage, claim, find own", "claim, find"),
-    "mssql": ("find, claim, holds", "find, depth"),
+    "mssql": ("find, claim, holds", "find"),
 }
 SENT_BY_THE_RUNTIMES_CONSUME = SENT | {
     "postgresql": ("declare, claim, close", "declare, claim, seen"),
@@ -154,3 +154,15 @@ def test_a_duplicate_after_a_write_is_proven_by_the_listed_statement(url, tmp_pa
         recording.sent.clear()
         assert not recording.package.claim_credit(session, recording.key)
     recording.assert_sent("claim, find, prove, close")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("database", ["mssql"])
+def test_a_duplicate_with_a_write_is_checked_by_the_listed_statement(url, tmp_path):
+    recording = Recording(f"{SPEC}runtime: none\ntransaction: caller\n", url, tmp_path)
+    recording.deliver()
+    with sessionmaker(recording.engine).begin() as session:
+        assert not recording.package.claim_credit(session, recording.key)
+        session.execute(sa.delete(recording.package.Marker.__table__))
+        recording.sent.clear()
+    recording.assert_sent("depth")
