@@ -58,6 +58,8 @@ def _collect_from_asyncpg(driver: Any, notices: list[str]) -> _Stop:
     def on_notice(_connection: object, notice: Any) -> None:
         notices.append(f"{notice.server_source_function}: {notice.message}")
 
+    if driver.is_closed():  # The commit raises an error that SQLAlchemy recognizes.
+        return lambda: None
     driver.add_log_listener(on_notice)
     return partial(driver.remove_log_listener, on_notice)
 

@@ -160,9 +160,9 @@ class Hold:
         is_claim: bool = False,
     ) -> int:
         """Execute a write, and read its count before a listener reuses the cursor."""
-        self._row_count = -1
         options: dict[str, Any] = {COUNTED: is_claim}
-        self.connection.execute(statement, parameters, execution_options=options)
+        with self._failing_after_a_write():
+            self.connection.execute(statement, parameters, execution_options=options)
         if self._row_count < 0:
             self.discard("the row count of the inbox's statement is unknown")
         return self._row_count
@@ -389,6 +389,17 @@ class Hold:
             self._has_begun = False
             self._after_leaving()
         self.check()
+
+    @contextmanager
+    def _failing_after_a_write(self) -> Generator[None, None, None]:
+        """Keep a marker from committing if a listener raises after it was written."""
+        self._row_count = -1
+        try:
+            yield
+        except BaseException:
+            if self._row_count > 0:
+                self.fail(CAUGHT_ERROR)
+            raise
 
     def _note_taken(self) -> None:
         self.is_taken = True
