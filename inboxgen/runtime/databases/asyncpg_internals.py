@@ -6,11 +6,31 @@ from contextlib import contextmanager
 from functools import cache
 from typing import Any
 
+from ..errors import AtomicityError
+
 
 def has_failed_begin(connection: Any) -> bool:
     """After an interrupted BEGIN, asyncpg turns each transaction into a savepoint."""
-    outermost = getattr(connection.driver_connection, "_top_xact", None)
-    return outermost is not None and "state:failed" in repr(outermost)
+    try:
+        outermost = connection.driver_connection._top_xact
+        return (
+            outermost is not None
+            and outermost._state is outermost._state.__class__.FAILED
+        )
+    except AttributeError as error:
+        # asyncpg need not be installed, so this cannot be checked at startup.
+        raise AtomicityError(
+            "the installed version of asyncpg lacks a name that the inbox needs to "
+            "verify a commit. Install the version that last worked, or upgrade "
+            "inboxgen and regenerate the package.",
+            misconfigured=True,
+        ) from error
+
+
+def is_in_raw_transaction(driver: Any) -> bool:
+    """Recognize a transaction that was begun as SQL, which SQLAlchemy cannot end."""
+    is_open = not driver.is_closed() and driver.is_in_transaction()
+    return is_open and driver._top_xact is None
 
 
 def is_extendable(driver: Any) -> bool:

@@ -5,7 +5,7 @@ psycopg waits for the reply to its own BEGIN, even in a pipeline. Setting its pr
 """
 
 from collections.abc import Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from typing import Any
 
 from sqlalchemy.util import await_only
@@ -15,29 +15,33 @@ _IDLE, _IN_TRANSACTION = 0, 2  # libpq's PQTRANS_IDLE and PQTRANS_INTRANS
 
 def execute_first(sql: str, dialect: Any, driver: Any) -> None:
     """Execute statements without parameters, after BEGIN if that is still needed."""
-    if driver.pgconn.transaction_status != _IDLE or driver.pgconn.pipeline_status:
+    driver = _unwrapped(driver)
+    # A pipeline accepts only one statement in each string.
+    if _may_send_begin(driver) and not driver.pgconn.pipeline_status:
+        sql = f"{_begin(driver)}; {sql}"
+        with _without_own_begin(driver):
+            _execute(sql, dialect, driver)
+    else:
         _execute(sql, dialect, driver)
-        return
-    with _without_own_begin(driver):
-        _execute(f"{_begin(driver)}; {sql}", dialect, driver)
 
 
 @contextmanager
 def pipeline_after(sql: str, dialect: Any, driver: Any) -> Generator[None, None, None]:
     """Send any BEGIN, `sql` and the block's statement in one round trip."""
-    status = driver.pgconn.transaction_status
+    driver = _unwrapped(driver)
     # A failed or lost connection must raise its error in the usual way.
     if (
-        status not in (_IDLE, _IN_TRANSACTION)
+        driver.pgconn.transaction_status not in (_IDLE, _IN_TRANSACTION)
         or not dialect.dbapi.Pipeline.is_supported()
     ):
         execute_first(sql, dialect, driver)
         yield
         return
     pipeline = _awaited(driver.pipeline()) if dialect.is_async else driver.pipeline()
+    sends_begin = _may_send_begin(driver)
     try:
-        with _without_own_begin(driver), pipeline:
-            if status == _IDLE:
+        with _without_own_begin(driver) if sends_begin else nullcontext(), pipeline:
+            if sends_begin:
                 _execute(_begin(driver), dialect, driver)
             _execute(sql, dialect, driver)
             yield
@@ -45,9 +49,16 @@ def pipeline_after(sql: str, dialect: Any, driver: Any) -> Generator[None, None,
         raise skipped.__context__ or skipped from None  # The first error is the cause.
 
 
+def _unwrapped(driver: Any) -> Any:
+    return getattr(driver, "__wrapped__", driver)  # A tracer can add a proxy.
+
+
+def _may_send_begin(driver: Any) -> bool:
+    return driver.pgconn.transaction_status == _IDLE and hasattr(driver, "_autocommit")
+
+
 @contextmanager
 def _without_own_begin(driver: Any) -> Generator[None, None, None]:
-    driver = getattr(driver, "__wrapped__", driver)  # A tracer can add a proxy.
     driver._autocommit = True
     try:
         yield
@@ -67,9 +78,11 @@ def _begin(driver: Any) -> str:
 
 
 def _execute(sql: str, dialect: Any, driver: Any) -> None:
-    result = driver.execute(sql, prepare=False)
+    """Use psycopg's own cursor, because a `cursor_factory` may not accept `prepare`."""
     if dialect.is_async:
-        await_only(result)
+        await_only(dialect.dbapi.AsyncCursor(driver).execute(sql, prepare=False))
+    else:
+        dialect.dbapi.Cursor(driver).execute(sql, prepare=False)
 
 
 @contextmanager

@@ -11,8 +11,13 @@ from contextlib import closing
 from typing import Any
 
 from sqlalchemy import CursorResult, Executable
+from sqlalchemy.util import await_only
 
-from ..databases.asyncpg_internals import extending, is_extendable
+from ..databases.asyncpg_internals import (
+    extending,
+    is_extendable,
+    is_in_raw_transaction,
+)
 from ..databases.psycopg_internals import execute_first, pipeline_after
 from ..errors import AtomicityError
 from ..faults.postgresql_drivers import error_fields
@@ -22,6 +27,11 @@ _REFUSAL = "inbox: the work of a message must not commit"  # No setting has this
 DECLARE = f"DECLARE {HOLD} CURSOR WITH HOLD FOR SELECT current_setting('{_REFUSAL}')"
 CLOSE = f"CLOSE {HOLD}"
 _HAS_ENDED = ("25P02", "34000")  # in_failed_sql_transaction, invalid_cursor_name
+_UNDEFINED_OBJECT = "42704"
+_IN_PIPELINE = (
+    "SQLAlchemy cannot read the result of a claim inside psycopg's pipeline(). Claim "
+    "the message before the pipeline begins."
+)
 
 
 class CursorHold(Hold):
@@ -29,6 +39,7 @@ class CursorHold(Hold):
 
     saves_round_trips = True
     _returns_rows = False  # The claim's. SQLAlchemy reads none from a pipeline.
+    _has_no_claim = False
 
     def claim_many(
         self, statement: Executable, arrays: Mapping[str, object]
@@ -37,7 +48,10 @@ class CursorHold(Hold):
         options: dict[str, Any] = {COUNTED: True}
         self._returns_rows = True
         try:
-            return self.connection.execute(statement, arrays, execution_options=options)
+            with self._failing_after_a_write():
+                return self.connection.execute(
+                    statement, arrays, execution_options=options
+                )
         finally:
             self._returns_rows = False
 
@@ -46,11 +60,16 @@ class CursorHold(Hold):
         return False
 
     def _send_claim(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
+        if self._is_in_pipeline():
+            raise AtomicityError(_IN_PIPELINE, misconfigured=True)
         if self.is_taken:
             return self._send(send, cursor, sql, context)
         # The cursor is declared for a duplicate too. It is closed with the COMMIT.
         try:
-            self._declare_and_send(send, sql)
+            if self._has_no_claim:
+                self._declare()
+            else:
+                self._declare_and_send(send, sql)
         except self._dialect.loaded_dbapi.Error as error:
             _explain_rejected_cursor(error)
             raise
@@ -73,15 +92,21 @@ class CursorHold(Hold):
             self._declare()
             send(sql)
 
+    def _is_in_pipeline(self) -> bool:
+        is_psycopg = self._dialect.driver == "psycopg"
+        return is_psycopg and bool(self._driver.pgconn.pipeline_status)
+
     def _may_extend_begin(self) -> bool:
         return is_extendable(self._driver) and not self._driver.is_in_transaction()
 
     def _take(self) -> None:
+        """Go through SQLAlchemy, which wraps errors and handles a lost connection."""
+        options: dict[str, Any] = {COUNTED: True}
+        self._has_no_claim = True
         try:
-            self.connection.exec_driver_sql(DECLARE)
-        except Exception as error:
-            _explain_rejected_cursor(getattr(error, "orig", error))
-            raise
+            self.connection.exec_driver_sql(DECLARE, execution_options=options)
+        finally:
+            self._has_no_claim = False
 
     def _declare(self) -> None:
         if self._dialect.driver == "psycopg":
@@ -108,9 +133,11 @@ class CursorHold(Hold):
         """If CLOSE fails, the server skips a COMMIT in the same string."""
         driver = self._dialect.driver
         # A pipeline accepts only one statement in each string.
-        if driver == "psycopg" and not self._driver.pgconn.pipeline_status:
+        if driver == "psycopg" and not self._is_in_pipeline():
             execute_first(f"{CLOSE}; COMMIT", self._dialect, self._driver)
             return
+        if driver == "asyncpg" and is_in_raw_transaction(self._driver):
+            raise AtomicityError(ENDED)
         if driver == "asyncpg" and is_extendable(self._driver):
             with extending(self._driver, "COMMIT", f"{CLOSE}; {{}}") as was_extended:
                 self._dbapi.commit()  # This sends nothing if the connection is lost.
@@ -119,15 +146,18 @@ class CursorHold(Hold):
         self._run(CLOSE)
         self._dbapi.commit()
 
+    def _rollback(self) -> None:
+        super()._rollback()
+        if self._dialect.driver == "asyncpg" and is_in_raw_transaction(self._driver):
+            await_only(self._driver.execute("ROLLBACK"))
+
     def _run(self, sql: str) -> None:
         """Execute a statement beneath SQLAlchemy."""
         with closing(self._dbapi.cursor()) as cursor:
             cursor.execute(sql)
 
     def _is_refused_commit(self, error: BaseException) -> bool:
-        return _sqlstate(error) == "42704" and _REFUSAL in str(
-            error
-        )  # undefined_object
+        return _sqlstate(error) == _UNDEFINED_OBJECT and _REFUSAL in str(error)
 
 
 def _sqlstate(error: BaseException) -> str | None:
