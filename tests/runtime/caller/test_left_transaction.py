@@ -59,11 +59,11 @@ def test_an_escaped_commit_fails_no_block_whose_work_succeeds(app, follows_a_cla
 
 @on("mariadb", "mysql")
 def test_an_escaped_marker_is_deleted_if_its_block_fails(app):
-    with app.session() as session:
-        with pytest.raises(app.package.AtomicityError, match="has been deleted"), app.block(session):
-            app.insert(session, "before")
-            session.connection().connection.dbapi_connection.commit()
-            raise LookupError
+    is_reported = pytest.raises(app.package.AtomicityError, match="has been deleted")
+    with app.session() as session, is_reported, app.block(session):
+        app.insert(session, "before")
+        session.connection().connection.dbapi_connection.commit()
+        raise LookupError
     assert app.committed() == {"before"}
 
 
