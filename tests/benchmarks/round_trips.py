@@ -22,7 +22,7 @@ from sqlalchemy.orm import Session, sessionmaker
 from tests.runtime.guards.claim_counts import DRIVERS
 from tests.support import shop
 from tests.support.databases import database
-from tests.support.generated import ASYNC, SYNC, generated
+from tests.support.generated import ASYNC, SYNC, consume, generated
 from tests.support.sequences import cache_sequences
 from tests.support.servers import NoServer
 
@@ -92,12 +92,12 @@ def counting(url: URL) -> Iterator[Proxy]:
         proxy.close()
 
 
-def measured(driver: str, url: URL) -> Trips:
-    """Count the round trips of each path on `driver`. The tables must exist."""
+def measured(driver: str, url: URL, settings: str = "") -> Trips:
+    """Count the round trips of each path on `driver`. `settings` are added to the spec. The tables must exist."""
     _, drivername, is_async = DRIVERS[driver]
     with (
         counting(url.set(drivername=drivername)) as proxy,
-        (_async_variants if is_async else _sync_variants)(proxy.url) as ways,
+        (_async_variants if is_async else _sync_variants)(proxy.url, settings) as ways,
     ):
         found = []
         for way in ways:
@@ -111,8 +111,8 @@ def measured(driver: str, url: URL) -> Trips:
 
 
 @contextmanager
-def _sync_variants(url: URL) -> Iterator[Ways]:
-    package = generated(SYNC)
+def _sync_variants(url: URL, settings: str) -> Iterator[Ways]:
+    package = generated(SYNC + settings)
     engine = create_engine(url)
     sessions = sessionmaker(engine)
     taken = uuid4().hex
@@ -125,17 +125,17 @@ def _sync_variants(url: URL) -> Iterator[Ways]:
             effect(session, "")
             session.commit()
 
-    def consume(message: str) -> None:
-        package.runtime.consume(sessions, "credit", package.MessageKey(message_id=message), message, effect)
+    def deliver(message: str) -> None:
+        consume(package, sessions, "credit", package.MessageKey(message_id=message), message, effect)
 
-    consume(taken)
-    yield without, lambda: consume(uuid4().hex), lambda: consume(taken)
+    deliver(taken)
+    yield without, lambda: deliver(uuid4().hex), lambda: deliver(taken)
     engine.dispose()
 
 
 @contextmanager
-def _async_variants(url: URL) -> Iterator[Ways]:
-    package = generated(ASYNC)
+def _async_variants(url: URL, settings: str) -> Iterator[Ways]:
+    package = generated(ASYNC + settings)
     engine = create_async_engine(url)
     sessions = async_sessionmaker(engine)
     taken = uuid4().hex
@@ -148,15 +148,15 @@ def _async_variants(url: URL) -> Iterator[Ways]:
             await effect(session, "")
             await session.commit()
 
-    async def consume(message: str) -> None:
-        await package.runtime.consume(sessions, "credit", package.MessageKey(message_id=message), message, effect)
+    async def deliver(message: str) -> None:
+        await consume(package, sessions, "credit", package.MessageKey(message_id=message), message, effect)
 
     with asyncio.Runner() as runner:
-        runner.run(consume(taken))
+        runner.run(deliver(taken))
         yield (
             lambda: runner.run(without()),
-            lambda: runner.run(consume(uuid4().hex)),
-            lambda: runner.run(consume(taken)),
+            lambda: runner.run(deliver(uuid4().hex)),
+            lambda: runner.run(deliver(taken)),
         )
         runner.run(engine.dispose())
 

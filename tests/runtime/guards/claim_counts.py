@@ -66,8 +66,8 @@ def measured(url: str, package: str, is_async: bool) -> list[object]:
 
 
 def _claim(connection: Connection, package: Any, marker: dict[str, object]) -> bool:
-    statement = package.runtime.INBOX.backends[connection.dialect.name].claim
-    return package._core.row_counts.writes_rows(connection, statement, marker)
+    inbox = package.runtime.INBOX
+    return inbox.hold(connection).claim(inbox, inbox.backend(connection.dialect).claim, marker)
 
 
 def _call(url: str, package: Any, claimed: Any, delivered: Any) -> list[object]:

@@ -182,6 +182,7 @@ def test_a_disconnect_that_a_listener_swallows_is_transient(client):
             adapter_of(session).cursor().execute(f"SELECT {TERMINATE}")
 
     result = client.deliver(lambda session: event.listen(session, "before_commit", disconnect))
+    assert result.error.connection_invalidated
     assert client.classify(result.error).name == "TRANSIENT"
     assert client.deliver() == PROCESSED
 

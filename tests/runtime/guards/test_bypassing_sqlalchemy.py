@@ -1,7 +1,4 @@
-"""A handler ends the transaction without SQLAlchemy, and continues in a new one that has no marker.
-
-psycopg2 cannot report a transaction that a raw BEGIN statement starts (docs/reference/guards.md).
-"""
+"""A handler ends the transaction without SQLAlchemy, and continues in a new one that has no marker."""
 
 from __future__ import annotations
 
@@ -14,16 +11,20 @@ from sqlalchemy.orm import Session
 
 from tests.runtime.guards.async_delivery import AsyncDeliverer
 from tests.runtime.guards.async_delivery import apply as apply_async
-from tests.runtime.guards.conftest import SYNC_DRIVERS, DriverCase
-from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, Handler, apply
+from tests.runtime.guards.conftest import DriverCase
+from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, Handler, apply, rolled_back
 from tests.runtime.guards.raw_driver import execute_raw
 from tests.runtime.guards.session_factories import sessions
 
 MORE = "INSERT INTO credits (message) VALUES ('more')"
-DETECTING_DRIVERS = [name for name in SYNC_DRIVERS if name != "psycopg2"]
-# After ROLLBACK the message must be redelivered. After COMMIT the marker remains, and the message needs manual review.
-LEFT = {"ROLLBACK": DeliveryResult("AtomicityError", 0, 0), "COMMIT": DeliveryResult("AtomicityError", 1, 1)}
-THEN = {"ROLLBACK": PROCESSED, "COMMIT": DUPLICATE}
+ENDS = ("ROLLBACK", "COMMIT")
+
+
+def expected(counter: Counter, end: str) -> list[DeliveryResult]:
+    """Return the results of the delivery and of the next one."""
+    if end == "COMMIT" and counter.on in ("mariadb", "mysql"):  # They cannot refuse it, and all the work is stored.
+        return [PROCESSED, DUPLICATE]
+    return [rolled_back(), PROCESSED]
 
 
 def on_the_cursor(end: str) -> Handler:
@@ -38,17 +39,16 @@ def on_the_cursor(end: str) -> Handler:
     return handle
 
 
-@pytest.mark.parametrize("end", LEFT)
-@pytest.mark.parametrize("driver_case", DETECTING_DRIVERS, indirect=True)
-def test_transaction_restart_on_the_driver_cursor_is_detected(driver_case: DriverCase, end: str) -> None:
-    factory = sessions(driver_case)
-    assert driver_case[0].deliver(on_the_cursor(end), sessions=factory) == LEFT[end]
-    assert driver_case[0].deliver(sessions=factory) == THEN[end]
+@pytest.mark.parametrize("end", ENDS)
+def test_transaction_restart_on_the_driver_cursor_loses_nothing(driver_case: DriverCase, end: str) -> None:
+    counter, factory = driver_case[0], sessions(driver_case)
+    results = [counter.deliver(handler, sessions=factory) for handler in (on_the_cursor(end), apply)]
+    assert results == expected(counter, end)
 
 
-@pytest.mark.parametrize("end", LEFT)
+@pytest.mark.parametrize("end", ENDS)
 @pytest.mark.parametrize("async_deliverer", ["asyncpg", "aiomysql", "asyncmy"], indirect=True)
-def test_transaction_restart_on_an_async_driver_is_detected(async_deliverer: AsyncDeliverer, end: str) -> None:
+def test_transaction_restart_on_an_async_driver_loses_nothing(async_deliverer: AsyncDeliverer, end: str) -> None:
     async def handle(session: AsyncSession, message: str) -> None:
         await apply_async(session, message)
         driver = (await (await session.connection()).get_raw_connection()).driver_connection
@@ -59,12 +59,12 @@ def test_transaction_restart_on_an_async_driver_is_detected(async_deliverer: Asy
         await driver.query(end)
         await driver.query(MORE)
 
-    assert async_deliverer.run(handle, apply_async) == [LEFT[end], THEN[end]]
+    assert async_deliverer.run(handle, apply_async) == expected(async_deliverer.counter, end)
 
 
-@pytest.mark.parametrize("end", LEFT)
+@pytest.mark.parametrize("end", ENDS)
 @pytest.mark.parametrize("on", ["mariadb", "mysql"])
-def test_transaction_restart_in_a_procedure_is_detected(
+def test_transaction_restart_in_a_procedure_loses_nothing(
     isolated_on: Callable[[str], Counter], on: str, end: str
 ) -> None:
     counter = isolated_on(on)
@@ -75,8 +75,7 @@ def test_transaction_restart_in_a_procedure_is_detected(
         apply(session, message)
         session.execute(text("CALL settle()"))
 
-    assert counter.deliver(handle) == LEFT[end]
-    assert counter.deliver() == THEN[end]
+    assert [counter.deliver(handle), counter.deliver()] == expected(counter, end)
 
 
 @pytest.mark.parametrize(
@@ -88,10 +87,10 @@ def test_transaction_restart_in_a_procedure_is_detected(
     ],
     indirect=["driver_case"],
 )
-def test_documented_restarts_that_psycopg2_cannot_report(driver_case: DriverCase, statements: list[str]) -> None:
+def test_restarts_that_psycopg2_does_not_notice_are_rejected(driver_case: DriverCase, statements: list[str]) -> None:
     def handle(session: Session, message: str) -> None:
         for sql in statements:
             execute_raw(session, sql)
         apply(session, message)
 
-    assert driver_case[0].deliver(handle, sessions=sessions(driver_case)) == DeliveryResult("PROCESSED", 1, 0)
+    assert driver_case[0].deliver(handle, sessions=sessions(driver_case)) == rolled_back()

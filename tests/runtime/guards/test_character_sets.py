@@ -25,7 +25,7 @@ SETTINGS = (
 WITHOUT = Change("_core/tables/mysql_types", "return _Unhex(bindparam)", "return bindparam")
 IN_PLAIN_TEXT = Change("_core/tables/mysql_types", "value.encode().hex()", "value")
 # The exact lookup would turn some of the collisions into errors.
-BY_COLLATION = Change("_core/definition", "*self.matches_exactly(database)", "")
+BY_COLLATION = Change("_core/inbox", "*self.matches_exactly(database)", "")
 
 
 @pytest.fixture(params=("mariadb", "mysql"))

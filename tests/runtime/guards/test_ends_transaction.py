@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable
 
 import pytest
 from sqlalchemy import func, select
 from sqlalchemy.orm import Session
 
-from tests.runtime.guards.delivery import PROCESSED, Counter, apply, rolled_back
+from tests.runtime.guards.delivery import PROCESSED, Counter, apply, fail, rolled_back
 from tests.runtime.guards.handlers import COMMITS, ROLLBACKS, after_applying, sending, sending_raw
 from tests.runtime.guards.statements import (
     ALLOWED,
@@ -20,6 +21,7 @@ from tests.runtime.guards.statements import (
     SQLITE,
     STANDARD,
 )
+from tests.support.generated import generated
 
 
 @pytest.mark.parametrize("way", COMMITS)
@@ -69,14 +71,19 @@ def test_harmless_use_of_a_keyword_is_allowed(counter_on: Callable[[str], Counte
 
 
 @pytest.mark.parametrize("on", ["mariadb", "mysql"])
-def test_commit_in_a_procedure_is_detected_afterwards(isolated_on: Callable[[str], Counter], on: str) -> None:
-    """Only the missing savepoint reveals it. The error is raised, but the marker is already committed."""
+def test_commit_in_a_procedure_matters_only_if_the_work_fails(isolated_on: Callable[[str], Counter], on: str) -> None:
     counter = isolated_on(on)
     with counter.engine.begin() as connection:
         connection.exec_driver_sql("CREATE PROCEDURE settle() COMMIT")
-    result = counter.deliver(after_applying(lambda session: session.connection().exec_driver_sql("CALL settle()")))
-    assert result.status == "AtomicityError"
-    assert "ended" in str(result.error)
+
+    def settle_and_fail(session: Session, message: str) -> None:
+        session.connection().exec_driver_sql("CALL settle()")
+        fail(session, message)
+
+    result = counter.deliver(settle_and_fail)
+    assert result == rolled_back()
+    assert "The marker has been deleted" in str(result.error)
+    assert counter.deliver(sending_raw("CALL settle()")) == PROCESSED
 
 
 @pytest.mark.parametrize("on", ["mariadb", "mysql"])
@@ -92,19 +99,13 @@ def test_prepared_statement_is_rejected_on_execute(counter_on: Callable[[str], C
     assert counter.deliver(after_applying(lambda session: prepare(session, "DROP PREPARE prepared"))) == PROCESSED
 
 
-def test_long_statement_without_a_keyword_is_not_parsed(
-    counter_on: Callable[[str], Counter], monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_long_statement_without_a_keyword_is_not_parsed() -> None:
     """Parsing is slower than executing, and quadratic with unclosed quotes."""
-
-    class Unread:
-        def sub(self, *_: object) -> str:
-            raise AssertionError("it was read")
-
-    counter = counter_on("postgresql")
-    database = counter.package.runtime.INBOX.backends["postgresql"].database
-    monkeypatch.setattr(database.syntax, "ignored", Unread())
-    assert counter.deliver(sending_raw(f"SELECT {', '.join(['1'] * 1000)}")) == PROCESSED
+    syntax = generated().runtime.INBOX.backends["postgresql"].database.syntax
+    find = syntax._replace(ignored="(an invalid pattern").finder(syntax.ending)
+    assert find(f"SELECT {', '.join(['1'] * 1000)}") is None
+    with pytest.raises(re.error):
+        find("SELECT 'COMMIT'")
 
 
 def test_backslash_escapes_follow_the_dialect(counter_on: Callable[[str], Counter]) -> None:

@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
 import pytest
-from sqlalchemy.orm import sessionmaker
+from sqlalchemy import text
+from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards import (
     async_delivery,
@@ -19,8 +21,9 @@ from tests.runtime.guards import (
     table_faults,
 )
 from tests.runtime.guards.async_delivery import AsyncDeliverer, swallow_unseen
-from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, Handler, rolled_back
+from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, Handler, apply, fail, rolled_back
 from tests.runtime.guards.failing_commits import busy_at_commit
+from tests.runtime.guards.raw_driver import execute_raw
 from tests.runtime.guards.table_faults import alter_schema
 from tests.support.generated import ASYNC, SYNC, Change, generated
 from tests.support.sequences import cache_sequences
@@ -77,7 +80,57 @@ def own_marker(counter: Counter, _: Path) -> DeliveryResult:
 
 def procedure(counter: Counter, _: Path) -> DeliveryResult:
     alter_schema(counter, ["CREATE PROCEDURE settle() COMMIT"])
-    return counter.deliver(handlers.sending_raw("CALL settle()"))
+
+    def settle_and_fail(session: Session, message: str) -> None:
+        session.execute(text("CALL settle()"))
+        fail(session, message)
+
+    return counter.deliver(settle_and_fail)
+
+
+def on_the_driver(sql: str) -> Handler:
+    return handlers.after_applying(lambda session: execute_raw(session, sql))
+
+
+def restart(session: Session, message: str) -> None:
+    execute_raw(session, "ROLLBACK")
+    execute_raw(session, "BEGIN")
+    apply(session, message)
+
+
+def swallow_commit_statement(session: Session, message: str) -> None:
+    apply(session, message)
+    with suppress(Exception):
+        session.execute(text("COMMIT"))
+
+
+def rolled_back_on_asyncpg(counter: Counter, _: Path) -> DeliveryResult:
+    """SQLAlchemy sends no second BEGIN, so the write would be in no transaction."""
+
+    def handler(session: Session, message: str) -> None:
+        execute_raw(session, "ROLLBACK")
+        apply(session, message)
+
+    deliverer = AsyncDeliverer(counter, "postgresql+asyncpg")
+    return deliverer.run(lambda session, message: session.run_sync(handler, message))[0]
+
+
+def in_a_block(counter: Counter, work: Handler) -> DeliveryResult:
+    try:
+        with sessionmaker(counter.engine).begin() as session:
+            assert counter.package.claim_credit(session, counter.key)
+            work(session, counter.message)
+    except Exception as error:
+        return counter.result(type(error).__name__)
+    return counter.result("PROCESSED")
+
+
+def commit_in_a_block(counter: Counter, _: Path) -> DeliveryResult:
+    return in_a_block(counter, handlers.COMMITS["session"])
+
+
+def rollback_in_a_block(counter: Counter, _: Path) -> DeliveryResult:
+    return in_a_block(counter, handlers.ROLLBACKS["session"])
 
 
 def other_session_closed(counter: Counter, _: Path) -> DeliveryResult:
@@ -133,96 +186,110 @@ def shared(counter: Counter, _: Path) -> DeliveryResult:
     return shared_connections.commit_from_other_session(shared_connections.with_one_connection(counter))
 
 
-ASYNC_SCENARIOS = {unseen_by_asyncpg, at_once}
+STANDALONE_CALLER = SYNC + "transaction: caller\nruntime: none\nextras: []\n"
+SPECS: dict[Scenario, str] = {
+    **dict.fromkeys((unseen_by_asyncpg, rolled_back_on_asyncpg, at_once), ASYNC),
+    **dict.fromkeys((commit_in_a_block, rollback_in_a_block), STANDALONE_CALLER),
+}
 REFUSED = rolled_back()
 GUARD, LISTENERS = "_core/guards/guard", "_core/guards/listeners"
 CONSUME, TRANSACTIONS = "_core/sync/consume", "_core/sync/transactions"
 POSTGRESQL = "_core/databases/postgresql"
-NO_VIOLATION_CHECK = Change(GUARD, "if self.violation:", "if False:")
-NO_COMPARISON = Change(GUARD, "if self.connection.get_transaction() is not self.transaction:", "if False:")
-NO_DRIVER = Change(LISTENERS, "guard.database.check_server(guard)", "pass")
-NO_COMMIT = Change(LISTENERS, '"commit", _before_commit', '"commit", lambda *_: None')
-NO_SESSION = Change(LISTENERS, " or guard.session.is_active:", ":")
-NO_BEGIN = Change(LISTENERS, '"after_begin", _after_begin', '"after_begin", lambda *_: None')
-NO_OTHER_SESSIONS = Change(CONSUME, "if violation := others.violation():", "if False:")
+HOLD, CURSOR_HOLD = "_core/holds/hold", "_core/holds/postgresql"
+SQLITE_HOLD, CHECKED_HOLD = "_core/holds/sqlite", "_core/holds/checked"
+
+# What every hold does.
+NO_MEMORY = Change(HOLD, "self.mistake = mistake", "pass")
+NO_EARLY_COMMIT = Change(HOLD, "if self._has_open_work():", "if False:")
+NO_SESSION = Change(HOLD, "return is_open or self.open_work", "return self.open_work")
+NO_CHECK = Change(HOLD, "if reason := self.mistake or self.failure or (", "if reason := None and (")
+NO_STATUS = Change(HOLD, "return not self._is_in_transaction(self._driver)", "return False")
+NO_FAILURE = Change(HOLD, "self.failure = self.failure or reason", "pass")
+NO_FAILURE_TIME = Change(HOLD, "if self._failed_at >= since:", "if True:")
+NO_REFUSAL_AFTER_FAILURE = Change(HOLD, "if not is_undo or self.mistake == ENDED:", "if False:")
+NO_INSPECTION = Change(HOLD, '"skip_user_error_events"', "None")
+NO_ROLLBACK_AFTER_REFUSAL = Change(HOLD, "self.rollback()  # SQLAlchemy would not send one.", "pass")
+NO_RESET = Change(HOLD, "if self._pooled and not (self._is_finished or keeps_transaction):", "if False:")
+NO_COUNT = Change(HOLD, "return count == 1", "return True")
 NO_SQL = Change("_core/databases/__init__", 're.sub(self.ignored, " ", sql)', '""')
 NO_LITERAL_STRIPPING = Change("_core/databases/__init__", 're.sub(self.ignored, " ", sql)', "sql")
-NO_FAILURE = Change(GUARD, "if self.unfinished:", "if False:")
-NO_SAVEPOINT_ERROR_COUNT = Change(
-    LISTENERS, "guard.unfinished_at_savepoint[name] = guard.unfinished", "guard.unfinished_at_savepoint[name] = 0"
-)
-NO_AUTOCOMMIT = Change("_core/definition", "if driver.autocommits(dbapi_connection):", "if False:")
-NO_INSPECTION = Change("_core/guards/mysql", '"skip_user_error_events"', "None")
+NO_AUTOCOMMIT = Change("_core/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
+# How each database refuses a commit, and shows that the transaction is still the claim's.
+NO_CURSOR = Change(CURSOR_HOLD, "CURSOR WITH HOLD FOR", "CURSOR FOR")
+NO_CLOSE_BY_NAME = Change(CURSOR_HOLD, 'f"CLOSE {HOLD}"', '"CLOSE ALL"')
+NO_CLOSE = Change(CURSOR_HOLD, "self._close_and_commit()", "self._dbapi.commit()")
+NO_UNFINISHED = Change(SQLITE_HOLD, '"PRAGMA journal_mode"', '"SELECT 1"')
+NO_WITNESS = Change(SQLITE_HOLD, "self._run(RELEASE_WITNESS)", "pass")
+NO_UNDONE_CLAIM = Change(SQLITE_HOLD, "if row_count == 0:", "if False:")
+NO_LOOKUP = Change(CHECKED_HOLD, "elif not _is_stored(self.connection, self._markers[0]):", "elif False:")
+NO_DELETE = Change(CHECKED_HOLD, "self._delete_survivors(markers)", "pass")
+# What a delivery adds.
+NO_COMPARISON = Change(GUARD, "if self.connection.get_transaction() is not self.hold.transaction:", "if False:")
+NO_BEGIN = Change(LISTENERS, '"after_begin", _after_begin', '"after_begin", lambda *_: None')
+NO_OTHER_SESSIONS = Change(CONSUME, "if violation := others.violation():", "if False:")
 NO_COMMITTED_CHECK = Change(LISTENERS, " and not guard.committed", "")
-NO_RESET = Change(LISTENERS, "guard.dbapi_connection.rollback()", "pass")
-NO_SHARING = Change(
-    LISTENERS,
-    "if guard is None:\n        note_commit",
-    "if guard is None or guard.connection is not connection:\n        note_commit",
+NO_SHARING = (
+    Change(LISTENERS, "guard.hold.intercept(connection)", "pass"),
+    Change(HOLD, "self.intercept(context.root_connection)", "pass"),
 )
 NO_OTHER = Change(GUARD, "if first is not self and active_guard(connection):", "if False:")
 NO_NESTING = Change(TRANSACTIONS, "if not isinstance(owner, Engine) and owner.in_transaction():", "if False:")
 NO_TWO_PHASE_CHECK = Change(TRANSACTIONS, "if session.twophase:", "if False:")
-NO_BEGIN_AGAIN = Change(TRANSACTIONS, "        session.begin()\n", "")
-NO_SAVEPOINT = Change(GUARD, "RELEASE SAVEPOINT {SAVEPOINT}", "SELECT 1")
-NO_STATUS = Change(LISTENERS, "guard.driver.has_left_transaction(connection) or ", "")
+NO_BEGIN_AGAIN = Change(TRANSACTIONS, "    session.begin()\n", "")
 NO_READ_BACK = Change(CONSUME, "self.find() or conflict", 'Report("duplicate")')
-NO_OWN_TRANSACTION = (
-    Change(CONSUME, "guard.backend.find_after_claim", "guard.backend.find"),
-    Change(CONSUME, " and not guard.unfinished", ""),
-)
-NO_TRANSACTION_ID = Change(POSTGRESQL, "sa.func.txid_current_if_assigned().is_(None)", "sa.true()")
+NO_TRANSACTION_ID = Change(POSTGRESQL, "sa.func.txid_current_if_assigned().is_not(None)", "sa.false()")
 NO_ONLY = Change(POSTGRESQL, '.with_hint(table, "ONLY")', "")
 NO_BIND = Change(TRANSACTIONS, "dict(inbox.bind)", "{'clause': inbox.backends['sqlite'].find}")
 NO_FULL_ROLLBACK = Change(TRANSACTIONS, "  session.rollback()\n", "  pass\n")
-NO_FINAL_CHECK = Change(TRANSACTIONS, "if guard.unfinished or not guard.committed:", "if False:")
-NO_COUNT = Change("_core/row_counts", "row_count == count", "True")
+NO_FINAL_CHECK = Change(TRANSACTIONS, "if not guard.committed:", "if False:")
+# What `with session.begin():` adds to a claim.
+BLOCKS = "_core/claims/blocks"
+NO_END_OF_BLOCK = Change(BLOCKS, "if is_early and self.has_marker:", "if False:")
+NO_SKIPPED_COMMIT = Change(BLOCKS, "self._raise_ended()", "pass")
 
 COMMIT, ROLLBACK = handlers.COMMITS, handlers.ROLLBACKS
 NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
-    "commit, swallowed": (
-        "sqlite",
-        (NO_VIOLATION_CHECK,),
-        deliver(COMMIT["session, swallowed"]),
-        REFUSED,
-    ),
-    "commit of the session": ("sqlite", (NO_COMMIT, NO_FINAL_CHECK), deliver(COMMIT["session"]), REFUSED),
-    "commit of the connection": ("postgresql", (NO_COMMIT, NO_FINAL_CHECK), deliver(COMMIT["connection"]), REFUSED),
-    "commit on mariadb": ("mariadb", (NO_COMMIT, NO_FINAL_CHECK), deliver(COMMIT["connection"]), REFUSED),
-    "rollback": ("sqlite", (NO_COMPARISON, NO_FINAL_CHECK), deliver(ROLLBACK["session"]), REFUSED),
-    "rollback of the connection": ("sqlite", (NO_COMPARISON, NO_DRIVER), deliver(ROLLBACK["connection"]), REFUSED),
+    "statement, swallowed": ("sqlite", (NO_MEMORY,), deliver(swallow_commit_statement), REFUSED),
+    "commit of the session": ("sqlite", (NO_EARLY_COMMIT,), deliver(COMMIT["session"]), REFUSED),
+    "commit of the connection": ("postgresql", (NO_EARLY_COMMIT,), deliver(COMMIT["connection"]), REFUSED),
+    "commit on mariadb": ("mariadb", (NO_EARLY_COMMIT,), deliver(COMMIT["connection"]), REFUSED),
+    "commit in a block": ("sqlite", (NO_END_OF_BLOCK,), commit_in_a_block, REFUSED),
+    "rollback in a block": ("sqlite", (NO_SKIPPED_COMMIT,), rollback_in_a_block, REFUSED),
+    "rollback": ("sqlite", (NO_CHECK, NO_COMPARISON, NO_FINAL_CHECK), deliver(ROLLBACK["session"]), REFUSED),
+    "rollback of the connection": ("sqlite", (NO_CHECK, NO_COMPARISON), deliver(ROLLBACK["connection"]), REFUSED),
     "another transaction": (
         "sqlite",
-        (NO_COMPARISON, NO_BEGIN, NO_OTHER_SESSIONS),
+        (NO_CHECK, NO_COMPARISON, NO_BEGIN, NO_OTHER_SESSIONS),
         deliver(handlers.roll_back_and_apply),
         REFUSED,
     ),
-    "statement on sqlite": ("sqlite", (NO_SQL,), deliver(handlers.sending("COMMIT")), REFUSED),
-    "statement on postgresql": ("postgresql", (NO_SQL,), deliver(handlers.sending("COMMIT")), REFUSED),
+    "commit on the driver, on postgresql": ("postgresql", (NO_CURSOR,), deliver(on_the_driver("COMMIT")), REFUSED),
+    "commit on the driver, on sqlite": ("sqlite", (NO_UNFINISHED,), deliver(on_the_driver("COMMIT")), REFUSED),
+    "restart on the driver, on postgresql": ("postgresql", (NO_CLOSE_BY_NAME,), deliver(restart), REFUSED),
+    "restart on the driver, on sqlite": ("sqlite", (NO_WITNESS,), deliver(restart), REFUSED),
+    "restart on the driver, on mariadb": ("mariadb", (NO_LOOKUP,), deliver(restart), REFUSED),
+    "write that would commit by itself": ("postgresql", (NO_STATUS,), rolled_back_on_asyncpg, REFUSED),
+    "statement on sqlite": ("sqlite", (NO_SQL, NO_UNFINISHED), deliver(handlers.sending("COMMIT")), REFUSED),
+    "statement on postgresql": ("postgresql", (NO_SQL, NO_CURSOR), deliver(handlers.sending("COMMIT")), REFUSED),
     "statement on mariadb": ("mariadb", (NO_SQL,), deliver(handlers.sending("COMMIT")), REFUSED),
-    "comment before it": ("postgresql", (NO_LITERAL_STRIPPING,), deliver(handlers.sending("-- fine\nCOMMIT")), REFUSED),
+    "comment before it": ("mariadb", (NO_LITERAL_STRIPPING,), deliver(handlers.sending("-- fine\nCOMMIT")), REFUSED),
     "word in a literal": ("sqlite", (NO_LITERAL_STRIPPING,), deliver(handlers.sending("SELECT '; COMMIT'")), PROCESSED),
     "definition on mariadb": ("mariadb", (NO_SQL,), deliver(handlers.sending("DROP TABLE IF EXISTS nothing")), REFUSED),
-    "procedure on mariadb": ("mariadb", (NO_SAVEPOINT,), procedure, DeliveryResult("AtomicityError", 1, 1)),
+    "procedure on mariadb": ("mariadb", (NO_DELETE,), procedure, REFUSED),
     "swallowed error": ("sqlite", (NO_FAILURE,), deliver(handlers.swallow), REFUSED),
     "swallowed error on mariadb": ("mariadb", (NO_FAILURE,), deliver(handlers.swallow), REFUSED),
-    "swallowed error on postgresql": (
-        "postgresql",
-        (NO_FAILURE, NO_DRIVER, NO_FINAL_CHECK),
-        deliver(handlers.swallow),
-        REFUSED,
-    ),
+    "swallowed error on postgresql": ("postgresql", (NO_FAILURE, NO_CLOSE), deliver(handlers.swallow), REFUSED),
     "commit by a listener of the session's commit": ("postgresql", (NO_SESSION,), committing_before, REFUSED),
-    "error that a listener of the commit hides": ("postgresql", (NO_FINAL_CHECK,), hidden_at_commit, REFUSED),
-    "swallowed flush": ("sqlite", (NO_FAILURE, NO_COMPARISON, NO_DRIVER), deliver(handlers.swallow_flush), REFUSED),
-    "swallowed deadlock": ("mariadb", (NO_FAILURE, NO_SAVEPOINT), deadlock, REFUSED),
+    "error that a listener of the commit hides": ("mariadb", (NO_FAILURE,), hidden_at_commit, REFUSED),
+    "swallowed flush": ("sqlite", (NO_CHECK, NO_COMPARISON), deliver(handlers.swallow_flush), REFUSED),
+    "swallowed deadlock": ("mariadb", (NO_FAILURE, NO_LOOKUP), deadlock, REFUSED),
     "savepoint too late": (
         "sqlite",
-        (NO_SAVEPOINT_ERROR_COUNT,),
+        (NO_REFUSAL_AFTER_FAILURE, NO_FAILURE_TIME),
         deliver(handlers.swallow_before_a_savepoint),
         REFUSED,
     ),
-    "error of the driver alone": ("postgresql", (NO_DRIVER,), deliver(handlers.swallow_unseen), REFUSED),
+    "error of the driver alone": ("postgresql", (NO_CLOSE,), deliver(handlers.swallow_unseen), REFUSED),
     "error that SQLAlchemy asks for": (
         "mariadb",
         (NO_INSPECTION,),
@@ -231,18 +298,22 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
     ),
     "work after the commit": ("sqlite", (NO_COMMITTED_CHECK,), working_after, PROCESSED),
     "marker of the handler's own": ("sqlite", (NO_FAILURE,), own_marker, REFUSED),
-    "AUTOCOMMIT on sqlite": ("sqlite", (NO_AUTOCOMMIT,), autocommit, REFUSED),
     "AUTOCOMMIT on postgresql": ("postgresql", (NO_AUTOCOMMIT,), autocommit, REFUSED),
+    "AUTOCOMMIT on sqlite": ("sqlite", (NO_AUTOCOMMIT,), autocommit, REFUSED),
     "AUTOCOMMIT on mariadb": ("mariadb", (NO_AUTOCOMMIT,), autocommit, REFUSED),
-    "connection given back": ("sqlite", (NO_RESET,), returned_to_pool, REFUSED),
-    "connection given back on postgresql": ("postgresql", (NO_RESET,), returned_to_pool, REFUSED),
-    "connection that is shared": ("sqlite", (NO_SHARING,), shared, rolled_back("LookupError")),
-    "close of a session beside": ("sqlite", (NO_SAVEPOINT, NO_STATUS), other_session_closed, REFUSED),
-    "two at once on one connection": ("sqlite", (NO_SAVEPOINT, NO_STATUS), at_once, REFUSED),
-    "error of asyncpg alone": ("postgresql", (NO_DRIVER,), unseen_by_asyncpg, REFUSED),
+    "connection given back": ("mariadb", (NO_ROLLBACK_AFTER_REFUSAL, NO_RESET), returned_to_pool, REFUSED),
+    "connection that is shared": ("sqlite", (*NO_SHARING, NO_UNFINISHED), shared, rolled_back("LookupError")),
+    "close of a session beside": ("sqlite", (*NO_SHARING, NO_WITNESS, NO_STATUS), other_session_closed, REFUSED),
+    "two at once on one connection": ("sqlite", (NO_WITNESS, NO_STATUS), at_once, REFUSED),
+    "error of asyncpg alone": ("postgresql", (NO_CLOSE,), unseen_by_asyncpg, REFUSED),
     "transaction that is joined": ("postgresql", (NO_NESTING, NO_FINAL_CHECK), joined, REFUSED),
     "session with work of before": ("sqlite", (NO_NESTING,), earlier_work, REFUSED),
-    "session of another delivery": ("mariadb", (NO_NESTING, NO_BEGIN_AGAIN, NO_OTHER), nested, REFUSED),
+    "session of another delivery": (
+        "mariadb",
+        (NO_NESTING, NO_BEGIN_AGAIN, NO_OTHER, NO_EARLY_COMMIT),
+        nested,
+        REFUSED,
+    ),
     "two phases": ("postgresql", (NO_TWO_PHASE_CHECK,), two_phases, REFUSED),
     "two engines": ("postgresql", (NO_BEGIN, NO_OTHER_SESSIONS), two_engines, REFUSED),
     "stale replica": ("postgresql", (NO_BIND,), replica, DeliveryResult("DUPLICATE", 1, 1)),
@@ -276,9 +347,9 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
         claim_sent_to_a_foreign_table,
         table_faults.REFUSED,
     ),
-    "read-back in a transaction of its own, on sqlite": (
+    "read-back after the claim is undone, on sqlite": (
         "sqlite",
-        NO_OWN_TRANSACTION,
+        (NO_UNDONE_CLAIM,),
         partial(rejected_claim, table_fault="trigger that writes it itself, on sqlite"),
         table_faults.REFUSED,
     ),
@@ -289,16 +360,22 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
         table_faults.REFUSED,
     ),
     "count that is compared": ("postgresql", (NO_COUNT,), twice, DeliveryResult("DUPLICATE", 1, 1)),
-    "rollback of a commit that failed": ("sqlite", (NO_FULL_ROLLBACK,), busy, PROCESSED),
+    "rollback of a commit that failed": (
+        "sqlite",
+        (NO_FULL_ROLLBACK, NO_ROLLBACK_AFTER_REFUSAL, NO_RESET),
+        busy,
+        PROCESSED,
+    ),
 }
 
 
 @pytest.mark.parametrize("guard", NEEDED)
+@pytest.mark.filterwarnings("ignore:transaction already deassociated:sqlalchemy.exc.SAWarning")
 def test_mutation_is_detected(guard: str, isolated_on: Callable[..., Counter], tmp_path: Path) -> None:
     on, changes, scenario, good = NEEDED[guard]
     with_guard, without = tmp_path / "with", tmp_path / "without"
     with_guard.mkdir()
     without.mkdir()
-    spec = ASYNC if scenario in ASYNC_SCENARIOS else SYNC
+    spec = SPECS.get(scenario, SYNC)
     assert scenario(isolated_on(on, generated(spec)), with_guard) == good
     assert scenario(isolated_on(on, generated(spec, changes=changes)), without) != good

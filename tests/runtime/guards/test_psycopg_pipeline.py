@@ -483,8 +483,19 @@ def test_consumer_without_markers_is_held_too(connect, monkeypatch):
     client = connect()
     deliver_without_markers(client, monkeypatch)
     assert (client.deliver(), client.trips) == (APPLIED, 3)
-    assert client.deliver(choose_isolation_level) == APPLIED
+    # The cursor's query has fixed the level. The upgrade notes say to set it on the engine.
+    assert "must be called before any query" in str(client.deliver(choose_isolation_level).error)
     assert client.deliver(restart) == rolled_back()
+
+
+def test_lost_connection_of_a_consumer_without_markers_is_transient(connect, monkeypatch):
+    client = connect()
+    deliver_without_markers(client, monkeypatch)
+    terminate(client, client.query("SELECT pg_backend_pid()"))
+    result = client.deliver()
+    assert result == rolled_back("OperationalError")
+    assert result.error.connection_invalidated
+    assert client.deliver(new=False) == APPLIED
 
 
 def assert_guarded(client, trips):
@@ -557,18 +568,22 @@ def test_custom_connection(counter_on, open_connection, trips):
             assert_guarded(client, trips)
 
 
-@pytest.mark.parametrize("is_busy", [False, True], ids=["first statement", "after a queued statement"])
-def test_claim_inside_the_applications_pipeline(counter_on, is_busy):
+def test_claim_inside_the_applications_pipeline_is_rejected(counter_on):
     counter = counter_on("postgresql", generated(SYNC + "transaction: caller\n"))
-    outcomes = []
-    for _ in range(2):
-        with sessionmaker(counter.engine).begin() as session:
-            driver = session.connection().connection.driver_connection
-            with driver.pipeline():
-                if is_busy:
-                    driver.execute("SET LOCAL app.tenant = 'one'")
-                is_new = counter.package.claim_credit(session, counter.key)
-            if is_new:
-                apply(session, counter.message)
-        outcomes.append(counter.result("PROCESSED" if is_new else "DUPLICATE"))
-    assert outcomes == [PROCESSED, DUPLICATE]
+    with sessionmaker(counter.engine)() as session:
+        pipeline = session.connection().connection.driver_connection.pipeline()
+        with pytest.raises(counter.package.AtomicityError, match="before the pipeline") as raised, pipeline:
+            counter.package.claim_credit(session, counter.key)
+        assert raised.value.misconfigured
+        session.rollback()
+        assert counter.package.claim_credit(session, counter.key)
+
+
+def test_handler_may_use_a_pipeline(counter_on):
+    def handler(session, message):
+        driver = session.connection().connection.driver_connection
+        with driver.pipeline():
+            driver.execute("INSERT INTO credits (message) VALUES (%s)", [message])
+
+    counter = counter_on("postgresql")
+    assert [counter.deliver(handler), counter.deliver(handler)] == [PROCESSED, DUPLICATE]

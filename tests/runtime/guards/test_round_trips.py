@@ -15,21 +15,33 @@ from tests.support.pages import read_page
 from tests.support.sequences import cache_sequences
 from tests.support.servers import NoServer
 
-ROW = re.compile(r"^\| ([a-z0-9, -]+) \| (\d+) \| (\d+)(?:, on MySQL (\d+))? \| (\d+) \|$", re.MULTILINE)
+ROW = re.compile(r"^\| ([a-z0-9, -]+) \| (\d+) \| (\d+) \| (\d+) \|$", re.MULTILINE)
 DOCUMENTED = {
-    name + on: Trips(int(without), int(new), int(duplicate))
-    for names, without, usual, on_mysql, duplicate in ROW.findall(read_page("reference/runtime-performance.md"))
-    for on, new in (("", usual), ("-on-mysql", on_mysql or usual))
+    name: Trips(*map(int, counts))
+    for names, *counts in ROW.findall(read_page("reference/runtime-performance.md"))
     for name in names.split(", ")
 }
 
 
-@pytest.mark.parametrize("driver", COUNTED)
-def test_round_trips_match_the_documentation(driver, tmp_path):
+def documented(driver):
+    return DOCUMENTED[driver.removesuffix("-async").removesuffix("-on-mysql")]
+
+
+def count(driver, folder, settings=""):
     pytest.importorskip(MODULES.get(driver, driver))
     try:
-        with database(DRIVERS[driver][0], generated(), tmp_path) as engine:
+        with database(DRIVERS[driver][0], generated(), folder) as engine:
             cache_sequences(engine)
-            assert measured(driver, engine.url) == DOCUMENTED[driver.removesuffix("-async")]
+            return measured(driver, engine.url, settings)
     except NoServer as error:
         missing(str(error))
+
+
+@pytest.mark.parametrize("driver", COUNTED)
+def test_round_trips_match_the_documentation(driver, tmp_path):
+    assert count(driver, tmp_path) == documented(driver)
+
+
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg-async", "psycopg2", "asyncpg", "pymysql"])
+def test_a_standalone_package_takes_as_many_for_a_new_message(driver, tmp_path):
+    assert count(driver, tmp_path, "runtime: none\nextras: []\n").new == documented(driver).new

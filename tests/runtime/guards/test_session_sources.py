@@ -106,7 +106,8 @@ def test_a_write_to_a_database_that_the_spec_lacks_must_be_committed(shop, other
         assert deliver_and_write(connection) == "PROCESSED"
 
 
-def test_a_failed_innodb_check_is_logged_once_and_stops_nothing(mariadb_url, caplog):
+def test_a_failed_innodb_check_stops_nothing_and_is_repeated(mariadb_url, caplog):
+    caplog.set_level("DEBUG")
     package = generated()
     engine = sa.create_engine(mariadb_url.set(drivername="mariadb+pymysql"))
     package.Marker.metadata.create_all(engine)
@@ -119,7 +120,7 @@ def test_a_failed_innodb_check_is_logged_once_and_stops_nothing(mariadb_url, cap
     outcomes = [deliver(package, sessionmaker(engine), message, lambda *_: None) for message in "aab"]
     engine.dispose()
     assert outcomes == ["PROCESSED", "DUPLICATE", "PROCESSED"]
-    assert caplog.text.count("InnoDB check failed") == 1
+    assert caplog.text.count("InnoDB check failed") == len(outcomes)
 
 
 def test_duplicate_leaves_the_factorys_connection_open(counter):

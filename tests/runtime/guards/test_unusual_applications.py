@@ -63,14 +63,9 @@ def test_commit_listener_that_ends_the_transaction_is_rejected(counter: Counter)
     counter.assert_intact()
 
 
-def test_error_swallowed_by_a_commit_listener_is_detected(counter: Counter) -> None:
-    result = hidden_at_commit(counter)
-    if counter.on == "postgresql":  # PostgreSQL silently rolled back
-        assert result == rolled_back()
-        counter.assert_intact()
-    else:
-        assert result == DeliveryResult("AtomicityError", 1, 1)
-        assert counter.deliver() == DUPLICATE
+def test_error_swallowed_by_a_commit_listener_is_rejected(counter: Counter) -> None:
+    assert hidden_at_commit(counter) == rolled_back()
+    counter.assert_intact()
 
 
 # SQLite has one writer, so deliveries cannot be nested.
@@ -105,6 +100,33 @@ def test_hook_may_execute_its_own_statements(counter: Counter) -> None:
     finally:
         event.remove(counter.engine, "before_cursor_execute", trace)
     assert sent
+
+
+@pytest.mark.parametrize("in_batch", [False, True], ids=["single", "batch"])
+def test_claim_whose_listener_raised_afterwards_cannot_commit(counter: Counter, in_batch: bool) -> None:
+    """The caller has not learned that the message is new, and so has done no work."""
+    spec = SYNC.replace("[credit, email]", "{credit: {batch: whole}}") + "transaction: caller\n"
+    package = generated(spec)
+    key = package.MessageKey(message_id=counter.message)
+
+    def fail(connection: Connection, cursor: Any, sql: str, *_: Any) -> None:
+        if "INSERT INTO" in sql:
+            raise LookupError
+
+    def claim(session: Session) -> None:
+        if not in_batch:
+            package.claim_credit(session, key)
+            return
+        with package.claim_credit_batch(session, [(key, None)]):
+            pass
+
+    with Session(counter.engine) as session:
+        event.listen(session.connection(), "after_cursor_execute", fail)
+        with pytest.raises(LookupError):
+            claim(session)
+        with suppress(package.AtomicityError):  # A batch may have rolled back already.
+            session.commit()
+    counter.assert_intact()
 
 
 def test_statement_after_an_escaped_quote_is_detected(counter_on: Callable[..., Counter]) -> None:
@@ -212,16 +234,15 @@ def test_session_without_autobegin_is_accepted(counter: Counter) -> None:
 
 
 @pytest.mark.parametrize("act", ["commit", "rollback"])
-def test_work_after_ending_the_transaction_on_the_driver_is_rejected(counter: Counter, act: str) -> None:
+def test_work_after_ending_the_transaction_on_the_driver_is_not_lost(counter: Counter, act: str) -> None:
     """This is common after COPY, and would put later statements outside the marker's transaction."""
 
     def handler(session: Session, message: str) -> None:
         getattr(session.connection().connection.dbapi_connection, act)()
         apply(session, message)
 
-    result = counter.deliver(handler)
-    assert result.status == "AtomicityError"
-    assert result.credits == 0
+    cannot_be_refused = act == "commit" and counter.on in ("mariadb", "mysql")
+    assert counter.deliver(handler) == (PROCESSED if cannot_be_refused else rolled_back())
 
 
 def test_detached_connection_is_accepted(counter: Counter) -> None:

@@ -26,7 +26,7 @@ BLOCKED = text("SELECT count(*) FROM pg_stat_activity WHERE datname = current_da
 @dataclass(frozen=True)
 class ClaimPath:
     driver: str
-    variant: str = ""  # "unpipelined", "ordinary" or "batch"
+    variant: str = ""  # "unpipelined", "cursorless" or "batch"
 
     def __str__(self):
         return f"{self.driver}-{self.variant or 'single'}"
@@ -40,7 +40,7 @@ PATHS = [
     *(
         ClaimPath(driver, variant)
         for driver in ("psycopg", "psycopg_async")
-        for variant in ("", "unpipelined", "ordinary", "batch")
+        for variant in ("", "unpipelined", "cursorless", "batch")
     ),
     ClaimPath("asyncpg"),
     ClaimPath("asyncpg", "batch"),
@@ -54,8 +54,8 @@ class Rivals:
         driver = pytest.importorskip(path.driver.removesuffix("_async"))
         if path.variant == "unpipelined":
             monkeypatch.setattr(driver.Pipeline, "is_supported", lambda: False)
-        elif path.variant == "ordinary":
-            options["execution_options"] = {"inbox_shortcuts": False}
+        elif path.variant == "cursorless":
+            spec += "hold_cursor: false\n"
         self.path = path
         self.package = generated(f"{spec}api: async\n" if path.is_async else spec)
         self.observer = observer
