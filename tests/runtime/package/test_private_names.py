@@ -1,24 +1,32 @@
-"""SQLAlchemy and pg8000 have the private names that inboxgen uses, and a missing one stops the import."""
+"""SQLAlchemy and pg8000 have the private names that inboxgen uses, and a change to one is never silent.
+
+The tests of the joined statements, in tests/runtime/guards, cover the names of psycopg and asyncpg.
+"""
 
 import re
 from importlib import import_module
 from importlib.util import module_from_spec
+from types import SimpleNamespace
 
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.connectors.asyncio import AsyncAdapt_dbapi_cursor
 from sqlalchemy.dialects import mssql
 from sqlalchemy.engine import default
-from sqlalchemy.orm import Session, SessionTransaction
+from sqlalchemy.orm import Session, SessionTransaction, sessionmaker
 
 from inboxgen.runtime.commands.pg8000_internals import pg8000_pid
 from inboxgen.runtime.private_names import UnsupportedLibrary
-from inboxgen.runtime.sqlalchemy_internals import discard_connections, has_binds
+from inboxgen.runtime.sqlalchemy_internals import discard_connections, has_binds, is_in_with_statement, listen_first
+from tests.support.databases import database
+from tests.support.generated import SYNC, consume, generated
 
+HOLD = "inboxgen.runtime.sqlalchemy_internals"
 CALLER = "inboxgen.runtime.caller.lost_work_internals"
 CALLBACKS = "inboxgen.runtime.callbacks.sqlalchemy_internals"
 SQL_SERVER = "inboxgen.runtime.databases.mssql_internals"
 REQUIRED = [
+    (HOLD, sa.Connection, "_transaction"),
     (CALLER, sa.Connection, "_transaction"),
     (CALLER, sa.Connection, "_dbapi_connection"),
     (CALLER, Session, "_transaction"),
@@ -67,6 +75,65 @@ def test_a_missing_isolation_level_stops_the_import(monkeypatch):
     del dialect._on_connect_isolation_level
     monkeypatch.setattr(default, "DefaultDialect", lambda: dialect)
     assert_import_fails(spec, "DefaultDialect._on_connect_isolation_level")
+
+
+@pytest.mark.parametrize("name", ["_trans_subject", "_transaction_is_closed", "commit", "rollback", "type_", "value"])
+def test_a_changed_end_of_the_with_statement_stops_the_import(name, monkeypatch):
+    def without_name(names):
+        return tuple("renamed" if item == name else item for item in names)
+
+    spec = import_module(HOLD).__spec__
+    code = sa.Transaction.__exit__.__code__
+    changed = code.replace(**{part: without_name(getattr(code, part)) for part in ("co_names", "co_varnames", "co_consts")})
+    monkeypatch.setattr(sa.Transaction, "__exit__", SimpleNamespace(__code__=changed))
+    assert_import_fails(spec, f"__exit__.{name}")
+
+
+def test_a_session_shares_that_method_and_shows_its_with_statement(engine):
+    assert SessionTransaction.__exit__ is sa.Transaction.__exit__
+    with Session(engine) as session:
+        transaction = session.begin()
+        assert not is_in_with_statement(transaction)
+        with transaction:
+            assert is_in_with_statement(transaction)
+
+
+def test_a_listener_that_cannot_be_first_is_an_error(monkeypatch):
+    monkeypatch.setattr(sa.event, "listen", lambda *_: None)
+    dialect = SimpleNamespace(dispatch=SimpleNamespace(do_execute=[]))
+    with pytest.raises(UnsupportedLibrary, match="parent_listeners"):
+        listen_first(dialect, "do_execute", lambda *_: True)
+
+
+@pytest.fixture(params=["sqlite", "postgresql", "mariadb"])
+def database_name(request):
+    if request.param != "sqlite":
+        request.getfixturevalue(f"{request.param}_url")  # This skips the test without the server.
+    return request.param
+
+
+def deliver(package, engine):
+    key = package.MessageKey(message_id="1")
+    if hasattr(package, "consume_credit"):
+        consume(package, sessionmaker(engine), "credit", key, None, lambda *_: None)
+        return
+    with sessionmaker(engine).begin() as session:
+        package.claim_credit(session, key)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("runtime", ["runtime: none\nextras: []\n", "runtime: copy\n"], ids=["none", "copy"])
+@pytest.mark.parametrize("transaction", ["managed", "caller"])
+@pytest.mark.parametrize("bypassed", ["commit", "statement"])
+def test_a_release_that_bypasses_the_hold_fails_the_delivery(database_name, runtime, transaction, bypassed, tmp_path, monkeypatch):
+    package = generated(f"{SYNC}{runtime}transaction: {transaction}\n")
+    with database(database_name, package, tmp_path) as engine:
+        if bypassed == "commit":
+            monkeypatch.setattr(engine.dialect, "do_commit", lambda pooled: pooled.dbapi_connection.commit())
+        else:
+            monkeypatch.setattr(import_module(f"{package.__name__}._core.holds.engines"), "listen_first", lambda *_: None)
+        with pytest.raises(package.AtomicityError):
+            deliver(package, engine)
 
 
 def test_binds_are_found(engine):
