@@ -78,10 +78,11 @@ it finds a problem. `inboxgen explain probe` lists the checks.
             return None
         if not self._inbox.hold_class(connection.dialect).saves_round_trips:
             return "sent after BEGIN, because the spec has `hold_cursor: false`"
-        if connection.dialect.driver == "psycopg":
-            return "sent together with BEGIN"
-        driver = connection.dialect.driver
-        return f"sent after BEGIN, because the driver is {driver}, not psycopg"
+        if (driver := connection.dialect.driver) != "psycopg":
+            return f"sent after BEGIN, because the driver is {driver}, not psycopg"
+        if not connection.dialect.loaded_dbapi.Pipeline.is_supported():
+            return "sent after BEGIN, because libpq is older than version 14"
+        return "sent together with BEGIN"
 
     def _check_other_tables(self, sessions: Factory, findings: Findings) -> None:
         """Report the inbox's other tables that are missing or lack columns."""
