@@ -13,8 +13,8 @@ from sqlalchemy.util import greenlet_spawn
 from tests.product.interleavings.explorer.access import PRIVATE, classify_statement
 from tests.product.interleavings.explorer.actors import COMMIT, Action, Crash
 
-# The package checks for MySQL's storage engine and for Citus once. A pause there would shift a schedule's steps.
-_SENT_ONCE = ("SHOW CREATE TABLE", "SELECT current_setting('citus.version'")
+# The package checks for MySQL's storage engine once. A pause there would shift a schedule's steps.
+_SENT_ONCE = "SHOW CREATE TABLE"
 # Each row has a waiting connection, and one that it waits for.
 _LOCK_WAITS = {
     "postgresql": """
