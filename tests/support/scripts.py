@@ -13,8 +13,6 @@ _TRIED = re.compile(
 _TRANSACTION = re.compile(r"^(BEGIN|BEGIN IMMEDIATE|COMMIT);\n", re.MULTILINE)
 # Options that are SQL Server's defaults.
 _DEFAULTS = re.compile(r"(?<=PRIMARY KEY) CLUSTERED|(?<=UNIQUE) NONCLUSTERED|(?<=DATETIME2)\(7\)")
-# MariaDB's compound statement, which saves a round trip.
-_COMPOUND = re.compile(r"^BEGIN NOT ATOMIC\n([^;]+;)\nSAVEPOINT inbox_marker;\nEND;$", re.MULTILINE)
 
 
 def without_defaults(sql: str) -> str:
@@ -29,7 +27,7 @@ def body(script: str, dialect: Dialect) -> str:
         assert bool(found) == ("BEGIN" in script), script
         return found["body"] if found else script
     if dialect in MYSQL_DIALECTS:
-        return _COMPOUND.sub(r"\1", script.replace("SET NAMES utf8mb4;\n", ""))
+        return script.replace("SET NAMES utf8mb4;\n", "")
     boundaries = [line.split()[0] for line in _TRANSACTION.findall(script)]
     assert boundaries == ["BEGIN", "COMMIT"] * (len(boundaries) // 2), script
     return _TRANSACTION.sub("", script).replace("SET client_encoding = 'UTF8';\n", "")

@@ -1,4 +1,4 @@
-"""The copy of the runtime in `_core/`: what it holds, when it changes, and how the commands report it."""
+"""The folder `_core/`: what it holds, when it changes, and how the commands report it."""
 
 import subprocess
 import sys

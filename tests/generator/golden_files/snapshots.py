@@ -90,7 +90,7 @@ def snapshot(name: str) -> dict[str, str]:
     """Return the expected content of the tree's folder by path, including the SQL that it shares.
 
     A partial snapshot has the SQL, except a repeated first migration, and the files in the selection.
-    No snapshot has a copy of the runtime. In a whole tree that has one, `core.txt` lists its modules.
+    No snapshot has the folder `_core`. In a whole tree that has one, `core.txt` lists its modules.
     """
     tree = text_files(named_tree(name))
     files = {path: text for path, text in tree.items() if not path.endswith(".lock") and CORE not in path}
