@@ -1,9 +1,7 @@
 """One database for each server, one engine for each driver and one event loop, which all tests of the folder share."""
 
 import asyncio
-import gc
 from contextlib import ExitStack, closing
-from functools import cache
 
 import pytest
 import sqlalchemy as sa
@@ -30,9 +28,9 @@ def loop():
 @pytest.fixture(scope="package")
 def tables_on(request, tmp_path_factory):
     with ExitStack() as stack:
+        opened = {}
 
-        @cache
-        def tables_on(server, journal_mode):
+        def create(server, journal_mode):
             if server == "mssql":
                 return stack.enter_context(stand_in_tables(request.getfixturevalue("stand_in")))
             try:
@@ -40,7 +38,13 @@ def tables_on(request, tmp_path_factory):
             except NoServer as error:
                 missing(str(error))
 
-        yield lambda server, journal_mode="delete": tables_on(server, journal_mode if server == "sqlite" else "")
+        def tables_on(server, journal_mode="delete"):
+            key = (server, journal_mode if server == "sqlite" else "")
+            if key not in opened or opened[key].may_be_locked:
+                opened[key] = create(*key)
+            return opened[key]
+
+        yield tables_on
 
 
 @pytest.fixture(scope="package")
@@ -132,7 +136,7 @@ def pytest_pyfunc_call(pyfuncitem):
             test(**arguments)
             app.check_next_use()
         except BaseException:
-            gc.collect()
+            app.tables.may_be_locked = True
             app.engines[0].dispose()  # Its connection could fail the following tests too.
             raise
 

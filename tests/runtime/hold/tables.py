@@ -43,6 +43,7 @@ class Tables:
     def __init__(self, engine):
         self.engine = engine
         self.url = engine.url
+        self.may_be_locked = False  # by a failed test, so the next one gets another database
 
     def stored(self):
         # One statement sees one moment, even if an abandoned COMMIT is still running.

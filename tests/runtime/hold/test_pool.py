@@ -219,7 +219,8 @@ def test_canceled_at_each_await(app, form):
     assert 3 < count < 199
 
 
-@on("psycopg", "asyncpg", "sqlite3", "pymysql")
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+@on("psycopg", "asyncpg", "sqlite3", "aiosqlite", "pymysql")
 @pytest.mark.reduced_matrix
 @each_form
 @pytest.mark.parametrize("work", [write, lambda db: (write(db), fail())], ids=["succeeds", "fails"])
