@@ -122,7 +122,7 @@ class Inbox:
         self._checked: WeakSet[sa.Dialect] = WeakSet()
 
         self.commit_advice = (
-            "Remove it, or run the code that commits in "
+            "Remove it, or let the code that commits use only the session from "
             f"service_session(session, SessionLocal){self.needs('service_session')}."
         )
         self.early_commit = (

@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 
 SET_WITNESS = f"SAVEPOINT {HOLD}"
 RELEASE_WITNESS = f"RELEASE SAVEPOINT {HOLD}"
+_OTHER_CAUSES = (
+    "The work must also not delete its marker, or change the database with USE."
+)
 _ESCAPED = (
     "a procedure or the driver committed a part of the work, which then failed. The "
     "marker has been deleted, so a redelivery repeats that part. Remove that commit."
@@ -92,10 +95,11 @@ class CheckedHold(Hold):
         self._has_witness = True
 
     def _release(self) -> None:
-        if self._has_witness:
+        if not self._has_witness:
+            if not _is_stored(self.connection, self._markers[0]):
+                raise AtomicityError(f"{ENDED} {_OTHER_CAUSES}")
+        elif not self.is_temporary:  # Otherwise an enclosing savepoint is the witness.
             self.connection.exec_driver_sql(RELEASE_WITNESS)
-        elif not _is_stored(self.connection, self._markers[0]):
-            raise AtomicityError(ENDED)
         self._has_witness = False
 
     def _commit(self) -> None:

@@ -25,6 +25,7 @@ from ..classifier import Verdict
 from ..databases import Driver
 from ..databases.savepoints import SavepointStatement, parse_savepoint
 from ..errors import AtomicityError
+from ..faults import package_of
 from ..sqlalchemy_internals import intercept_pooled, stop_intercepting
 from .savepoints import Savepoints
 
@@ -57,6 +58,8 @@ _EXPECTED_ERRORS = (
     AtomicityError,
     exc.SQLAlchemyError,
 )
+# The packages that define the errors of databases that can refuse a commit.
+_DRIVERS = ("asyncpg", "pg8000", "psycopg", "psycopg2", "sqlalchemy", "sqlite3")
 
 # Sends a statement, with the given SQL, on the cursor that SQLAlchemy has prepared.
 Send = Callable[[str], None]
@@ -306,8 +309,9 @@ class Hold:
 
     def explain(self, error: BaseException) -> AtomicityError | None:
         """Return what to raise instead of the work's error, after the rollback."""
-        cause = getattr(error, "orig", None) or error
-        if not self._is_refused_commit(cause):
+        cause = (error.orig if isinstance(error, exc.DBAPIError) else None) or error
+        # The application's own exceptions can raise even when they are only printed.
+        if package_of(cause) not in _DRIVERS or not self._is_refused_commit(cause):
             return None
         # As a cause, SQLite's refusal would make the error TRANSIENT.
         explained = AtomicityError(self.inbox.early_commit)

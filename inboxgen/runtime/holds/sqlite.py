@@ -70,7 +70,9 @@ class SQLiteHold(Hold):
 
     def _release(self) -> None:
         self._finish()
-        self._run(RELEASE_WITNESS)
+        # Otherwise an enclosing savepoint shows a rollback, and later ones must stay.
+        if not self.is_temporary:
+            self._run(RELEASE_WITNESS)
 
     def _rollback(self) -> None:
         self._finish()

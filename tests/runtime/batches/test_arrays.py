@@ -20,10 +20,10 @@ from tests.support.generated import generated
 from tests.support.sequences import cache_sequences
 
 DRIVERS = ["psycopg", "psycopg2", "pg8000", "asyncpg"]
-# For a batch of new messages: BEGIN, the first claim, the other claims, a savepoint and COMMIT. asyncpg and pg8000 also
-# need a check before the commit, and pg8000 takes three round trips for a statement with parameters. psycopg sends the
-# first two together.
-MOST_ROUND_TRIPS = {"psycopg": 4, "psycopg2": 5, "pg8000": 13, "asyncpg": 7}
+# For a batch of new messages: BEGIN, the first claim, the other claims, a savepoint and COMMIT. psycopg2 and pg8000
+# close the hold's cursor separately, and pg8000 takes three round trips for a statement with parameters. psycopg sends
+# the first two together.
+MOST_ROUND_TRIPS = {"psycopg": 4, "psycopg2": 6, "pg8000": 13, "asyncpg": 7}
 TEXTS = ["a,b", "{a}", '"a"', '","', "a'b", "\\", "a\\", "\\x41", "a b", "a\tb", "%s", ":a", "$1", "é表😀", "x" * 40]
 TEXTS += ["NULL", "null", "Null"]
 BYTES = [b"\x00\x01", b"\\", b'"', b"NULL", b"{,}", b"\xff" * 8]

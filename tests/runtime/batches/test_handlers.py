@@ -142,8 +142,8 @@ def test_lost_commit_is_transient_for_the_whole_batch(shop_on: Callable[..., Sho
 
 
 @pytest.mark.parametrize("fails", [False, True])
-def test_driver_level_commit_raises_instead_of_reporting_duplicates(any_shop: Shop, fails: bool) -> None:
-    """All markers are committed although most messages were not handled, so the batch needs manual review."""
+def test_a_commit_on_the_driver_loses_no_message(any_shop: Shop, fails: bool) -> None:
+    """PostgreSQL and SQLite refuse it. On MySQL, the markers are deleted if the batch then fails."""
 
     def commit_unseen(session: Session, message: str) -> None:
         session.connection().connection.cursor().execute("COMMIT")
@@ -151,8 +151,16 @@ def test_driver_level_commit_raises_instead_of_reporting_duplicates(any_shop: Sh
             raise LookupError
         apply(session, message)
 
-    with pytest.raises(any_shop.package.AtomicityError):
-        any_shop.deliver(any_shop.messages(9), only(commit_unseen))
+    messages = any_shop.messages(9)
+    outcomes = any_shop.deliver(messages, only(commit_unseen))
+    escapes = any_shop.engine.name in ("mysql", "mariadb")
+    failures = [outcome for outcome in outcomes if outcome != "PROCESSED"]
+    assert failures == ([] if escapes and not fails else ["AtomicityError OTHER"])
+    processed = [message for message, outcome in zip(messages, outcomes, strict=True) if outcome == "PROCESSED"]
+    if escapes and fails:  # The work before that commit is repeated.
+        assert set(any_shop.credits) == set(processed)
+    else:
+        assert any_shop.processed_exactly(processed)
 
 
 def test_missing_table_fails_the_whole_batch(isolated_on: Callable[..., Shop]) -> None:

@@ -8,8 +8,8 @@ import pytest
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.batches.contention import deliver_in_opposite_orders, short_timeout, uncommitted_marker
-from tests.runtime.batches.handlers import only, roll_back_between_raw_writes
-from tests.runtime.batches.shop import SPEC, Shop, apply
+from tests.runtime.batches.handlers import commit_for_good, only, roll_back_between_raw_writes
+from tests.runtime.batches.shop import SPEC, Shop
 from tests.runtime.guards.handlers import sending
 from tests.support.generated import Change, generated
 
@@ -40,22 +40,17 @@ def with_a_failure(shop: Shop) -> int:
     return sum(end != "PROCESSED" for end in results) - 1
 
 
-def with_a_commit(*, fails: bool) -> Callable[[Shop], str]:
-    """Return a scenario that reports the last message's result after a handler commits through the driver."""
+def with_a_commit(shop: Shop) -> str:
+    """Return the last message's result after a handler commits through the driver, and fails."""
 
     def commit(session: Session, message: str) -> None:
-        session.connection().connection.cursor().execute("COMMIT")
-        if fails:
-            raise LookupError
-        apply(session, message)
+        commit_for_good(session)
+        raise LookupError
 
-    def deliver(shop: Shop) -> str:
-        try:
-            return shop.deliver(shop.messages(9), only(commit))[-1]
-        except shop.package.AtomicityError:
-            return "raised"
-
-    return deliver
+    try:
+        return shop.deliver(shop.messages(9), only(commit))[-1]
+    except shop.package.AtomicityError:
+        return "raised"
 
 
 def with_an_uncommitted_marker(shop: Shop) -> str:
@@ -73,7 +68,7 @@ CHUNK = "_core/sync/features/batches/chunk"
 STATEMENTS = "_core/features/batches/statements"
 UNSORTED = (Change("_core/features/batches/progress", "sorted(chunk, key=self.key_values.__getitem__)", "chunk"),)
 NO_COUNTS = (
-    Change(STATEMENTS, "count=len(block)):", "count=len(block)) and False:"),
+    Change(STATEMENTS, "parameters) != len(block)", "parameters) < 0"),
     Change(STATEMENTS, ".all()) == len(rows)", ".all()) >= 0"),
 )
 NO_READ_BACK = (
@@ -103,17 +98,17 @@ RULES: dict[str, tuple[str, tuple[Change, ...], Callable[[Shop], object], object
         0,
         1,
     ),
-    "markers after a commit unseen are no duplicates": (
+    "markers that cannot be deleted are no duplicates": (
         "mariadb",
         (NO_SUSPICION,),
-        with_a_commit(fails=False),
+        with_a_commit,
         "raised",
         "DUPLICATE",
     ),
-    "nor are they if the handler then fails": (
+    "only a savepoint shows that commit": (
         "mariadb",
         (NO_SAVEPOINT,),
-        with_a_commit(fails=True),
+        with_a_commit,
         "raised",
         "DUPLICATE",
     ),

@@ -31,7 +31,7 @@ def test_a_lost_connection_that_the_handler_hides_loses_no_message(shop_on):
             session.connection().invalidate()
 
     outcomes = shop.deliver(messages, disconnect)
-    assert outcomes == ["PROCESSED", "PendingRollbackError OTHER", "PROCESSED"]
+    assert outcomes == ["PROCESSED", "AtomicityError OTHER", "PROCESSED"]
     assert shop.processed_exactly([messages[0], messages[2]])
     shop.deliver(messages)
     assert shop.processed_exactly(messages)

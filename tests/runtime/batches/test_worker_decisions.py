@@ -9,7 +9,7 @@ from sqlalchemy import event, select
 from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.batches.accounts import Account, reset
-from tests.runtime.batches.handlers import only
+from tests.runtime.batches.handlers import commit_for_good, only
 from tests.runtime.batches.shop import apply
 
 SPEC = """
@@ -45,18 +45,17 @@ def logged(caplog, level):
     return "\n".join(record.getMessage() for record in caplog.records if record.levelno == level)
 
 
-def commit_on_the_driver(session, message):
-    apply(session, message)
-    session.connection().connection.commit()
-
-
 @BOTH
-@pytest.mark.parametrize("on", ["sqlite", "postgresql", "mariadb"])
+@pytest.mark.parametrize("on", ["mariadb"])
 def test_messages_whose_markers_a_handler_committed_are_dead_lettered(shop_on, on, spec, caplog):
+    def commit_and_fail(session, message):
+        commit_for_good(session)
+        raise LookupError
+
     shop = shop_on(on, spec=spec)
     done, *messages = shop.messages(5)
     decide(shop, [done])
-    actions = decide(shop, [done, *messages], only(commit_on_the_driver, 1))
+    actions = decide(shop, [done, *messages], only(commit_and_fail, 1))
     if spec == WITH_TABLE:
         assert actions == ["ACKNOWLEDGE"] * 5
         assert stored(shop) == dict.fromkeys(messages, "dead")
@@ -65,15 +64,19 @@ def test_messages_whose_markers_a_handler_committed_are_dead_lettered(shop_on, o
     assert all(message in logged(caplog, logging.ERROR) for message in messages)
 
 
-def test_a_failed_flush_does_not_hide_committed_markers(shop_on):
-    shop = shop_on("sqlite", spec=SPEC)
+@pytest.mark.slow
+def test_a_failed_flush_after_an_escaped_commit_loses_no_other_message(shop_on):
+    shop = shop_on("mariadb", spec=SPEC)
     reset(shop)
 
     def commit_and_conflict(session, message):
-        commit_on_the_driver(session, message)
+        apply(session, message)
+        session.connection().connection.dbapi_connection.commit()
         session.add(Account(id=0, balance=0))
 
-    assert decide(shop, shop.messages(3), only(commit_and_conflict, 0)) == ["DEAD_LETTER"] * 3
+    messages = shop.messages(3)
+    assert decide(shop, messages, only(commit_and_conflict, 0)) == ["DEAD_LETTER", "ACKNOWLEDGE", "ACKNOWLEDGE"]
+    assert [shop.credits[message] for message in messages[1:]] == [1, 1]
 
 
 def test_an_error_that_does_not_recur_is_logged(shop_on, caplog):
