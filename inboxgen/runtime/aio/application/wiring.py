@@ -92,8 +92,8 @@ class Wiring:
     async def _begin(
         self, context: AbstractAsyncContextManager[None], sessions: Factory
     ) -> None:
-        async with context, transaction(self.inbox, sessions):
-            return
+        async with context, transaction(self.inbox, sessions) as (_, connection, _):
+            await connection.run_sync(self.inbox.check_table)
 
     def _check_handler(self, consumer: str) -> None:
         path = self.handlers[consumer]

@@ -91,8 +91,8 @@ class Wiring:
         return context.for_worker(sessions) if context else nullcontext()
 
     def _begin(self, context: AbstractContextManager[None], sessions: Factory) -> None:
-        with context, transaction(self.inbox, sessions):
-            return
+        with context, transaction(self.inbox, sessions) as (_, connection, _):
+            self.inbox.check_table(connection)
 
     def _check_handler(self, consumer: str) -> None:
         path = self.handlers[consumer]
