@@ -8,7 +8,12 @@ from sqlalchemy import NullPool, create_engine, event
 def test_rows_that_survive_a_rollback_are_reported(probed_on, on):
     probed = probed_on(on)
     engine = create_engine(probed.account.url, poolclass=NullPool)
-    event.listen(engine, "rollback", lambda connection: connection.connection.commit())
+
+    @event.listens_for(engine, "rollback")
+    def commit_instead(connection):
+        # Without its cursor, the hold cannot stop a commit on the driver.
+        connection.connection.dbapi_connection.execute("CLOSE ALL; COMMIT")
+
     try:
         findings = probed.ask(engine, live=True).data["findings"]
     finally:
