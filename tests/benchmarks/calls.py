@@ -14,31 +14,18 @@ from time import perf_counter, process_time
 from typing import NamedTuple
 from uuid import uuid4
 
-from sqlalchemy import Column, DateTime, MetaData, String, Table, Uuid, create_engine, event, func, make_url, text
-from sqlalchemy.dialects.postgresql import insert
+from sqlalchemy import create_engine, event, make_url
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.benchmarks import ledger, orm_handler
+from tests.benchmarks import by_hand, ledger, orm_handler
 
 PACKAGE = "orders_inbox"
-SINGLES = 20  # messages in a turn without batches
+SINGLES = 20  # messages in a turn without batches, by default
+DUPLICATES = ", duplicates"  # after the name of a path, makes it repeat the messages of its first turn
 BATCH = 100
 MESSAGE = {"amount": 1}
 POISON = {"amount": "not a number"}
-CLAIM = text(
-    "INSERT INTO inbox (message_id, consumer, received_at, processed_at) "
-    "VALUES (:id, 'by hand', statement_timestamp(), statement_timestamp()) "
-    "ON CONFLICT (message_id, consumer) DO NOTHING"
-).execution_options(preserve_rowcount=True)
-MARKERS = Table(
-    "inbox",
-    MetaData(),
-    Column("message_id", Uuid),
-    Column("consumer", String),
-    Column("received_at", DateTime(timezone=True)),
-    Column("processed_at", DateTime(timezone=True)),
-)
 
 
 class Setup(NamedTuple):
@@ -50,6 +37,7 @@ class Setup(NamedTuple):
     has_orm_handler: bool = False
     has_listener: bool = False
     has_worker_engine: bool = False
+    singles: int = SINGLES
     copy: int = 0  # distinguishes processes that are otherwise equal
 
 
@@ -65,22 +53,36 @@ class Turn(NamedTuple):
 class Paths:
     """The ways to process messages. Each method prepares a turn, which is not part of the measured time."""
 
-    def __init__(self, sessions, inbox):
+    def __init__(self, sessions, inbox, singles=SINGLES):
         self._sessions = sessions
         self._inbox = inbox
-        self._known_ids = []
+        self._singles = singles
+        self._by_hand = by_hand.Claims(sessions.kw["bind"].dialect.name)
+        self._first_turns = {}
+
+    def prepare(self, path):
+        """Return the next turn of a path. Duplicates are new only in the first turn, which is part of the warm-up."""
+        if path in self._first_turns:
+            return self._first_turns[path]._replace(effects=0)
+        turn = getattr(self, path.removesuffix(DUPLICATES))()
+        if path.endswith(DUPLICATES):
+            self._first_turns[path] = turn
+        return turn
 
     def plain(self):
-        def write(message):
-            with self._sessions.begin() as session:
-                ledger.handle(session, message)
+        return self._turn_of_singles(self._write)
 
-        async def write_async(message):
-            async with self._sessions.begin() as session:
-                await ledger.handle_async(session, message)
+    def by_hand(self):
+        return self._turn_of_singles(self._claim_by_hand)
 
-        is_async = isinstance(self._sessions, async_sessionmaker)
-        return Turn(write_async if is_async else write, [MESSAGE] * SINGLES, SINGLES, SINGLES)
+    def claim(self):
+        return self._turn_of_singles(self._claim)
+
+    def by_hand_batch(self):
+        return Turn(self._claim_batch_by_hand, [_new_ids(BATCH)], BATCH, BATCH)
+
+    def claim_batch(self):
+        return Turn(self._claim_batch, [_new_ids(BATCH)], BATCH, BATCH)
 
     def plain_batch(self):
         def write(messages):
@@ -90,41 +92,8 @@ class Paths:
 
         return Turn(write, [[MESSAGE] * BATCH], BATCH, BATCH)
 
-    def by_hand(self):
-        def write(message_id):
-            with self._sessions.begin() as session:
-                if session.execute(CLAIM, {"id": message_id}).rowcount == 1:
-                    ledger.handle(session, MESSAGE)
-
-        return Turn(write, _new_ids(SINGLES), SINGLES, SINGLES)
-
-    def by_hand_built(self):
-        """Build the claim for each message, as most applications do."""
-
-        def write(message_id):
-            now = func.statement_timestamp()
-            claim = (
-                insert(MARKERS)
-                .values(message_id=message_id, consumer="by hand", received_at=now, processed_at=now)
-                .on_conflict_do_nothing(index_elements=["message_id", "consumer"])
-                .returning(MARKERS.c.message_id)
-            )
-            with self._sessions.begin() as session:
-                if session.scalar(claim) is not None:
-                    ledger.handle(session, MESSAGE)
-
-        return Turn(write, _new_ids(SINGLES), SINGLES, SINGLES)
-
-    def claim(self):
-        def write(message_id):
-            with self._sessions.begin() as session:
-                if self._inbox.claim_credit(session, self._inbox.MessageKey(message_id=message_id)):
-                    ledger.handle(session, MESSAGE)
-
-        return Turn(write, _new_ids(SINGLES), SINGLES, SINGLES)
-
-    def new(self):
-        return self._singles(self._inbox.consume_credit, _new_ids(SINGLES), SINGLES)
+    def consume(self):
+        return self._deliveries(self._inbox.consume_credit)
 
     def with_callback(self):
         def handle_and_register(session, message):
@@ -132,36 +101,28 @@ class Paths:
             self._inbox.after_commit(session, lambda: None)
 
         import_module(f"{PACKAGE}.handlers.notify").handle = handle_and_register
-        return self._singles(self._inbox.consume_notify, _new_ids(SINGLES), SINGLES)
+        return self._deliveries(self._inbox.consume_notify)
 
     def batches_of_one(self):
         def consume(sessions, key, message):
             return self._inbox.consume_each_batch(sessions, [(key, message)])
 
-        return self._singles(consume, _new_ids(SINGLES), SINGLES)
-
-    def some_duplicates(self):
-        """Every tenth message repeats the one before it."""
-        ids = _new_ids(SINGLES)
-        ids[9::10] = ids[8::10]
-        return self._singles(self._inbox.consume_credit, ids, len(set(ids)))
-
-    def duplicates(self):
-        """The messages are new only in the first turn, which is part of the warm-up."""
-        effects = 0 if self._known_ids else SINGLES
-        self._known_ids = self._known_ids or _new_ids(SINGLES)
-        return self._singles(self._inbox.consume_credit, self._known_ids, effects)
+        return self._deliveries(consume)
 
     def fast_path(self):
-        return self._singles(self._inbox.consume_lookup, _new_ids(SINGLES), SINGLES)
+        return self._deliveries(self._inbox.consume_lookup)
 
     def decoded(self):
         """New messages as a worker receives them."""
         handle_delivery = import_module(f"{PACKAGE}.deliveries").handle
         delivery_class = import_module(f"{PACKAGE}.decoding").Delivery
         body = json.dumps(MESSAGE).encode()
-        deliveries = [delivery_class(body, {"message_id": str(message_id)}) for message_id in _new_ids(SINGLES)]
-        return Turn(lambda delivery: handle_delivery(self._sessions, "credit", delivery), deliveries, SINGLES, SINGLES)
+
+        def deliver(delivery):
+            return handle_delivery(self._sessions, "credit", delivery)
+
+        deliveries = [delivery_class(body, {"message_id": str(message_id)}) for message_id in _new_ids(self._singles)]
+        return Turn(deliver, deliveries, self._singles, self._singles)
 
     def each(self):
         return self._batch(self._inbox.consume_each_batch, [MESSAGE] * BATCH)
@@ -174,18 +135,74 @@ class Paths:
     def whole(self):
         return self._batch(self._inbox.consume_whole_batch, [MESSAGE] * BATCH)
 
-    def _singles(self, consume, ids, effects):
-        def deliver(message_id):
-            return consume(self._sessions, self._inbox.MessageKey(message_id=message_id), MESSAGE)
+    def _turn_of_singles(self, function):
+        return Turn(function, _new_ids(self._singles), self._singles, self._singles)
 
-        return Turn(deliver, ids, len(ids), effects)
+    def _deliveries(self, consume):
+        return self._turn_of_singles(lambda message_id: consume(self._sessions, self._key(message_id), MESSAGE))
 
     def _batch(self, consume, messages):
         def deliver(ids):
-            keys = (self._inbox.MessageKey(message_id=message_id) for message_id in ids)
-            return consume(self._sessions, list(zip(keys, messages, strict=True)))
+            return consume(self._sessions, list(zip(map(self._key, ids), messages, strict=True)))
 
         return Turn(deliver, [_new_ids(len(messages))], len(messages), messages.count(MESSAGE))
+
+    def _key(self, message_id):
+        return self._inbox.MessageKey(message_id=message_id)
+
+    def _write(self, _message_id):
+        with self._sessions.begin() as session:
+            ledger.handle(session, MESSAGE)
+
+    def _claim_by_hand(self, message_id):
+        with self._sessions.begin() as session:
+            if session.execute(self._by_hand.single, {"id": message_id}).rowcount == 1:
+                ledger.handle(session, MESSAGE)
+
+    def _claim(self, message_id):
+        with self._sessions.begin() as session:
+            if self._inbox.claim_credit(session, self._key(message_id)):
+                ledger.handle(session, MESSAGE)
+
+    def _claim_batch_by_hand(self, ids):
+        with self._sessions.begin() as session:
+            if new := self._by_hand.claim_many(session, ids):
+                ledger.handle_batch(session, [MESSAGE for message_id in ids if message_id in new])
+
+    def _claim_batch(self, ids):
+        pairs = [(self._key(message_id), MESSAGE) for message_id in ids]
+        with self._sessions.begin() as session, self._inbox.claim_whole_batch(session, pairs) as new:
+            if new:
+                ledger.handle_batch(session, new)
+
+
+class AsyncPaths(Paths):
+    """The same paths for an async driver. A turn's function returns an awaitable."""
+
+    async def _write(self, _message_id):
+        async with self._sessions.begin() as session:
+            await ledger.handle_async(session, MESSAGE)
+
+    async def _claim_by_hand(self, message_id):
+        async with self._sessions.begin() as session:
+            if (await session.execute(self._by_hand.single, {"id": message_id})).rowcount == 1:
+                await ledger.handle_async(session, MESSAGE)
+
+    async def _claim(self, message_id):
+        async with self._sessions.begin() as session:
+            if await self._inbox.claim_credit(session, self._key(message_id)):
+                await ledger.handle_async(session, MESSAGE)
+
+    async def _claim_batch_by_hand(self, ids):
+        async with self._sessions.begin() as session:
+            if new := await session.run_sync(self._by_hand.claim_many, ids):
+                await ledger.handle_batch_async(session, [MESSAGE for message_id in ids if message_id in new])
+
+    async def _claim_batch(self, ids):
+        pairs = [(self._key(message_id), MESSAGE) for message_id in ids]
+        async with self._sessions.begin() as session, self._inbox.claim_whole_batch(session, pairs) as new:
+            if new:
+                await ledger.handle_batch_async(session, new)
 
 
 def _new_ids(count):
@@ -211,9 +228,10 @@ class Server:
 
     def take_turn(self, path):
         if path not in self._paths:
-            self._paths[path] = Paths(self._create_sessions(), self._inbox)
-            gc.collect()  # otherwise the imports cause a full collection in some measured turn
-        turn = getattr(self._paths[path], path)()
+            paths_class = AsyncPaths if self._is_async else Paths
+            self._paths[path] = paths_class(self._create_sessions(), self._inbox, self._setup.singles)
+            gc.freeze()  # otherwise the imports cause a full collection in some measured turn
+        turn = self._paths[path].prepare(path)
         started, cpu_started = perf_counter(), process_time()
         if self._is_async:
             self._runner.run(_await_each(turn))

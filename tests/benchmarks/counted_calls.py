@@ -8,12 +8,13 @@ import json
 import os
 import subprocess
 import sys
+from functools import partial
 from importlib import import_module
 
 from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.benchmarks.calls import PACKAGE, Paths
+from tests.benchmarks.calls import DUPLICATES, PACKAGE, Paths
 
 # Callgrind writes its count whenever this C function is called, which nothing else here does.
 BOUNDARY = "getppid"
@@ -58,11 +59,11 @@ def main():
     import_module(f"{PACKAGE}.deliveries")
     _instrument("on")
     count("Unrelated, after importing the package", other_engine.plain)
-    count("`consume_*`", same_engine.new)
+    count("`consume_*`", same_engine.consume)
     count("`consume_*` with one `after_commit` callback", same_engine.with_callback)
     count("`consume_*_batch` with one message", same_engine.batches_of_one)
     count("`consume_*` with the worker's decoding", same_engine.decoded)
-    count("`consume_*`, a duplicate", same_engine.duplicates)
+    count("`consume_*`, a duplicate", partial(same_engine.prepare, "consume" + DUPLICATES))
     count("Unrelated, after deliveries on another engine", other_engine.plain)
     count("Unrelated, after deliveries on the same engine", same_engine.plain)
 

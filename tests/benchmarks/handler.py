@@ -1,4 +1,4 @@
-"""The throughput of the full runtime on PostgreSQL with duplicates, failures, options and asyncpg.
+"""The throughput of the full runtime on PostgreSQL with options, a failure, and the worker's engine on asyncpg.
 
 Run: python -m tests.benchmarks.handler
 """
@@ -7,7 +7,7 @@ from argparse import ArgumentParser
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.benchmarks.calls import Setup
+from tests.benchmarks.calls import DUPLICATES, Setup
 from tests.benchmarks.figures import Ratio, print_header, print_row
 from tests.benchmarks.latency import routes_to
 from tests.benchmarks.library import Database, Variant, add_arguments, generate, measure, url_text
@@ -23,25 +23,18 @@ def comparisons(url, folders):
     plain = Variant(bare, "plain")
     plain_asyncpg = Variant(bare_asyncpg, "plain")
     return {
-        "`consume_*`, only new messages": (Variant(inbox, "new"), plain),
-        "`consume_*`, 10% duplicates": (Variant(inbox, "some_duplicates"), plain),
-        "`consume_*`, only duplicates": (Variant(inbox, "duplicates"), plain),
         "`consume_*` with `fast_path`": (Variant(inbox, "fast_path"), plain),
         "`consume_*`, with a statement listener here and in the baseline": (
-            Variant(inbox._replace(has_listener=True), "new"),
+            Variant(inbox._replace(has_listener=True), "consume"),
             Variant(bare._replace(has_listener=True), "plain"),
         ),
         "100 writes in one transaction, no inbox": (Variant(bare, "plain_batch"), plain),
         "`batch: each`, one of 100 fails": (Variant(inbox, "each_with_failure"), plain),
-        "asyncpg `consume_*` with the worker's engine": (Variant(inbox_asyncpg, "new"), plain_asyncpg),
-        "asyncpg, only duplicates": (Variant(inbox_asyncpg, "duplicates"), plain_asyncpg),
+        "asyncpg `consume_*` with the worker's engine": (Variant(inbox_asyncpg, "consume"), plain_asyncpg),
+        "asyncpg, only duplicates": (Variant(inbox_asyncpg, "consume" + DUPLICATES), plain_asyncpg),
         "asyncpg, uncast `text()` here and in the baseline": (
-            Variant(inbox_asyncpg._replace(has_typed_parameter=False), "new"),
+            Variant(inbox_asyncpg._replace(has_typed_parameter=False), "consume"),
             Variant(bare_asyncpg._replace(has_typed_parameter=False), "plain"),
-        ),
-        "asyncpg, with the application's own engine": (
-            Variant(inbox_asyncpg._replace(has_worker_engine=False), "new"),
-            plain_asyncpg,
         ),
     }
 
@@ -61,7 +54,7 @@ def compare_throughput(url, folders, database, options):
 
 def main():
     parser = ArgumentParser(description=__doc__)
-    add_arguments(parser, rounds=6, seconds=5)
+    add_arguments(parser, rounds=5, seconds=3)
     options = parser.parse_args()
 
     with TemporaryDirectory() as name, postgresql_database() as url:

@@ -1,4 +1,4 @@
-"""A proxy that makes each round trip to a server take 1 ms, as over a network.
+"""A proxy that makes each round trip to a server take a given time, as over a network.
 
 It runs in its own process and sleeps while it waits, so it takes little CPU time from the processes that are measured.
 """
@@ -7,51 +7,80 @@ import multiprocessing
 import socket
 from collections import deque
 from contextlib import contextmanager, suppress
+from functools import partial
 from select import select
 from statistics import median
 from time import perf_counter
+from timeit import repeat
 
 import psycopg
 
-ROUND_TRIP_SECONDS = 0.001
+from tests.support.servers import autocommit_engine
+
 LOOPBACK = "Loopback"
 DELAYED = "1 ms"
+SAMPLES = 100
 
 
-def _time_postgresql(url):
+def time_postgresql(url):
     durations = []
-    with psycopg.connect(url.render_as_string(hide_password=False)) as connection:
-        for _ in range(300):
+    with psycopg.connect(url.set(drivername="postgresql").render_as_string(hide_password=False)) as connection:
+        for _ in range(SAMPLES):
             started = perf_counter()
             connection.pgconn.exec_(b"")  # an empty query, sent by libpq itself
             durations.append(perf_counter() - started)
     return median(durations)
 
 
+def time_mysql(url):
+    with autocommit_engine(url).connect() as connection:
+        return median(repeat(connection.connection.driver_connection.ping, number=1, repeat=SAMPLES))
+
+
+class Proxy:
+    """A running proxy. It adds no delay until `set_round_trip` is called."""
+
+    def __init__(self, server, address, delay, time_round_trip):
+        self.route = {"host": address[0], "port": address[1]}
+        self._delay = delay
+        self._time_round_trip = partial(time_round_trip, server.set(**self.route))
+
+    def set_round_trip(self, seconds):
+        """Make each round trip take this long, and print what it then takes."""
+        # The server, the proxy and waking up take time too, so the delay is only the rest.
+        self._delay.value = seconds
+        overhead = self._time_round_trip() - seconds
+        self._delay.value = max(0, seconds - overhead)
+        print(f"A round trip takes {1000 * self._time_round_trip():.2f} ms through the proxy.", flush=True)
+
+
 @contextmanager
-def routes_to(server, time_round_trip=_time_postgresql):
-    """Yield the host and port of each route to the server at this URL, and print their round trips.
+def proxy_to(server, time_round_trip=time_postgresql):
+    """Yield a Proxy for the server at this URL, and print the round trip without it.
 
     For a server other than PostgreSQL, pass a function that returns the seconds of a round trip to a URL.
     """
+    print(f"A round trip takes {1000 * time_round_trip(server):.2f} ms on loopback.", flush=True)
     context = multiprocessing.get_context("spawn")
-    delay = context.RawValue("d", ROUND_TRIP_SECONDS)
-    address = server.host, server.port or 5432
+    delay = context.RawValue("d", 0)
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        proxy = context.Process(target=_forward, args=(listener, address, delay), daemon=True)
-        proxy.start()
-        addresses = {LOOPBACK: address, DELAYED: listener.getsockname()}
-    routes = {name: {"host": host, "port": port} for name, (host, port) in addresses.items()}
+        server_address = server.host, server.port or 5432
+        process = context.Process(target=_forward, args=(listener, server_address, delay), daemon=True)
+        process.start()
+        address = listener.getsockname()
     try:
-        # The server, the proxy and waking up take time too, so the delay is only the rest.
-        overhead = time_round_trip(server.set(**routes[DELAYED])) - delay.value
-        delay.value = max(0, ROUND_TRIP_SECONDS - overhead)
-        direct, delayed = (1000 * time_round_trip(server.set(**route)) for route in routes.values())
-        print(f"A round trip takes {direct:.2f} ms on loopback, and {delayed:.2f} ms through the proxy.", flush=True)
-        yield routes
+        yield Proxy(server, address, delay, time_round_trip)
     finally:
-        proxy.kill()
-        proxy.join()
+        process.kill()
+        process.join()
+
+
+@contextmanager
+def routes_to(server, time_round_trip=time_postgresql):
+    """Yield the host and port of the direct route to a server, and of one whose round trips take 1 ms."""
+    with proxy_to(server, time_round_trip) as proxy:
+        proxy.set_round_trip(0.001)
+        yield {LOOPBACK: {"host": server.host, "port": server.port}, DELAYED: proxy.route}
 
 
 def _forward(listener, server_address, delay):

@@ -17,7 +17,7 @@ from typing import NamedTuple
 from sqlalchemy import text
 
 from tests.benchmarks import ledger
-from tests.benchmarks.calls import PACKAGE, Setup
+from tests.benchmarks.calls import DUPLICATES, PACKAGE, Setup
 from tests.benchmarks.figures import ROOT
 from tests.support.servers import autocommit_engine
 
@@ -34,12 +34,13 @@ import sys, sqlalchemy, {PACKAGE}
 {PACKAGE}.Marker.metadata.create_all(sqlalchemy.create_engine(sys.stdin.read()))
 """
 # psycopg prepares a statement at its sixth execution, and a batch executes its claim only once per turn.
-WARM_UP_TURNS = {"each": 6, "whole": 6}
+BATCH_WARM_UP_TURNS = 6
+BATCH_PATHS = ("each", "whole", "claim_batch", "by_hand_batch")
 
 
 class Variant(NamedTuple):
     setup: Setup
-    path: str  # a method of calls.Paths
+    path: str  # for calls.Paths.prepare
 
 
 class Costs(NamedTuple):
@@ -68,11 +69,17 @@ def generate(folder, *, api, dialects, checkout=ROOT):
     """Generate a package with the inboxgen of `checkout`, and return the folder to import it from."""
     client = "faststream" if api == "async" else "pika"
     generate_from(SPEC.format(api=api, client=client, dialects=", ".join(dialects)), folder, checkout)
-    for consumer in ("credit", "lookup", "each"):
-        ledger.install_handler(folder / PACKAGE, consumer, ledger.handle_async if api == "async" else ledger.handle)
-    if api == "sync":
-        ledger.install_handler(folder / PACKAGE, "whole", ledger.handle_batch)
+    install_handlers(folder, api, "credit", "lookup", "each")
     return str(folder)
+
+
+def install_handlers(folder, api, *consumers):
+    """Make these consumers, and the one that is named `whole`, write to the ledger."""
+    for consumer in consumers:
+        ledger.install_handler(folder / PACKAGE, consumer, ledger.handle_async if api == "async" else ledger.handle)
+    ledger.install_handler(
+        folder / PACKAGE, "whole", ledger.handle_batch_async if api == "async" else ledger.handle_batch
+    )
 
 
 def url_text(url):
@@ -134,24 +141,42 @@ def _started(setup):
 def measure(variants, databases, options, *, on_one_core=False, start=_started):
     """Return the Costs of each variant. Raise an error if the databases do not get the expected number of effects."""
     random = Random(options.seed)
-    costs = {variant: Costs([], []) for variant in variants}
+    costs = no_costs(variants)
     for _ in range(options.rounds):
-        before = sum(database.count_effects() for database in databases)
-        with ExitStack() as stack:
-            setups = dict.fromkeys(variant.setup for variant in costs)
-            callers = {setup: stack.enter_context(start(setup)) for setup in setups}
-            _warm_up(costs, callers)
+        with warm_callers(costs, databases, start) as callers:
             if on_one_core:
                 for caller in callers.values():
                     caller.pin()
-            for variant, turns in _take_turns(list(costs), callers, random, options.seconds).items():
-                seconds, cpu_seconds = zip(*turns, strict=True)
-                costs[variant].seconds.append(median(seconds))
-                costs[variant].cpu_seconds.append(median(cpu_seconds))
-        expected = sum(caller.effects for caller in callers.values())
-        written = sum(database.count_effects() for database in databases) - before
-        check_effects(written, expected)
+            add_round(costs, callers, random, options.seconds)
     return costs
+
+
+def no_costs(variants):
+    return {variant: Costs([], []) for variant in variants}
+
+
+@contextmanager
+def warm_callers(variants, databases, start=_started):
+    """Yield a new process for each setup of the variants. Afterwards, check the effects of their turns."""
+    before = sum(database.count_effects() for database in databases)
+    with ExitStack() as stack:
+        setups = dict.fromkeys(variant.setup for variant in variants)
+        callers = {setup: stack.enter_context(start(setup)) for setup in setups}
+        for variant in variants:
+            for _ in range(_warm_up_turns(variant)):
+                callers[variant.setup].take_turn(variant.path)
+        yield callers
+    expected = sum(caller.effects for caller in callers.values())
+    written = sum(database.count_effects() for database in databases) - before
+    check_effects(written, expected)
+
+
+def add_round(costs, callers, random, seconds):
+    """Let the variants of `costs` take turns, and append each one's median turn."""
+    for variant, turns in _take_turns(list(costs), callers, random, seconds).items():
+        wall_times, cpu_times = zip(*turns, strict=True)
+        costs[variant].seconds.append(median(wall_times))
+        costs[variant].cpu_seconds.append(median(cpu_times))
 
 
 def check_effects(written, expected):
@@ -159,10 +184,10 @@ def check_effects(written, expected):
         raise RuntimeError(f"effects were lost or repeated: {written} rows were written instead of {expected}")
 
 
-def _warm_up(variants, callers):
-    for setup, path in variants:
-        for _ in range(WARM_UP_TURNS.get(path, 1)):
-            callers[setup].take_turn(path)
+def _warm_up_turns(variant):
+    if variant.path.removesuffix(DUPLICATES) in BATCH_PATHS:
+        return BATCH_WARM_UP_TURNS
+    return 2  # of at least four calls; the first turn of duplicates has new messages
 
 
 def _take_turns(variants, callers, random, seconds):

@@ -7,13 +7,14 @@ from matplotlib.figure import Figure
 def save_plot(ratios_by_route, path):
     """Write an SVG file with a panel for each route to the database."""
     # An opaque background keeps the text readable on a dark page.
-    figure = Figure(figsize=(9, 3.6), layout="constrained", facecolor="white")
+    figure = Figure(figsize=(9, 2.6), layout="constrained", facecolor="white")
     panels = figure.subplots(ncols=len(ratios_by_route), sharex=True, sharey=True)
     for axes, (route, ratios) in zip(panels, ratios_by_route.items(), strict=True):
         axes.set_title(f"Round trip: {route.lower()}", fontsize="medium")
         _draw_panel(axes, ratios)
     panels[0].invert_yaxis()
-    figure.supxlabel("Throughput relative to no inbox: median and range, logarithmic scale", fontsize="medium")
+    panels[0].set_xlim(left=0)
+    figure.supxlabel("Throughput for new messages, relative to no inbox: median and range", fontsize="medium")
     # Keep text as text, and make the file depend only on the figures.
     with rc_context({"svg.fonttype": "none", "svg.hashsalt": "throughput"}):
         figure.savefig(path, metadata={"Date": None})
@@ -28,7 +29,5 @@ def _draw_panel(axes, ratios):
             f"{ratio.median:.2f}", (ratio.low, label), (-6, 0), textcoords="offset points", ha="right", va="center"
         )
     axes.axvline(1, color="gray", linestyle=":")
-    axes.set_xscale("log")
-    axes.xaxis.set_major_formatter("{x:g}")
-    axes.margins(x=0.2, y=0.08)
+    axes.margins(y=0.12)
     axes.spines[["top", "right"]].set_visible(False)
