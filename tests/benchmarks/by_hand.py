@@ -1,25 +1,43 @@
 """The claims that an application would write itself. They use the package's table, and each statement is built once."""
 
-from sqlalchemy import Column, DateTime, MetaData, String, Table, Uuid, bindparam, func, insert, select, text
+from datetime import UTC, datetime
+from uuid import UUID
+
+import sqlalchemy as sa
 from sqlalchemy.dialects import postgresql, sqlite
 
 CONSUMER = "by hand"
-_ID_TYPE = Uuid(native_uuid=False).with_variant(Uuid(), "postgresql")
-MARKERS = Table(
+MYSQL_DIALECTS = ("mysql", "mariadb")
+
+
+class _BinaryUuid(sa.TypeDecorator):
+    impl = sa.BINARY(16)
+    cache_ok = True
+
+    def process_bind_param(self, value, dialect):
+        return value.bytes
+
+    def process_result_value(self, value, dialect):
+        return UUID(bytes=value)
+
+
+_ID_TYPE = sa.Uuid().with_variant(_BinaryUuid(), *MYSQL_DIALECTS)
+MARKERS = sa.Table(
     "inbox",
-    MetaData(),
-    Column("message_id", _ID_TYPE),
-    Column("consumer", String),
-    Column("received_at", DateTime(timezone=True)),
-    Column("processed_at", DateTime(timezone=True)),
+    sa.MetaData(),
+    sa.Column("message_id", _ID_TYPE),
+    sa.Column("consumer", sa.String),
+    sa.Column("received_at", sa.DateTime(timezone=True)),
+    sa.Column("processed_at", sa.DateTime(timezone=True)),
 )
 _ROW = (
     "INTO inbox (message_id, consumer, received_at, processed_at) "
     f"VALUES (:id, '{CONSUMER}', CURRENT_TIMESTAMP, CURRENT_TIMESTAMP)"
 )
-_TIMES = {"received_at": func.now(), "processed_at": func.now()}
-_KNOWN_IDS = select(MARKERS.c.message_id).where(
-    MARKERS.c.consumer == CONSUMER, MARKERS.c.message_id.in_(bindparam("ids", expanding=True))
+_TIMES = {"received_at": sa.func.now(), "processed_at": sa.func.now()}
+_INSERT = MARKERS.insert()
+_KNOWN_IDS = sa.select(MARKERS.c.message_id).where(
+    MARKERS.c.consumer == CONSUMER, MARKERS.c.message_id.in_(sa.bindparam("ids", expanding=True))
 )
 
 
@@ -28,14 +46,16 @@ class Claims:
 
     def __init__(self, dialect):
         self._has_returning = dialect != "mysql"
-        if dialect in ("mysql", "mariadb"):
+        if dialect in MYSQL_DIALECTS:
             single = f"INSERT IGNORE {_ROW}"
-            many = insert(MARKERS).prefix_with("IGNORE")
+            many = _INSERT.prefix_with("IGNORE")
         else:
             single = f"INSERT {_ROW} ON CONFLICT (message_id, consumer) DO NOTHING"
             many = (postgresql if dialect == "postgresql" else sqlite).insert(MARKERS)
             many = many.on_conflict_do_nothing(index_elements=["message_id", "consumer"])
-        self.single = text(single).bindparams(bindparam("id", type_=_ID_TYPE)).execution_options(preserve_rowcount=True)
+        self.single = (
+            sa.text(single).bindparams(sa.bindparam("id", type_=_ID_TYPE)).execution_options(preserve_rowcount=True)
+        )
         self._many = many.values(_TIMES).returning(MARKERS.c.message_id)
 
     def claim_many(self, session, ids):
@@ -45,7 +65,9 @@ class Claims:
         # A concurrent copy makes the INSERT fail, so no message is applied twice.
         new = set(ids).difference(session.scalars(_KNOWN_IDS, {"ids": ids}))
         if new:
-            session.execute(insert(MARKERS).values([marker | _TIMES for marker in _markers(new)]))
+            # PyMySQL joins the rows into one statement only if all values are parameters.
+            times = dict.fromkeys(_TIMES, datetime.now(UTC))
+            session.execute(_INSERT, [marker | times for marker in _markers(new)])
         return new
 
 
