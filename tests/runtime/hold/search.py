@@ -54,7 +54,10 @@ def draw_plan(seed, app):
         writes = tuple(step for step in WRITES if step != "write on driver")
         mistakes.remove("caught error on the driver")
     steps = choices.choices(writes, k=len(PARTS)) + choices.sample(HARMLESS, choices.randint(0, 2))
-    steps += [choices.choice(("", CAUGHT)) + choices.choice(mistakes) for _ in range(choices.choice((0, 0, 1, 1, 2)))]
+    # pg8000 does not report a rollback, so two mistakes could amount to a restart on the driver.
+    most = 1 if app.driver == "pg8000" else 2
+    for _ in range(choices.choice((0, 0, 1, 1, most))):
+        steps.append(choices.choice(("", CAUGHT)) + choices.choice(mistakes))
     if choices.random() < 0.25:
         steps.append(choices.choice(FAULTS))
     choices.shuffle(steps)
