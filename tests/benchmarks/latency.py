@@ -49,8 +49,8 @@ class Proxy:
         """Make each round trip take this long, and print what it then takes."""
         # The server, the proxy and waking up take time too, so the delay is only the rest.
         self._delay.value = seconds
-        overhead = self._time_round_trip() - seconds
-        self._delay.value = max(0, seconds - overhead)
+        for _ in range(2):  # the second pass corrects a first one that other processes have disturbed
+            self._delay.value = max(0, self._delay.value + seconds - self._time_round_trip())
         print(f"A round trip takes {1000 * self._time_round_trip():.2f} ms through the proxy.", flush=True)
 
 
