@@ -97,7 +97,7 @@ def test_other_databases_allow_that_deletion(app):
 @on(*MYSQL)
 def test_work_selects_another_database(app):
     app.connect()
-    with pytest.raises(sa.exc.DBAPIError, match="information_schema"), app.begin() as db:
+    with pytest.raises(app.caller.AtomicityError), app.begin() as db:
         assert app.claim(db)
         write(db)
         sql(db, "USE information_schema")
