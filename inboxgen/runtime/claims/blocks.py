@@ -45,10 +45,12 @@ class _Watcher:
             early_commit = self.holds[0].inbox.early_commit
             root.rollback()  # So the block also fails if the work catches this error.
             raise AtomicityError(early_commit)
-        for hold in self.holds if root.is_active else ():
-            if hold.is_current():
-                hold.check()
+        current = [hold for hold in self.holds if root.is_active and hold.is_current()]
+        for hold in current:
+            hold.check()
         commit()
+        if self.has_marker and any(hold.mistake for hold in current):
+            raise AtomicityError(SKIPPED_COMMIT)  # The hold saw only a rollback.
         for hold in self.holds:
             # The application may own the connection, and commit it in its own way.
             hold.knows_end_of_work = False
