@@ -2,7 +2,7 @@
 
 from contextvars import ContextVar
 from typing import cast
-from weakref import WeakKeyDictionary
+from weakref import WeakKeyDictionary, ref
 
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session, SessionTransaction
@@ -22,7 +22,7 @@ OPEN_BLOCKS = "inbox_open_blocks"
 # The messages that each session's transaction has claimed.
 _claimed = WeakKeyDictionary[SessionTransaction, set[tuple[str, Key]]]()
 # The holds of the sessions whose transaction no `with` statement will end.
-_without_block = WeakKeyDictionary[SessionTransaction, Hold]()
+_without_block = WeakKeyDictionary[SessionTransaction, ref[Hold]]()
 
 
 def claim(session: Session, inbox: Inbox, consumer: str, key: Key) -> bool:
@@ -72,7 +72,7 @@ def record_claims(
     if not isinstance(inbox.bind_of(session), Connection):
         hold.session_transactions.add(root)  # Only the session may commit.
     if is_first and not is_in_with_statement(root):
-        _without_block[root] = hold
+        _without_block[root] = ref(hold)  # The transaction's watcher keeps it.
         event.listen(session, "after_soft_rollback", _after_rollback)
 
 
@@ -102,7 +102,8 @@ def _after_rollback(_session: Session, ended: SessionTransaction) -> None:
     The failed flush has rolled the connection back. Until the session is rolled back
     too, the connection's transaction is open again, so that its commit raises.
     """
-    hold = _without_block.get(ended.parent or ended)
+    reference = _without_block.get(ended.parent or ended)
+    hold = reference and reference()
     if hold is None or ended.nested:
         return
     if ended.parent is not None:

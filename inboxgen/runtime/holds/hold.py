@@ -289,8 +289,10 @@ class Hold:
             if not self._is_finished:
                 self._discard_if_interrupted(error)
             if not self._is_finished and not self.connection.invalidated:
-                with suppress(self._dialect.loaded_dbapi.Error):
+                try:
                     self.rollback()  # SQLAlchemy would not send one.
+                except self._dialect.loaded_dbapi.Error:
+                    self.connection.invalidate()
             raise
 
     def rollback(self) -> None:

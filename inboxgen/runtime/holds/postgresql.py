@@ -15,6 +15,7 @@ from sqlalchemy.util import await_only
 
 from ..databases.asyncpg_internals import (
     extending,
+    has_failed_begin,
     is_extendable,
     is_in_raw_transaction,
 )
@@ -71,6 +72,9 @@ class CursorHold(Hold):
             else:
                 self._declare_and_send(send, sql)
         except self._dialect.loaded_dbapi.Error as error:
+            is_asyncpg = self._dialect.driver == "asyncpg"
+            if is_asyncpg and has_failed_begin(self.connection.connection):
+                self.connection.invalidate()  # It would never commit again.
             _explain_rejected_cursor(error)
             raise
         self._note_taken()

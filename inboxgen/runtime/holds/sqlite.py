@@ -104,21 +104,24 @@ class SQLiteHold(Hold):
                 raise AtomicityError(self.mistake, misconfigured=True)
 
     def _finish(self) -> None:
-        cursor, self._unfinished = self._unfinished, None
-        if cursor is not None:
-            self._wait(cursor.close())
+        if self._unfinished is not None:
+            if self._dialect.is_async:
+                await_only(self._unfinished.close())
+            else:
+                self._unfinished.close()
+            self._unfinished = None
 
     def _rows(self, sql: str) -> Any:
         if self._dialect.is_async:
-            return self._wait(self._driver.execute_fetchall(sql))
+            return await_only(self._driver.execute_fetchall(sql))
         return self._driver.execute(sql).fetchall()
 
     def _run(self, sql: str) -> Any:
         """Execute on the driver, as SQLAlchemy would cost many times the statement."""
-        return self._wait(self._driver.execute(sql))
-
-    def _wait(self, result: Any) -> Any:
-        return await_only(result) if self._dialect.is_async else result
+        # A traceback that held the cursor would keep its statement unfinished.
+        if self._dialect.is_async:
+            return await_only(self._driver.execute(sql))
+        return self._driver.execute(sql)
 
     def _is_refused_commit(self, error: BaseException) -> bool:
         return str(error) == "cannot commit transaction - SQL statements in progress"
