@@ -84,7 +84,9 @@ def test_a_changed_end_of_the_with_statement_stops_the_import(name, monkeypatch)
 
     spec = import_module(HOLD).__spec__
     code = sa.Transaction.__exit__.__code__
-    changed = code.replace(**{part: without_name(getattr(code, part)) for part in ("co_names", "co_varnames", "co_consts")})
+    changed = code.replace(
+        **{part: without_name(getattr(code, part)) for part in ("co_names", "co_varnames", "co_consts")}
+    )
     monkeypatch.setattr(sa.Transaction, "__exit__", SimpleNamespace(__code__=changed))
     assert_import_fails(spec, f"__exit__.{name}")
 
@@ -112,6 +114,12 @@ def database_name(request):
     return request.param
 
 
+BYPASS_ERRORS = {
+    "commit": "did not commit|was called before|must not commit|statements in progress|the driver committed",
+    "statement": "row count of the inbox's statement is unknown",
+}
+
+
 def deliver(package, engine):
     key = package.MessageKey(message_id="1")
     if hasattr(package, "consume_credit"):
@@ -125,14 +133,19 @@ def deliver(package, engine):
 @pytest.mark.parametrize("runtime", ["runtime: none\nextras: []\n", "runtime: copy\n"], ids=["none", "copy"])
 @pytest.mark.parametrize("transaction", ["managed", "caller"])
 @pytest.mark.parametrize("bypassed", ["commit", "statement"])
-def test_a_release_that_bypasses_the_hold_fails_the_delivery(database_name, runtime, transaction, bypassed, tmp_path, monkeypatch):
+def test_a_release_that_bypasses_the_hold_fails_the_delivery(
+    database_name, runtime, transaction, bypassed, tmp_path, monkeypatch
+):
     package = generated(f"{SYNC}{runtime}transaction: {transaction}\n")
     with database(database_name, package, tmp_path) as engine:
         if bypassed == "commit":
             monkeypatch.setattr(engine.dialect, "do_commit", lambda pooled: pooled.dbapi_connection.commit())
         else:
-            monkeypatch.setattr(import_module(f"{package.__name__}._core.holds.engines"), "listen_first", lambda *_: None)
-        with pytest.raises(package.AtomicityError):
+            monkeypatch.setattr(
+                import_module(f"{package.__name__}._core.holds.engines"), "listen_first", lambda *_: None
+            )
+        # PostgreSQL and SQLite refuse a commit that the hold has not seen.
+        with pytest.raises((package.AtomicityError, sa.exc.DBAPIError), match=BYPASS_ERRORS[bypassed]):
             deliver(package, engine)
 
 
