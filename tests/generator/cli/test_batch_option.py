@@ -61,7 +61,7 @@ def generated_files():
 )
 def test_the_note_leads_to_a_standalone_batch_claim(inboxgen, new, lines):
     (note,) = [line for line in new(FIRST + lines).err.splitlines() if line.startswith(NOTE)]
-    assert Path("orders_inbox/_core").is_dir()
+    assert Path("orders_inbox/runtime.py").exists()
     assert "claim_credit_batch" in run_printed(note, "inboxgen explain")
 
     spec = yaml.safe_load(SPEC.read_text())
@@ -72,7 +72,7 @@ def test_the_note_leads_to_a_standalone_batch_claim(inboxgen, new, lines):
         del spec["messages"], consumer["handles"]
 
     assert NOTE not in new(yaml.safe_dump(spec)).err
-    assert not Path("orders_inbox/_core").exists()
+    assert not Path("orders_inbox/runtime.py").exists()
     assert inboxgen("check").code == 0
     assert_claims_batches()
 
