@@ -7,6 +7,7 @@ psycopg waits for the reply to its own BEGIN, even in a pipeline. Setting its pr
 from collections.abc import Generator
 from contextlib import contextmanager, nullcontext
 from typing import Any
+from weakref import ref
 
 from sqlalchemy.util import await_only
 
@@ -40,13 +41,33 @@ def pipeline_after(sql: str, dialect: Any, driver: Any) -> Generator[None, None,
     pipeline = _awaited(driver.pipeline()) if dialect.is_async else driver.pipeline()
     sends_begin = _may_send_begin(driver)
     try:
-        with _without_own_begin(driver) if sends_begin else nullcontext(), pipeline:
+        with (
+            _without_own_begin(driver) if sends_begin else nullcontext(),
+            pipeline as entered,
+        ):
             if sends_begin:
                 _execute(_begin(driver), dialect, driver)
             _execute(sql, dialect, driver)
             yield
+            _omit_last_flush(entered)
     except dialect.loaded_dbapi.errors.PipelineAborted as skipped:
         raise skipped.__context__ or skipped from None  # The first error is the cause.
+
+
+def _omit_last_flush(pipeline: Any) -> None:
+    """Keep psycopg from sending a Flush after the Sync that ends its pipeline.
+
+    Any message stops the server's timer for idle_in_transaction_session_timeout, and a
+    Flush does not restart it. A stalled delivery would then keep its locks.
+    """
+    fetch = getattr(pipeline.__class__, "_fetch_gen", None)
+    if fetch and pipeline.level == 1:  # An enclosing pipeline is the application's.
+        reference = ref(pipeline)  # A cycle would keep its cursors in memory.
+
+        def fetch_without_flush(**_: object) -> Any:
+            return fetch(reference(), flush=False)
+
+        pipeline._fetch_gen = fetch_without_flush
 
 
 def _unwrapped(driver: Any) -> Any:
@@ -86,10 +107,10 @@ def _execute(sql: str, dialect: Any, driver: Any) -> None:
 
 
 @contextmanager
-def _awaited(manager: Any) -> Generator[None, None, None]:
-    await_only(manager.__aenter__())
+def _awaited(manager: Any) -> Generator[Any, None, None]:
+    entered: Any = await_only(manager.__aenter__())
     try:
-        yield
+        yield entered
     except BaseException as error:
         await_only(manager.__aexit__(type(error), error, error.__traceback__))
         raise
