@@ -32,11 +32,17 @@ class Grants(ABC):
         """Return whether the consumers update existing markers."""
         return any(column.field in ("result", "state") for column in inbox.optional_columns)
 
+    def deletes_markers(self, inbox: Inbox) -> bool:
+        """Return whether a commit can escape the hold, which then deletes the marker of work that fails."""
+        return True
+
     def marker_grant(self, inbox: Inbox) -> str:
         """Return the consumers' grant on the marker table."""
         privileges = "SELECT, INSERT"
         if self.updates(inbox):
             privileges += ", UPDATE"
+        if self.deletes_markers(inbox):
+            privileges += ", DELETE"
         return self._grant(privileges, inbox, inbox.table.name)
 
     def consumer_grants(self, inbox: Inbox) -> tuple[str, ...]:

@@ -43,6 +43,9 @@ class PostgreSQL(Partitions, ClientScript, Adoption):
     def binary_literal(self, value: bytes) -> str:
         return rf"'\x{value.hex()}'"
 
+    def deletes_markers(self, inbox: Inbox) -> bool:
+        return not inbox.hold_cursor
+
     def consumer_grants(self, inbox: Inbox) -> tuple[str, ...]:
         return (*self._grant_schema_usage(inbox), *super().consumer_grants(inbox))
 

@@ -74,7 +74,7 @@ def test_a_renamed_table_gets_every_privilege_that_its_users_need(repository):
     generate(repository, EXTERNAL, "--init-alembic")
     output, _ = generate(repository, EXTERNAL + "table: {name: seen, was: inbox}\n")
     assert grants(output) == [
-        "GRANT SELECT, INSERT, UPDATE ON `seen` TO consumer_user;",
+        "GRANT SELECT, INSERT, UPDATE, DELETE ON `seen` TO consumer_user;",
         "GRANT SELECT, UPDATE ON `seen` TO operator_user;",
     ]
 

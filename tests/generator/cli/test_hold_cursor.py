@@ -22,7 +22,7 @@ def test_a_change_replaces_the_hold_and_adds_no_revision(runtime, tmp_path):
     assert after.keys() - before.keys() == {f"{holds}/checked.py", f"{holds}/postgresql_checked.py"}
     assert "CURSOR" not in (tmp_path / "golden/orders/postgresql/statements.sql").read_text()
     schema = "golden/orders/postgresql/schema.sql"
-    assert ["grant that user DELETE" in files[schema] for files in (before, after)] == [False, True]
+    assert ["GRANT SELECT, INSERT, DELETE" in files[schema] for files in (before, after)] == [False, True]
 
     tree.generate(spec=spec)
     assert tree.files() == before

@@ -26,7 +26,7 @@ def test_missing_update_privilege_is_logged_and_transient(
         with caplog.at_level(logging.ERROR), pytest.raises(Exception, match="denied") as raised:
             limited.deliver("credit", shop.message(), shop.note("first"))
         assert shop.package.classify(raised.value).name == "TRANSIENT"
-        assert "GRANT SELECT, INSERT, UPDATE ON" in caplog.text
+        assert "UPDATE" in needed[0] and needed[0] in caplog.text
         give(counter, engine, needed)
         for outcome in ("PROCESSED", "DUPLICATE"):
             assert limited.deliver("credit", shop.message(), shop.note("first")).outcome.name == outcome

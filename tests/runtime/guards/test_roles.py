@@ -24,8 +24,10 @@ def limited(request: pytest.FixtureRequest, isolated_on: Callable[[str], Counter
 
 
 def test_role_has_no_other_privileges(limited: tuple[Counter, Engine]) -> None:
-    _, engine = limited
-    for statement in ("UPDATE inbox SET consumer = 'x'", "DELETE FROM inbox", "SELECT id FROM orders"):
+    counter, engine = limited
+    # Elsewhere, the hold may have to delete a marker that a procedure has committed.
+    deletes = ["DELETE FROM inbox"] if counter.on == "postgresql" else []
+    for statement in ("UPDATE inbox SET consumer = 'x'", *deletes, "SELECT id FROM orders"):
         with engine.connect() as connection, pytest.raises(DBAPIError, match=r"denied"):
             connection.exec_driver_sql(statement)
 
