@@ -292,7 +292,9 @@ class Hold:
                 try:
                     self.rollback()  # SQLAlchemy would not send one.
                 except self._dialect.loaded_dbapi.Error:
-                    self.connection.invalidate()
+                    # SQLAlchemy must see a disconnect itself, to renew its pool.
+                    if not self._is_disconnect(error):
+                        self.connection.invalidate()
             raise
 
     def rollback(self) -> None:
@@ -425,6 +427,10 @@ class Hold:
             # A signal handler has interrupted the driver, whose state is now unknown.
             # SQLAlchemy closes the connection only for an exit or a cancellation.
             self.connection.invalidate()
+
+    def _is_disconnect(self, error: Any) -> bool:
+        is_drivers = isinstance(error, self._dialect.loaded_dbapi.Error)
+        return is_drivers and self._dialect.is_disconnect(error, self._dbapi, None)
 
     def _confirming(self, release: Callable[[], None]) -> None:
         """Call `release`, whose failure means that the transaction is not intact."""

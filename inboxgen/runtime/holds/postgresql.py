@@ -73,7 +73,12 @@ class CursorHold(Hold):
                 self._declare_and_send(send, sql)
         except self._dialect.loaded_dbapi.Error as error:
             is_asyncpg = self._dialect.driver == "asyncpg"
-            if is_asyncpg and has_failed_begin(self.connection.connection):
+            is_lost = self._is_disconnect(error)  # SQLAlchemy then renews its pool.
+            if (
+                is_asyncpg
+                and not is_lost
+                and has_failed_begin(self.connection.connection)
+            ):
                 self.connection.invalidate()  # It would never commit again.
             _explain_rejected_cursor(error)
             raise
