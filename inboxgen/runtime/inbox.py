@@ -122,8 +122,9 @@ class Inbox:
         self._checked: WeakSet[sa.Dialect] = WeakSet()
 
         self.commit_advice = (
-            "Remove it, or let the code that commits use only the session from "
-            f"service_session(session, SessionLocal){self.needs('service_session')}."
+            "Run the code that commits in `with service_session(session, SessionLocal) "
+            f"as inner:`{self.needs('service_session')}, and give it `inner`. If nothing "
+            "else calls that code, you can instead replace its commit with flush()."
         )
         self.early_commit = (
             "commit() was called before the message's work was complete. "

@@ -27,6 +27,10 @@ from .hold import COUNTED, ENDED, HOLD, Hold, Send
 _REFUSAL = "inbox: the work of a message must not commit"  # No setting has this name.
 DECLARE = f"DECLARE {HOLD} CURSOR WITH HOLD FOR SELECT current_setting('{_REFUSAL}')"
 CLOSE = f"CLOSE {HOLD}"
+_SHARED = (
+    "another delivery's transaction is open on this connection. If workers are forked "
+    "after a query, call engine.dispose() before the fork."
+)
 _HAS_ENDED = ("25P02", "34000")  # in_failed_sql_transaction, invalid_cursor_name
 _UNDEFINED_OBJECT = "42704"
 _IN_PIPELINE = (
@@ -176,6 +180,8 @@ def _sqlstate(error: BaseException) -> str | None:
 
 def _explain_rejected_cursor(error: BaseException) -> None:
     """Name the spec's key if a server or a proxy does not support the cursor."""
+    if _sqlstate(error) == "42P03":  # duplicate_cursor
+        raise AtomicityError(_SHARED, misconfigured=True) from error
     first_line = str(error).partition("\n")[0]  # Later lines can quote the statement.
     if _sqlstate(error) != "25P02" and re.search(
         r"(?i)\b(cursors?|declare)\b", first_line

@@ -126,7 +126,7 @@ def running(service, server, folder, **settings):
 def overlap(stack, own_loop, tmp_path):  # In this order, the server ends before its sender.
     """Provide a function that commits message 2 while another worker is between the claim and the failure of message 1.
 
-    It returns the number of connections that the two workers used, and the payments after message 1 was retried.
+    It returns whether a claim found its connection shared, and the payments after message 1 was retried.
     """
 
     def overlap(server, code):
@@ -146,12 +146,11 @@ def overlap(stack, own_loop, tmp_path):  # In this order, the server ends before
                 service.wait(claims, "the claim of message 1")
                 sender.publish(event(2))
                 service.wait(sender.replies, "the reply to message 2")
-                processes, backends = map(set, zip(*claims(), strict=True))
-                assert len(processes) == 2
+                assert len({process for process, _ in claims()}) == 2
             finally:
                 resume.touch()
             service.wait(lambda: len(sender.replies()) == 2, "the reply to the retry of message 1")
-        return len(backends), service.payments()
+        return "is open on this connection" in service.log(), service.payments()
 
     return overlap
 
@@ -164,8 +163,9 @@ def overlap(stack, own_loop, tmp_path):  # In this order, the server ends before
         pytest.param("gunicorn", f"{SYNC}{QUERY}engine.dispose()", id="dispose with an open session"),
     ],
 )
-def test_workers_that_share_a_connection_lose_a_message(overlap, server, code):
-    assert overlap(server, code) == (1, {2: 1})
+def test_the_hold_keeps_workers_that_share_a_connection_from_losing_a_message(overlap, server, code):
+    """The second claim fails, because the first one's cursor exists, and its message is retried."""
+    assert overlap(server, code) == (True, {1: 1, 2: 1})
 
 
 @pytest.mark.parametrize(
@@ -177,4 +177,4 @@ def test_workers_that_share_a_connection_lose_a_message(overlap, server, code):
     ],
 )
 def test_after_dispose_each_message_takes_effect_once(overlap, server, code):
-    assert overlap(server, code) == (2, {1: 1, 2: 1})
+    assert overlap(server, code) == (False, {1: 1, 2: 1})
