@@ -6,6 +6,7 @@ shows whether the transaction has been rolled back.
 """
 
 import re
+from contextlib import suppress
 from typing import Any
 
 from sqlalchemy.util import await_only
@@ -37,6 +38,10 @@ class SQLiteHold(Hold):
     def before_invalidation(self) -> None:
         """Drop the cursor, with which SQLite would keep its lock after close()."""
         super().before_invalidation()
+        if not self._dialect.is_async:
+            # So would an interrupted cursor that a traceback still refers to.
+            with suppress(self._dialect.loaded_dbapi.Error):
+                self._rollback()
         self._unfinished = None
 
     def _send(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
