@@ -61,10 +61,9 @@ def test_undone_block_does_not_leave_a_nested_transaction(bench):
             session.commit()
 
 
-def test_swallowed_error_fails_the_block_although_the_transaction_survived(bench):
+def test_swallowed_error_is_raised_although_the_transaction_survived(bench):
     message = bench.message()
-    refusal = pytest.raises(generated(CALLER).AtomicityError, match="caught")
-    with bench.sessions().begin() as session, refusal, block(session, message):
+    with bench.sessions()() as session, pytest.raises(exc.DBAPIError), block(session, message):
         swallow_an_error(session)
         apply(session, message)
     assert bench.count(message) == (0, 0)

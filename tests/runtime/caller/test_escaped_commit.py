@@ -2,16 +2,31 @@
 
 import pytest
 
+from tests.runtime.caller.application import Rejected
 from tests.runtime.caller.conftest import on
 
 
+def write_around_a_commit(app, session):
+    app.insert(session, "before")
+    session.connection().connection.dbapi_connection.commit()
+    app.insert(session, "after")
+
+
 @on("mysql", "mariadb")
-def test_marker_is_deleted_if_the_block_cannot_release_its_savepoint(app):
+def test_block_that_succeeds_keeps_its_marker(app):
+    with app.session() as session:
+        with app.block(session):
+            write_around_a_commit(app, session)
+        session.commit()
+    assert app.committed() == {"before", "after", "credit"}
+
+
+@on("mysql", "mariadb")
+def test_marker_of_a_block_that_fails_is_deleted(app):
     """The writes after the commit are rolled back, so a marker would hide their loss."""
     with app.session() as session:
-        with pytest.raises(app.package.AtomicityError), app.block(session):
-            app.insert(session, "before")
-            session.connection().connection.dbapi_connection.commit()
-            app.insert(session, "after")
+        with pytest.raises(app.package.AtomicityError, match="deleted"), app.block(session):
+            write_around_a_commit(app, session)
+            raise Rejected
         session.rollback()
     assert app.committed() == {"before"}
