@@ -15,9 +15,9 @@ def stated_size(case):
 
 
 def rounded_size(folder):
-    """Return the number of lines in a tree's copy of the runtime, to the nearest thousand."""
+    """Return the number of lines in a tree's copy of the runtime, to the nearest 500."""
     (core,) = folder.glob("*/_core")
-    return round(sum(module.read_bytes().count(b"\n") for module in core.rglob("*.py")), -3)
+    return round(sum(module.read_bytes().count(b"\n") for module in core.rglob("*.py")) / 500) * 500
 
 
 @pytest.fixture(scope="module")
