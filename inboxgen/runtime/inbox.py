@@ -123,8 +123,8 @@ class Inbox:
 
         self.commit_advice = (
             "Run the code that commits in `with service_session(session, SessionLocal) "
-            f"as inner:`{self.needs('service_session')}, and give it `inner`. If nothing "
-            "else calls that code, you can instead replace its commit with flush()."
+            f"as inner:`{self.needs('service_session')}, and give it `inner`. If "
+            "nothing else calls it, you can instead replace its commit with flush()."
         )
         self.early_commit = (
             "commit() was called before the message's work was complete. "

@@ -6,7 +6,8 @@ from typing import NoReturn
 from sqlalchemy.orm import SessionTransaction
 
 from ..errors import AtomicityError
-from ..holds.hold import ENDED, Hold
+from ..holds.hold import Hold
+from ..holds.watch import ENDED
 from ..sqlalchemy_internals import intercept_end, is_in_with_statement
 
 _WATCHER = "inboxgen_watcher"  # An attribute that all inboxes of a process share.
@@ -43,6 +44,7 @@ class _Watcher:
         """Raise before any database commits, and in a session that sends no COMMIT."""
         if is_early and self.has_marker:
             early_commit = self.holds[0].inbox.early_commit
+            self.holds[0].mistake = early_commit
             root.rollback()  # So the block also fails if the work catches this error.
             raise AtomicityError(early_commit)
         current = [hold for hold in self.holds if root.is_active and hold.is_current()]

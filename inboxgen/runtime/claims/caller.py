@@ -8,7 +8,8 @@ from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session, SessionTransaction
 
 from ..errors import AtomicityError
-from ..holds.hold import CAUGHT_ERROR, Hold
+from ..holds.hold import Hold
+from ..holds.watch import CAUGHT_ERROR
 from ..inbox import Inbox, Key
 from ..sqlalchemy_internals import is_in_with_statement, reopen
 from .blocks import watch_session
@@ -103,7 +104,7 @@ def _after_rollback(_session: Session, ended: SessionTransaction) -> None:
     too, the connection's transaction is open again, so that its commit raises.
     """
     reference = _without_block.get(ended.parent or ended)
-    hold = reference and reference()
+    hold = reference() if reference else None
     if hold is None or ended.nested:
         return
     if ended.parent is not None:

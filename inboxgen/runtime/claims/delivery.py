@@ -4,7 +4,8 @@ from sqlalchemy import Connection
 from sqlalchemy.orm import Session, SessionTransaction
 
 from ..errors import AtomicityError
-from ..holds.hold import ENDED, Hold
+from ..holds.hold import Hold
+from ..holds.watch import ENDED
 from ..inbox import Inbox, Key
 from .blocks import SKIPPED_COMMIT, watch_session
 from .claim import connection_of, insert_marker

@@ -4,7 +4,8 @@ from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session
 
 from ..errors import AtomicityError
-from ..holds.hold import ENDED, hold_of
+from ..holds.hold import hold_of
+from ..holds.watch import ENDED
 from ..inbox import Inbox
 
 # The execution option of a connection under `testing.simulate_commits`.

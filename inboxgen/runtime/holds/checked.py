@@ -12,7 +12,8 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from ..errors import AtomicityError
-from .hold import ENDED, HOLD, Hold, Send
+from .hold import HOLD, Hold
+from .watch import ENDED, Send
 
 if TYPE_CHECKING:
     from ..inbox import Inbox

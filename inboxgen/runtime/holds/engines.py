@@ -46,6 +46,8 @@ def _listener(name: str) -> Callable[..., bool]:
                     return
             getattr(context.dialect, name)(cursor, sql, *arguments)
 
+        if context.root_connection is not hold.connection:  # as with StaticPool
+            hold.intercept(context.root_connection)
         hold.execute(send, cursor, statement, context)
         return True
 

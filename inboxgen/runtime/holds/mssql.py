@@ -9,7 +9,7 @@ from ..databases.mssql import TRANCOUNT, XACT_ABORT
 from ..databases.mssql_internals import skip_row_counts
 from ..errors import AtomicityError
 from .checked import CheckedHold
-from .hold import ENDED, Send
+from .watch import ENDED, Send
 
 _BEGIN_IF_ENDED = "IF @@TRANCOUNT = 0 BEGIN TRANSACTION"
 _LEAVE_NESTED = "IF @@TRANCOUNT > 1 COMMIT TRANSACTION"

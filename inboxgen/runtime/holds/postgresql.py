@@ -22,7 +22,8 @@ from ..databases.asyncpg_internals import (
 from ..databases.psycopg_internals import execute_first, pipeline_after
 from ..errors import AtomicityError
 from ..faults.postgresql_drivers import error_fields
-from .hold import COUNTED, ENDED, HOLD, Hold, Send
+from .hold import HOLD, Hold
+from .watch import COUNTED, ENDED, Send
 
 _REFUSAL = "inbox: the work of a message must not commit"  # No setting has this name.
 DECLARE = f"DECLARE {HOLD} CURSOR WITH HOLD FOR SELECT current_setting('{_REFUSAL}')"

@@ -3,7 +3,7 @@
 from typing import Any
 
 from .checked import CheckedHold
-from .hold import Send
+from .watch import Send
 
 
 class CursorlessHold(CheckedHold):

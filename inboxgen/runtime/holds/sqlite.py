@@ -14,7 +14,8 @@ from sqlalchemy.util import await_only
 from ..databases import COMMENTS, cached_by_sql
 from ..databases.savepoints import SavepointStatement, parse_savepoint
 from ..errors import AtomicityError
-from .hold import HOLD, Hold, Send
+from .hold import HOLD, Hold
+from .watch import Send
 
 SET_WITNESS = f"SAVEPOINT {HOLD}"
 RELEASE_WITNESS = f"RELEASE {HOLD}"

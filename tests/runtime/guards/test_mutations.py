@@ -195,19 +195,19 @@ REFUSED = rolled_back()
 GUARD, LISTENERS = "_core/guards/guard", "_core/guards/listeners"
 CONSUME, TRANSACTIONS = "_core/sync/consume", "_core/sync/transactions"
 POSTGRESQL = "_core/databases/postgresql"
-HOLD, CURSOR_HOLD = "_core/holds/hold", "_core/holds/postgresql"
+HOLD, WATCH, CURSOR_HOLD = "_core/holds/hold", "_core/holds/watch", "_core/holds/postgresql"
 SQLITE_HOLD, CHECKED_HOLD = "_core/holds/sqlite", "_core/holds/checked"
 
 # What every hold does.
-NO_MEMORY = Change(HOLD, "self.mistake = mistake", "pass")
+NO_MEMORY = Change(WATCH, "self.mistake = mistake", "pass")
 NO_EARLY_COMMIT = Change(HOLD, "if self._has_open_work():", "if False:")
 NO_SESSION = Change(HOLD, "return is_open or self.open_work", "return self.open_work")
-NO_CHECK = Change(HOLD, "if reason := self.mistake or self.failure or (", "if reason := None and (")
-NO_STATUS = Change(HOLD, "return not self._is_in_transaction(self._driver)", "return False")
-NO_FAILURE = Change(HOLD, "self.failure = self.failure or reason", "pass")
-NO_FAILURE_TIME = Change(HOLD, "if self._failed_at >= since:", "if True:")
-NO_REFUSAL_AFTER_FAILURE = Change(HOLD, "if not is_undo or self.mistake == ENDED:", "if False:")
-NO_INSPECTION = Change(HOLD, '"skip_user_error_events"', "None")
+NO_CHECK = Change(WATCH, "if reason := self.mistake or self.failure or (", "if reason := None and (")
+NO_STATUS = Change(WATCH, "return not self._is_in_transaction(self._driver)", "return False")
+NO_FAILURE = Change(WATCH, "self.failure = self.failure or reason", "pass")
+NO_FAILURE_TIME = Change(WATCH, "if self._failed_at >= since:", "if True:")
+NO_REFUSAL_AFTER_FAILURE = Change(WATCH, "if not is_undo or self.mistake == ENDED:", "if False:")
+NO_INSPECTION = Change(WATCH, '"skip_user_error_events"', "None")
 NO_ROLLBACK_AFTER_REFUSAL = Change(HOLD, "self.rollback()  # SQLAlchemy would not send one.", "pass")
 NO_RESET = Change(HOLD, "if self._pooled and not (self._is_finished or keeps_transaction):", "if False:")
 NO_COUNT = Change(HOLD, "return count == 1", "return True")
@@ -221,7 +221,7 @@ NO_CLOSE = Change(CURSOR_HOLD, "self._close_and_commit()", "self._dbapi.commit()
 NO_UNFINISHED = Change(SQLITE_HOLD, '"PRAGMA journal_mode"', '"SELECT 1"')
 NO_WITNESS = Change(SQLITE_HOLD, "self._run(RELEASE_WITNESS)", "pass")
 NO_UNDONE_CLAIM = Change(SQLITE_HOLD, "if row_count == 0:", "if False:")
-NO_LOOKUP = Change(CHECKED_HOLD, "elif not _is_stored(self.connection, self._markers[0]):", "elif False:")
+NO_LOOKUP = Change(CHECKED_HOLD, "if not _is_stored(self.connection, self._markers[0]):", "if False:")
 NO_DELETE = Change(CHECKED_HOLD, "self._delete_survivors(markers)", "pass")
 # What a delivery adds.
 NO_COMPARISON = Change(GUARD, "if self.connection.get_transaction() is not self.hold.transaction:", "if False:")
@@ -230,7 +230,7 @@ NO_OTHER_SESSIONS = Change(CONSUME, "if violation := others.violation():", "if F
 NO_COMMITTED_CHECK = Change(LISTENERS, " and not guard.committed", "")
 NO_SHARING = (
     Change(LISTENERS, "guard.hold.intercept(connection)", "pass"),
-    Change(HOLD, "self.intercept(context.root_connection)", "pass"),
+    Change("_core/holds/engines", "hold.intercept(context.root_connection)", "pass"),
 )
 NO_OTHER = Change(GUARD, "if first is not self and active_guard(connection):", "if False:")
 NO_NESTING = Change(TRANSACTIONS, "if not isinstance(owner, Engine) and owner.in_transaction():", "if False:")

@@ -1,0 +1,219 @@
+"""Watches the statements of a held transaction.
+
+A statement must not end the transaction, or start while another one runs. After a
+failed one, only a rollback is allowed, as PostgreSQL itself requires.
+"""
+
+from collections.abc import Callable, Generator, Mapping
+from contextlib import contextmanager
+from typing import TYPE_CHECKING, Any
+
+from sqlalchemy import Connection, Executable, exc
+
+from ..databases import Driver
+from ..databases.savepoints import SavepointStatement, parse_savepoint
+from ..errors import AtomicityError
+from .savepoints import Savepoints
+
+if TYPE_CHECKING:
+    from ..inbox import Inbox
+
+ENDED = (
+    "the transaction failed or ended before the message's work was complete, for "
+    "example by rollback(). To fail, raise. To undo a part, use session.begin_nested()."
+)
+CAUGHT_ERROR = (
+    "a database error was caught outside a savepoint. Roll back, and retry the "
+    "transaction. Only if the message is complete without the failed work, catch the "
+    "error around `with session.begin_nested():`."
+)
+OVERLAP = (
+    "two tasks or threads used the session at once, as with asyncio.gather. Run the "
+    "statements of a message one after another."
+)
+COUNTED = "inboxgen_counted"  # An execution option. Its value is true for a claim.
+# Drivers raise the first three for a parameter that they cannot convert, and so before
+# they send it.
+_EXPECTED_ERRORS = (
+    ArithmeticError,
+    TypeError,
+    ValueError,
+    AtomicityError,
+    exc.SQLAlchemyError,
+)
+
+# Sends a statement, with the given SQL, on the cursor that SQLAlchemy has prepared.
+Send = Callable[[str], None]
+
+
+class Watch:
+    """Sends each statement to the driver, after all of SQLAlchemy's listeners."""
+
+    def __init__(self, inbox: "Inbox", connection: Connection) -> None:
+        self.inbox = inbox
+        self.connection = connection
+        self.database = inbox.backend(connection.dialect).database
+        self.savepoints = Savepoints()
+        # Errors are remembered, because the work can catch them.
+        self.mistake = ""  # It is final.
+        self.failure = ""  # A rollback to an earlier savepoint clears it.
+        self.has_seen_error = False
+
+        self._dialect = connection.dialect
+        dbapi_connection: Any = connection.connection.dbapi_connection
+        self._dbapi = dbapi_connection
+        # With asyncio, `_dbapi` is SQLAlchemy's adapter around this.
+        self._driver = self._dialect.get_driver_connection(self._dbapi)
+        driver = inbox.drivers.get(self._dialect.driver) or Driver()
+        self._is_in_transaction = driver.is_in_transaction
+        self._failed_at = 0  # See `Savepoints.now`.
+        self._row_count = -1
+        self._refusals = 0
+        self._is_running = self._has_begun = self._is_finished = False
+
+    def execute(self, send: Send, cursor: Any, sql: str, context: Any) -> None:
+        """Send one of SQLAlchemy's statements, unless that could lose work."""
+        savepoint = parse_savepoint(sql)
+        is_undo = savepoint is not None and savepoint.action == "rollback"
+        if command := self.database.ending_command(sql):
+            self.reject(
+                f"{command} would end the transaction before the message's work is "
+                f"complete. {self.inbox.commit_advice}"
+            )
+        if self._is_running:
+            self._refusals += 1
+            self.fail(OVERLAP)
+            raise AtomicityError(OVERLAP)
+        # A rollback to a savepoint is how the work recovers. If it fails, `classify`
+        # finds the earlier error in its context.
+        if not is_undo or self.mistake == ENDED:
+            self._check_driver()
+        earlier_refusals, self._is_running = self._refusals, True
+        try:
+            is_claim = context.execution_options.get(COUNTED)
+            if is_claim:
+                self._row_count = self._send_claim(send, cursor, sql, context)
+            else:
+                row_count = self._send(send, cursor, sql, context)
+                self._row_count = self._row_count if is_claim is None else row_count
+        except BaseException as error:
+            self._note_error(error, sql, context)
+            raise
+        finally:
+            self._is_running = False
+        if self._refusals != earlier_refusals:
+            # Another statement was refused meanwhile. If this is a SAVEPOINT, it must
+            # fail too, or a rollback to it would look like a recovery.
+            raise AtomicityError(OVERLAP)
+        self._has_begun = self._has_begun or not self._is_idle()
+        if savepoint and (since := self.savepoints.apply(savepoint)) is not None:
+            self._undo(since)
+        self._after_statement(savepoint)
+
+    def count_rows(
+        self,
+        statement: Executable,
+        parameters: Mapping[str, object] | None = None,
+        *,
+        is_claim: bool = False,
+    ) -> int:
+        """Execute a write, and read its count before a listener reuses the cursor."""
+        options: dict[str, Any] = {COUNTED: is_claim}
+        with self._failing_after_a_write():
+            self.connection.execute(statement, parameters, execution_options=options)
+        if self._row_count < 0:
+            self.discard("the row count of the inbox's statement is unknown")
+        return self._row_count
+
+    def fail(self, reason: str, since: int | None = None) -> None:
+        """Allow only a rollback, of everything or to a savepoint that is set by now."""
+        since = self.savepoints.now if since is None else since
+        self._failed_at = min(self._failed_at, since) if self.failure else since
+        self.failure = self.failure or reason
+
+    def reject(self, mistake: str) -> None:
+        """Raise AtomicityError now, and at the commit if the work catches it."""
+        self.mistake = mistake
+        raise AtomicityError(mistake)
+
+    def discard(self, reason: str) -> None:
+        """Close the connection, which may have a marker that must not commit."""
+        self.connection.invalidate()
+        raise AtomicityError(
+            f"{reason}. Exempt the table {self.inbox.table.name} from the event "
+            "listeners and triggers that change statements or rows.",
+            misconfigured=True,
+        )
+
+    def check(self) -> None:
+        """Raise AtomicityError unless the work so far is intact. This sends nothing."""
+        if reason := self.mistake or self.failure or (self._is_finished and ENDED):
+            if self.connection.invalidated and reason == self.failure:
+                cause = exc.DisconnectionError()  # `classify` calls this TRANSIENT.
+                raise AtomicityError("the connection was lost") from cause
+            raise AtomicityError(reason)
+
+    # What differs by database.
+
+    def _send(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
+        """Send a statement, and return its row count."""
+        send(sql)
+        return int(cursor.rowcount)
+
+    def _send_claim(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
+        """Send a claim, and return its row count."""
+        return self._send(send, cursor, sql, context)
+
+    def _after_statement(self, savepoint: SavepointStatement | None) -> None:
+        """React to a statement that has succeeded."""
+
+    def _after_leaving(self) -> None:
+        """React to a driver that reports that it has left the transaction."""
+        self.mistake = ENDED
+
+    def _undo(self, since: int) -> None:
+        """Forget what a rollback to a savepoint has undone."""
+        if self._failed_at >= since:
+            self.failure = ""
+
+    # What those methods share.
+
+    def _check_driver(self) -> None:
+        """Also notice a commit or rollback that has bypassed SQLAlchemy."""
+        is_intact = not (self.mistake or self.failure or self._is_finished)
+        if is_intact and self._has_begun and self._is_idle():
+            self._has_begun = False
+            self._after_leaving()
+        self.check()
+
+    @contextmanager
+    def _failing_after_a_write(self) -> Generator[None, None, None]:
+        """Keep a marker from committing if a listener raises after it was written."""
+        self._row_count = -1
+        try:
+            yield
+        except BaseException:
+            if self._row_count > 0:
+                self.fail(CAUGHT_ERROR)
+            raise
+
+    def _note_error(self, error: BaseException, sql: str, context: Any) -> None:
+        self.has_seen_error = True
+        # On MySQL, SQLAlchemy's test for a table expects an error.
+        expects_error = context.execution_options.get("skip_user_error_events")
+        if not (expects_error and sql.startswith(("DESCRIBE ", "SHOW "))):
+            self.fail(CAUGHT_ERROR)
+        self._discard_if_interrupted(error)
+
+    def _discard_if_interrupted(self, error: BaseException) -> None:
+        known = (self._dialect.loaded_dbapi.Error, *_EXPECTED_ERRORS)
+        if isinstance(error, Exception) and not isinstance(error, known):
+            # A signal handler has interrupted the driver, whose state is now unknown.
+            # SQLAlchemy closes the connection only for an exit or a cancellation.
+            self.connection.invalidate()
+
+    def _is_idle(self) -> bool:
+        """Return whether the driver reports no transaction. Not every driver knows."""
+        if self._is_in_transaction is None or self.connection.invalidated:
+            return False
+        return not self._is_in_transaction(self._driver)
