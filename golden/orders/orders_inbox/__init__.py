@@ -4,14 +4,8 @@
 A marker row records each message, in the same transaction as the message's writes.
 Write your code in handlers/, and pass each delivery to a `consume_*` function.
 
-To review the package, read its private modules in this order:
-
-- _delivery.py claims a message, runs its handler and commits.
-- _claim.py has the INSERT.
-- _guard.py catches a handler's mistakes.
-- _drivers.py asks each driver about its connection.
-- _pg8000.py prevents a fault of that driver, with a listener that the import adds.
-- _types.py has the message's key and the errors.
+The folder _core/ is copied from inboxgen. Its claims/ has the INSERT, and its holds/
+makes a commit fail until the message's work has ended.
 
 To get an optional part, write its line in the spec, and regenerate:
 
@@ -24,8 +18,10 @@ from collections.abc import Callable
 
 from sqlalchemy.orm import Session
 
-from ._delivery import consume as _consume
-from ._types import AtomicityError, Handled, MessageKey, Outcome, RefusedWithoutMarker
+from ._core.errors import AtomicityError, RefusedWithoutMarker
+from ._core.sync.delivery import consume as _consume
+from ._inbox import INBOX as _INBOX
+from ._types import Handled, MessageKey, Outcome
 from .classifier import Verdict, classify
 from .messages import OrderPaid
 from .models import Marker
@@ -54,6 +50,11 @@ def consume_credit(
     # A late import lets the handler import this package.
     from .handlers import credit as handler
 
-    return _consume(
-        sessions, "credit", key, lambda session: handler.handle(session, message)
+    is_new = _consume(
+        _INBOX,
+        sessions,
+        "credit",
+        key,
+        lambda session: handler.handle(session, message),
     )
+    return Handled(Outcome.PROCESSED if is_new else Outcome.DUPLICATE)

@@ -3,26 +3,40 @@
 
 -- Claim a message: insert its marker, in the transaction that does the message's work.
 --   1 row inserted: the message is new.
---   No row inserted: the claim is rejected. The next statement checks whether the message is a duplicate.
+--   No row inserted: the claim is rejected, and the marker is read.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
 VALUES (:message_id, :consumer, statement_timestamp(), statement_timestamp())
 ON CONFLICT ("message_id", "consumer") DO NOTHING;
 
--- After a rejected claim, check that the marker exists, and that no trigger wrote it during the claim.
+-- Read the marker after a rejected claim.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+SELECT "inbox"."id", current_setting('synchronous_standby_names') <> ''
+    AND NOT pg_is_in_recovery() AS inbox__has_standby, txid_current_if_assigned() IS NOT NULL AS inbox__has_written
+FROM ONLY "inbox"
+WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer
+    AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id;
+
+-- Only if this transaction has written: check that no trigger wrote that marker during the claim.
 --   true: the message is a duplicate. The marker is older than this transaction (age(xmin) > 0), or the table has
 --     no BEFORE INSERT row trigger. In tgtype, 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
 --   false: such a trigger may have written the marker, so the delivery fails.
---   NULL: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 -- ONLY leaves out child tables, to which a trigger could have written. The last line matters only during a rename,
 -- when the table's name belongs to a view: it supplies the xmin and tableoid that a view lacks.
 SELECT
     (SELECT age(xmin) > 0 OR tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7) AS is_proven
      FROM ONLY "inbox"
-     WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id) AS is_proven
+     WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer
+         AND (CAST("inbox"."message_id" AS TEXT) COLLATE "C") = :message_id) AS is_proven
 FROM (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults;
 
--- Detect an aborted transaction before COMMIT (pg8000 only).
---   1: the transaction can commit.
---   An error: an earlier statement failed, so COMMIT would roll back. The delivery fails.
-SELECT 1;
+-- Hold the transaction, together with its first claim. A COMMIT must run this cursor's query, which fails,
+-- so the marker cannot commit before the message's work has ended.
+DECLARE inboxgen_hold CURSOR WITH HOLD FOR SELECT current_setting('inbox: the work of a message must not commit');
+
+-- Release the hold just before COMMIT. This fails if the transaction has failed or was rolled back.
+CLOSE inboxgen_hold;
+
+-- Only for a duplicate with a synchronous standby: make COMMIT wait until the standby has the marker.
+SELECT pg_logical_emit_message(true, 'inboxgen', '');

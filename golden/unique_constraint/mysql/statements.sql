@@ -3,14 +3,30 @@
 
 -- Claim a message: insert its marker, in the transaction that does the message's work.
 --   1 row inserted: the message is new.
---   A duplicate-key error (1062): the claim is rejected. The next statement checks whether the message is a duplicate.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`source`, `event_id`, `consumer`, `received_at`, `processed_at`)
 VALUES (UNHEX(:source), :event_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Read the marker after a rejected claim.
 --   A row: the message is a duplicate.
---   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = :event_id AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`source`) = hex(UNHEX(:source)) LOCK IN SHARE MODE;
+WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = :event_id AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND hex(`inbox`.`source`) = hex(UNHEX(:source)) LOCK IN SHARE MODE;
+
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = :event_id AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND `inbox`.`id` = :id;
+
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox` WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = :event_id
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Check once per engine that the tables use InnoDB. Other storage engines do not roll back.
+SHOW CREATE TABLE `inbox`;

@@ -2,7 +2,7 @@
 -- Schema of the inbox unique_index on MariaDB 10.6 or later
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `inbox` TO consumer_user;
 
 CREATE TABLE `inbox` (
     `id` BIGINT NOT NULL AUTO_INCREMENT,

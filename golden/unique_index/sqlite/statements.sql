@@ -2,16 +2,30 @@
 -- Statements that the inbox unique_index executes on SQLite
 
 -- Claim a message: insert its marker, in the transaction that does the message's work.
+-- It runs in the savepoint inboxgen_claim, which undoes a trigger's writes if the claim is rejected.
 --   1 row inserted: the message is new.
---   No row inserted: the claim is rejected. The next statement checks whether the message is a duplicate.
+--   No row inserted: the claim is rejected, and the marker is read.
 INSERT INTO "inbox" ("source", "event_id", "consumer", "received_at", "processed_at")
 VALUES (:source, :event_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
 ON CONFLICT ("source", "event_id", "consumer") DO NOTHING;
 
 -- Read the marker after a rejected claim.
 --   A row: the message is a duplicate.
---   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT "inbox"."id"
 FROM "inbox"
-WHERE "inbox"."source" = :source AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer AND ("inbox"."source" COLLATE "BINARY") = :source;
+WHERE "inbox"."source" = :source AND "inbox"."event_id" = :event_id AND "inbox"."consumer" = :consumer
+    AND ("inbox"."source" COLLATE "BINARY") = :source;
+
+-- Hold the transaction after its first new marker. A rollback removes this savepoint.
+SAVEPOINT inboxgen_hold;
+
+-- Leave this statement unfinished during the message's work, so that SQLite refuses a COMMIT.
+PRAGMA journal_mode;
+
+-- Release the savepoint just before COMMIT. This fails if the transaction was rolled back.
+RELEASE inboxgen_hold;
+
+-- List the database files. If there are several, WAL mode is rejected: a crash could break atomicity.
+PRAGMA database_list;

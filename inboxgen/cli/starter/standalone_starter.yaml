@@ -1,7 +1,7 @@
 # The `orders` inbox deduplicates messages. Run `inboxgen new` on this file after each edit.
 inbox: orders
 
-# A short package that needs only SQLAlchemy. See `inboxgen explain standalone`.
+# A package that needs only SQLAlchemy. See `inboxgen explain standalone`.
 runtime: none
 
 # The databases of production and of your tests: postgresql, mssql, sqlite, mysql, mariadb.

@@ -6,13 +6,153 @@
 INSERT INTO `<INBOX>_outbox` (`id`, `aggregatetype`, `aggregateid`, `type`, `payload`, `headers`, `created_at`)
 VALUES (:id, UNHEX(:aggregatetype), UNHEX(:aggregateid), UNHEX(:type), :payload, :headers, UTC_TIMESTAMP(6));
 
--- Used by: alternate_key, ascii_key, async_api, batch, bigint_key, bytes_key, changes/add_key_column/2,
---   changes/add_key_column_to_alternate_key/2, changes/add_options/2, changes/external_to_transaction/2,
+-- Used by: batch, outbox
+-- Also delete the other markers of its batch.
+DELETE FROM `inbox` WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer);
+
+-- Used by: alternate_key, async_api, batch, batch_claim, bytes_key, caller, dead_letters, digest_key, drivers,
+--   external, fingerprint, ignore_older, mariadb_mysql, natural, outbox, result, seeded, sql_files_only,
+--   standalone_managed, three_consumers
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: ascii_key, changes/add_options/2, changes/external_to_transaction/2,
 --   changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
---   changes/rename_column/settled, changes/replace_extra_column/2, changes/three_consumers/2,
+--   changes/replace_extra_column/2, changes/transaction_to_external/2, kafka_fallback, string_key
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: bigint_key
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`producer` = UNHEX(:producer) AND `inbox`.`number` = :number AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND `inbox`.`id` = :id;
+
+-- Used by: changes/add_key_column/2
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`tenant` = UNHEX(:tenant)
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: changes/add_key_column_to_alternate_key/2
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`tenant` = :tenant AND `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND `inbox`.`id` = :id;
+
+-- Used by: changes/rename_column/2
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox_next`.`id`
+FROM `inbox_next`
+WHERE `inbox_next`.`event_id` = UNHEX(:event_id) AND `inbox_next`.`consumer` = UNHEX(:consumer)
+    AND `inbox_next`.`id` = :id;
+
+-- Used by: changes/rename_column/settled
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`event_id` = UNHEX(:event_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: changes/rename_columns/2
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `<INBOX>_markers`.`id`
+FROM `<INBOX>_markers`
+WHERE `<INBOX>_markers`.`event_id` = UNHEX(:event_id) AND `<INBOX>_markers`.`tenant` = :tenant
+    AND `<INBOX>_markers`.`handler` = UNHEX(:consumer) AND `<INBOX>_markers`.`id` = :id;
+
+-- Used by: changes/rename_table/2, changes/rename_table_with_alternate_key/2
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `<INBOX>_markers`.`id`
+FROM `<INBOX>_markers`
+WHERE `<INBOX>_markers`.`message_id` = UNHEX(:message_id) AND `<INBOX>_markers`.`consumer` = UNHEX(:consumer)
+    AND `<INBOX>_markers`.`id` = :id;
+
+-- Used by: changes/three_consumers/2
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`message_id` = :message_id AND `inbox`.`source` = UNHEX(:source) AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND `inbox`.`id` = :id;
+
+-- Used by: cloudevents
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = UNHEX(:event_id)
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: custom_names
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `group`.`order`
+FROM `group`
+WHERE `group`.`from` = UNHEX(:from_) AND `group`.`Event "Id"` = :event_id AND `group`.`user` = UNHEX(:consumer)
+    AND `group`.`order` = :id;
+
+-- Used by: existing_table
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `processed_messages`.`id`
+FROM `processed_messages`
+WHERE `processed_messages`.`message_id` = UNHEX(:message_id) AND `processed_messages`.`handler` = UNHEX(:consumer)
+    AND `processed_messages`.`id` = :id;
+
+-- Used by: kafka
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `inbox`.`id`
+FROM `inbox`
+WHERE `inbox`.`epoch` = UNHEX(:epoch) AND `inbox`.`topic` = UNHEX(:topic) AND `inbox`.`partition` = :partition
+    AND `inbox`.`offset` = :offset AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: schema
+-- Before COMMIT, check that the transaction still has its marker. This also runs after the rollback of failed work.
+--   No row before COMMIT: a rollback has removed the marker, so the delivery fails.
+--   A row after the rollback: a procedure or the driver has committed the marker, so it is deleted.
+SELECT `messaging`.`inbox`.`id`
+FROM `messaging`.`inbox`
+WHERE `messaging`.`inbox`.`message_id` = :message_id AND `messaging`.`inbox`.`consumer` = UNHEX(:consumer)
+    AND `messaging`.`inbox`.`id` = :id;
+
+-- Used by: alternate_key, ascii_key, async_api, batch, batch_claim, bigint_key, bytes_key, caller,
+--   changes/add_key_column/2, changes/add_key_column_to_alternate_key/2, changes/add_options/2,
+--   changes/external_to_transaction/2, changes/external_to_transaction/settled, changes/remove_key_column/2,
+--   changes/remove_options/2, changes/rename_column/settled, changes/replace_extra_column/2, changes/three_consumers/2,
 --   changes/transaction_to_external/2, cloudevents, dead_letters, digest_key, drivers, external, fingerprint,
 --   ignore_older, kafka, kafka_fallback, mariadb_mysql, natural, outbox, result, seeded, sql_files_only,
---   three_consumers
+--   standalone_managed, string_key, three_consumers
 -- Check once per engine that the tables use InnoDB. Other storage engines do not roll back.
 SHOW CREATE TABLE `inbox`;
 
@@ -38,128 +178,239 @@ SHOW CREATE TABLE `messaging`.`inbox`;
 
 -- Used by: dead_letters
 -- Claim a message for an external effect, with a lease given in seconds.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`, `state`, `token`, `leased_until`, `attempt`, `claim_idempotency_key`)
-VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), NULL, :fingerprint, 'in progress', :token, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, 1, :claim_idempotency_key);
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`, `state`, `token`,
+    `leased_until`, `attempt`, `claim_idempotency_key`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), NULL, :fingerprint, 'in progress', :token,
+    UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, 1, :claim_idempotency_key);
 
 -- Used by: external
 -- Claim a message for an external effect, with a lease given in seconds.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `state`, `token`, `leased_until`, `attempt`, `claim_idempotency_key`)
-VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), NULL, 'in progress', :token, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, 1, :claim_idempotency_key);
+INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `state`, `token`, `leased_until`,
+    `attempt`, `claim_idempotency_key`)
+VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), NULL, 'in progress', :token,
+    UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, 1, :claim_idempotency_key);
 
--- Used by: alternate_key, async_api, batch, bytes_key, caller, digest_key, drivers, external, ignore_older,
---   mariadb_mysql, natural, outbox, result, seeded, sql_files_only, three_consumers
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Used by: alternate_key, async_api, batch, batch_claim, bytes_key, caller, digest_key, drivers, external,
+--   ignore_older, mariadb_mysql, natural, outbox, result, seeded, sql_files_only, standalone_managed, three_consumers
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
 VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: ascii_key, changes/external_to_transaction/2, changes/external_to_transaction/settled,
---   changes/remove_key_column/2, changes/remove_options/2, changes/transaction_to_external/2, kafka_fallback
--- Claim a message. A duplicate is detected by the row count or by the error.
+--   changes/remove_key_column/2, changes/remove_options/2, changes/transaction_to_external/2, kafka_fallback,
+--   string_key
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
 VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: bigint_key
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`producer`, `number`, `consumer`, `received_at`, `processed_at`)
 VALUES (UNHEX(:producer), :number, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: changes/add_key_column/2
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`message_id`, `tenant`, `consumer`, `received_at`, `processed_at`)
 VALUES (UNHEX(:message_id), UNHEX(:tenant), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: changes/add_key_column_to_alternate_key/2
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`tenant`, `message_id`, `consumer`, `received_at`, `processed_at`)
 VALUES (:tenant, :message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: changes/add_options/2
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`)
 VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
 
 -- Used by: changes/rename_column/2
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox_next` (`event_id`, `consumer`, `received_at`, `processed_at`)
 VALUES (UNHEX(:event_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: changes/rename_column/settled
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`event_id`, `consumer`, `received_at`, `processed_at`)
 VALUES (UNHEX(:event_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: changes/rename_columns/2
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `<INBOX>_markers` (`event_id`, `tenant`, `handler`, `received_at`, `done_at`)
 VALUES (UNHEX(:event_id), :tenant, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: changes/rename_table/2, changes/rename_table_with_alternate_key/2
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `<INBOX>_markers` (`message_id`, `consumer`, `received_at`, `processed_at`)
 VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: changes/replace_extra_column/2
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `event_type`)
 VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), UNHEX(:event_type));
 
 -- Used by: changes/three_consumers/2
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`message_id`, `source`, `consumer`, `received_at`, `processed_at`)
 VALUES (:message_id, UNHEX(:source), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: cloudevents
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`source`, `event_id`, `consumer`, `received_at`, `processed_at`)
 VALUES (UNHEX(:source), UNHEX(:event_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: custom_names
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `group` (`from`, `Event "Id"`, `user`, `received at`, `o'clock`)
 VALUES (UNHEX(:from_), :event_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: dead_letters, fingerprint
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`, `fingerprint`)
 VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), :fingerprint);
 
 -- Used by: existing_table
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `processed_messages` (`message_id`, `handler`, `created_at`, `done_at`)
 VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: kafka
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `inbox` (`epoch`, `topic`, `partition`, `offset`, `consumer`, `received_at`, `processed_at`)
 VALUES (UNHEX(:epoch), UNHEX(:topic), :partition, :offset, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: schema
--- Claim a message. A duplicate is detected by the row count or by the error.
+-- Claim a message: insert its marker, in the transaction that does the message's work.
+--   1 row inserted: the message is new.
+--   A duplicate-key error (1062): the claim is rejected, and the marker is read.
 INSERT INTO `messaging`.`inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
 VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
-
--- Used by: batch_claim, standalone_managed
--- Claim a message: insert its marker, in the transaction that does the message's work.
---   1 row inserted: the message is new.
---   A duplicate-key error (1062): the claim is rejected. The next statement checks whether the message is a duplicate.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
-VALUES (:message_id, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
-
--- Used by: string_key
--- Claim a message: insert its marker, in the transaction that does the message's work.
---   1 row inserted: the message is new.
---   A duplicate-key error (1062): the claim is rejected. The next statement checks whether the message is a duplicate.
-INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
-VALUES (UNHEX(:message_id), UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: batch, outbox
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
 INSERT INTO `inbox` (`message_id`, `consumer`, `received_at`, `processed_at`)
-VALUES (:message_id_0, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6)), (:message_id_1, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
+VALUES (:message_id_0, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6)),
+    (:message_id_1, UNHEX(:consumer), UTC_TIMESTAMP(6), UTC_TIMESTAMP(6));
 
 -- Used by: dead_letters, external
 -- Complete the claim after the handler, if the fencing token still matches.
-UPDATE `inbox` SET `processed_at`=UTC_TIMESTAMP(6), `state`='done' WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`token` = :token AND coalesce(`inbox`.`state`, '') = 'in progress';
+UPDATE `inbox` SET `processed_at`=UTC_TIMESTAMP(6), `state`='done' WHERE `inbox`.`message_id` = :message_id
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`token` = :token
+    AND coalesce(`inbox`.`state`, '') = 'in progress';
+
+-- Used by: alternate_key, async_api, batch, batch_claim, bytes_key, caller, dead_letters, digest_key, drivers,
+--   external, fingerprint, ignore_older, mariadb_mysql, natural, outbox, result, seeded, sql_files_only,
+--   standalone_managed, three_consumers
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox` WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND `inbox`.`id` = :id;
+
+-- Used by: ascii_key, changes/add_options/2, changes/external_to_transaction/2,
+--   changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
+--   changes/replace_extra_column/2, changes/transaction_to_external/2, kafka_fallback, string_key
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox` WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND `inbox`.`id` = :id;
+
+-- Used by: bigint_key
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox` WHERE `inbox`.`producer` = UNHEX(:producer) AND `inbox`.`number` = :number
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: changes/add_key_column/2
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox` WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`tenant` = UNHEX(:tenant)
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: changes/add_key_column_to_alternate_key/2
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox` WHERE `inbox`.`tenant` = :tenant AND `inbox`.`message_id` = :message_id
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: changes/rename_column/2
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox_next` WHERE `inbox_next`.`event_id` = UNHEX(:event_id) AND `inbox_next`.`consumer` = UNHEX(:consumer)
+    AND `inbox_next`.`id` = :id;
+
+-- Used by: changes/rename_column/settled
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox` WHERE `inbox`.`event_id` = UNHEX(:event_id) AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND `inbox`.`id` = :id;
+
+-- Used by: changes/rename_columns/2
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `<INBOX>_markers` WHERE `<INBOX>_markers`.`event_id` = UNHEX(:event_id)
+    AND `<INBOX>_markers`.`tenant` = :tenant AND `<INBOX>_markers`.`handler` = UNHEX(:consumer)
+    AND `<INBOX>_markers`.`id` = :id;
+
+-- Used by: changes/rename_table/2, changes/rename_table_with_alternate_key/2
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `<INBOX>_markers` WHERE `<INBOX>_markers`.`message_id` = UNHEX(:message_id)
+    AND `<INBOX>_markers`.`consumer` = UNHEX(:consumer) AND `<INBOX>_markers`.`id` = :id;
+
+-- Used by: changes/three_consumers/2
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox` WHERE `inbox`.`message_id` = :message_id AND `inbox`.`source` = UNHEX(:source)
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: cloudevents
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox` WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = UNHEX(:event_id)
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`id` = :id;
+
+-- Used by: custom_names
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `group` WHERE `group`.`from` = UNHEX(:from_) AND `group`.`Event "Id"` = :event_id
+    AND `group`.`user` = UNHEX(:consumer) AND `group`.`order` = :id;
+
+-- Used by: existing_table
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `processed_messages` WHERE `processed_messages`.`message_id` = UNHEX(:message_id)
+    AND `processed_messages`.`handler` = UNHEX(:consumer) AND `processed_messages`.`id` = :id;
+
+-- Used by: kafka
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `inbox` WHERE `inbox`.`epoch` = UNHEX(:epoch) AND `inbox`.`topic` = UNHEX(:topic)
+    AND `inbox`.`partition` = :partition AND `inbox`.`offset` = :offset AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND `inbox`.`id` = :id;
+
+-- Used by: schema
+-- Delete that marker, so that the message is repeated and not lost. This needs the DELETE privilege.
+DELETE FROM `messaging`.`inbox` WHERE `messaging`.`inbox`.`message_id` = :message_id
+    AND `messaging`.`inbox`.`consumer` = UNHEX(:consumer) AND `messaging`.`inbox`.`id` = :id;
 
 -- Used by: changes/add_options/2, dead_letters, outbox
 -- Delete the dead-letter row of a redelivered message, in the handler's transaction.
@@ -167,13 +418,16 @@ DELETE FROM `<INBOX>_dead_letters` WHERE `<INBOX>_dead_letters`.`identity` = :id
 
 -- Used by: dead_letters, external
 -- Extend the lease, end it (0, or NULL if no work was done), or set the final state.
-UPDATE `inbox` SET `state`=:new_state, `leased_until`=UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`token` = :token AND coalesce(`inbox`.`state`, '') = 'in progress';
+UPDATE `inbox` SET `state`=:new_state, `leased_until`=UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND
+    WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`token` = :token
+    AND coalesce(`inbox`.`state`, '') = 'in progress';
 
 -- Used by: batch, outbox
 -- Find the messages of a batch that have markers, after that rollback.
 SELECT `inbox`.`message_id`
 FROM `inbox`
-WHERE `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`message_id` IN (:message_id_0, :message_id_1) LOCK IN SHARE MODE;
+WHERE `inbox`.`consumer` = UNHEX(:consumer)
+    AND `inbox`.`message_id` IN (:message_id_0, :message_id_1) LOCK IN SHARE MODE;
 
 -- Used by: alternate_key, ascii_key, async_api, batch, batch_claim, bigint_key, bytes_key, caller,
 --   changes/add_key_column/2, changes/add_key_column_to_alternate_key/2, changes/add_options/2,
@@ -190,35 +444,76 @@ WHERE `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`message_id` IN (:messag
 -- Generated by inboxgen from <INBOX>.yaml. Do not edit; change the spec instead.
 -- Statements that the inbox three_consumers executes on MySQL
 
--- Used by: changes/add_options/2, dead_letters, outbox
+-- Used by: changes/add_options/2, outbox
 -- If there is none, look for a row that an earlier release identified by the key alone.
-SELECT `<INBOX>_dead_letters`.`attempts`, `<INBOX>_dead_letters`.`state`, `<INBOX>_dead_letters`.`reason`, `<INBOX>_dead_letters`.`retries`, `<INBOX>_dead_letters`.`error_class`, `<INBOX>_dead_letters`.`body_size`, `<INBOX>_dead_letters`.`headers`, `<INBOX>_dead_letters`.`raw_headers`, `<INBOX>_dead_letters`.`body`
+SELECT `<INBOX>_dead_letters`.`attempts`, `<INBOX>_dead_letters`.`state`, `<INBOX>_dead_letters`.`reason`,
+    `<INBOX>_dead_letters`.`retries`, `<INBOX>_dead_letters`.`error_class`, `<INBOX>_dead_letters`.`body_size`,
+    `<INBOX>_dead_letters`.`headers`, `<INBOX>_dead_letters`.`raw_headers`, `<INBOX>_dead_letters`.`body`
 FROM `<INBOX>_dead_letters`
 WHERE `<INBOX>_dead_letters`.`identity` = :identity FOR UPDATE;
 
--- Used by: changes/add_options/2, dead_letters, outbox
+-- Used by: dead_letters
+-- If there is none, look for a row that an earlier release identified by the key alone.
+SELECT `<INBOX>_dead_letters`.`attempts`, `<INBOX>_dead_letters`.`state`,
+    `<INBOX>_dead_letters`.`reason`, `<INBOX>_dead_letters`.`retries`,
+    `<INBOX>_dead_letters`.`error_class`, `<INBOX>_dead_letters`.`body_size`,
+    `<INBOX>_dead_letters`.`headers`, `<INBOX>_dead_letters`.`raw_headers`, `<INBOX>_dead_letters`.`body`
+FROM `<INBOX>_dead_letters`
+WHERE `<INBOX>_dead_letters`.`identity` = :identity FOR UPDATE;
+
+-- Used by: changes/add_options/2, outbox
 -- Insert the dead-letter row if there is none.
-INSERT INTO `<INBOX>_dead_letters` (`consumer`, `message_key`, `state`, `reason`, `attempts`, `first_at`, `last_at`, `error_class`, `error`, `identity`, `headers`, `body`, `key_columns`, `raw_headers`, `body_size`, `retries`)
-VALUES (UNHEX(:consumer), :message_key, :state, :reason, :attempts, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6), UNHEX(:error_class), UNHEX(:error), :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+INSERT INTO `<INBOX>_dead_letters` (`consumer`, `message_key`, `state`, `reason`, `attempts`, `first_at`, `last_at`,
+    `error_class`, `error`, `identity`, `headers`, `body`, `key_columns`, `raw_headers`, `body_size`, `retries`)
+VALUES (UNHEX(:consumer), :message_key, :state, :reason, :attempts, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6),
+    UNHEX(:error_class), UNHEX(:error), :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
+
+-- Used by: dead_letters
+-- Insert the dead-letter row if there is none.
+INSERT INTO `<INBOX>_dead_letters` (`consumer`, `message_key`, `state`, `reason`, `attempts`, `first_at`,
+    `last_at`, `error_class`, `error`, `identity`, `headers`, `body`, `key_columns`, `raw_headers`, `body_size`,
+    `retries`)
+VALUES (UNHEX(:consumer), :message_key, :state, :reason, :attempts, UTC_TIMESTAMP(6), UTC_TIMESTAMP(6),
+    UNHEX(:error_class), UNHEX(:error), :identity, :headers, :body, :key_columns, :raw_headers, :body_size, :retries);
 
 -- Used by: changes/add_options/2, ignore_older
 -- Insert the entity with the lowest version first, because updating a missing row takes a gap lock.
 INSERT INTO `<INBOX>_versions` (`consumer`, `entity`, `version`, `applied_at`)
-VALUES (UNHEX(:consumer), UNHEX(:entity), -9223372036854775808, UTC_TIMESTAMP(6)) ON DUPLICATE KEY UPDATE `version` = `<INBOX>_versions`.`version`;
+VALUES (UNHEX(:consumer), UNHEX(:entity), -9223372036854775808, UTC_TIMESTAMP(6))
+    ON DUPLICATE KEY UPDATE `version` = `<INBOX>_versions`.`version`;
 
--- Used by: changes/add_options/2, dead_letters, outbox
+-- Used by: changes/add_options/2, outbox
 -- Lock the dead-letter row of a failed or redelivered message, in a separate transaction.
 UPDATE `<INBOX>_dead_letters` SET `last_at`=UTC_TIMESTAMP(6) WHERE `<INBOX>_dead_letters`.`identity` = :identity;
 
--- Used by: changes/add_options/2, dead_letters, outbox
+-- Used by: dead_letters
+-- Lock the dead-letter row of a failed or redelivered message, in a separate transaction.
+UPDATE `<INBOX>_dead_letters` SET `last_at`=UTC_TIMESTAMP(6)
+    WHERE `<INBOX>_dead_letters`.`identity` = :identity;
+
+-- Used by: changes/add_options/2, outbox
 -- Read the dead-letter row. This also locks a row that was inserted in the meantime.
-SELECT `<INBOX>_dead_letters`.`attempts`, `<INBOX>_dead_letters`.`state`, `<INBOX>_dead_letters`.`reason`, `<INBOX>_dead_letters`.`retries`, `<INBOX>_dead_letters`.`error_class`, `<INBOX>_dead_letters`.`body_size`, `<INBOX>_dead_letters`.`headers`, `<INBOX>_dead_letters`.`raw_headers`
+SELECT `<INBOX>_dead_letters`.`attempts`, `<INBOX>_dead_letters`.`state`, `<INBOX>_dead_letters`.`reason`,
+    `<INBOX>_dead_letters`.`retries`, `<INBOX>_dead_letters`.`error_class`, `<INBOX>_dead_letters`.`body_size`,
+    `<INBOX>_dead_letters`.`headers`, `<INBOX>_dead_letters`.`raw_headers`
+FROM `<INBOX>_dead_letters`
+WHERE `<INBOX>_dead_letters`.`identity` = :identity FOR UPDATE;
+
+-- Used by: dead_letters
+-- Read the dead-letter row. This also locks a row that was inserted in the meantime.
+SELECT `<INBOX>_dead_letters`.`attempts`, `<INBOX>_dead_letters`.`state`,
+    `<INBOX>_dead_letters`.`reason`, `<INBOX>_dead_letters`.`retries`,
+    `<INBOX>_dead_letters`.`error_class`, `<INBOX>_dead_letters`.`body_size`,
+    `<INBOX>_dead_letters`.`headers`, `<INBOX>_dead_letters`.`raw_headers`
 FROM `<INBOX>_dead_letters`
 WHERE `<INBOX>_dead_letters`.`identity` = :identity FOR UPDATE;
 
 -- Used by: alternate_key, async_api, batch, bytes_key, digest_key, drivers, ignore_older, mariadb_mysql, natural,
 --   outbox, seeded, sql_files_only, three_consumers
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
@@ -226,129 +521,212 @@ WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consume
 -- Used by: ascii_key, changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
 --   changes/replace_extra_column/2, kafka_fallback
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: bigint_key
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`producer` = UNHEX(:producer) AND `inbox`.`number` = :number AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`producer`) = hex(UNHEX(:producer)) LOCK IN SHARE MODE;
+WHERE `inbox`.`producer` = UNHEX(:producer) AND `inbox`.`number` = :number AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND hex(`inbox`.`producer`) = hex(UNHEX(:producer)) LOCK IN SHARE MODE;
 
 -- Used by: changes/add_key_column/2
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`tenant` = UNHEX(:tenant) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) AND hex(`inbox`.`tenant`) = hex(UNHEX(:tenant)) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`tenant` = UNHEX(:tenant)
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id))
+    AND hex(`inbox`.`tenant`) = hex(UNHEX(:tenant)) LOCK IN SHARE MODE;
 
 -- Used by: changes/add_key_column_to_alternate_key/2
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`tenant` = :tenant AND `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`tenant` = :tenant AND `inbox`.`message_id` = :message_id
+    AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 
 -- Used by: changes/add_options/2
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`, `inbox`.`fingerprint`, `inbox`.`result`
 FROM `inbox`
-WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT `inbox`.`id`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`, `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS inbox__now
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+SELECT `inbox`.`id`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`,
+    `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS inbox__now
 FROM `inbox`
-WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/rename_column/2
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox_next`.`id`
 FROM `inbox_next`
-WHERE `inbox_next`.`event_id` = UNHEX(:event_id) AND `inbox_next`.`consumer` = UNHEX(:consumer) AND hex(`inbox_next`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
+WHERE `inbox_next`.`event_id` = UNHEX(:event_id) AND `inbox_next`.`consumer` = UNHEX(:consumer)
+    AND hex(`inbox_next`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/rename_column/settled
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`event_id` = UNHEX(:event_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
+WHERE `inbox`.`event_id` = UNHEX(:event_id) AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND hex(`inbox`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/rename_columns/2
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `<INBOX>_markers`.`id`
 FROM `<INBOX>_markers`
-WHERE `<INBOX>_markers`.`event_id` = UNHEX(:event_id) AND `<INBOX>_markers`.`tenant` = :tenant AND `<INBOX>_markers`.`handler` = UNHEX(:consumer) AND hex(`<INBOX>_markers`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
+WHERE `<INBOX>_markers`.`event_id` = UNHEX(:event_id) AND `<INBOX>_markers`.`tenant` = :tenant
+    AND `<INBOX>_markers`.`handler` = UNHEX(:consumer)
+    AND hex(`<INBOX>_markers`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/rename_table/2, changes/rename_table_with_alternate_key/2
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `<INBOX>_markers`.`id`
 FROM `<INBOX>_markers`
-WHERE `<INBOX>_markers`.`message_id` = UNHEX(:message_id) AND `<INBOX>_markers`.`consumer` = UNHEX(:consumer) AND hex(`<INBOX>_markers`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
+WHERE `<INBOX>_markers`.`message_id` = UNHEX(:message_id) AND `<INBOX>_markers`.`consumer` = UNHEX(:consumer)
+    AND hex(`<INBOX>_markers`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: changes/three_consumers/2
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`message_id` = :message_id AND `inbox`.`source` = UNHEX(:source) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`source`) = hex(UNHEX(:source)) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = :message_id AND `inbox`.`source` = UNHEX(:source) AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND hex(`inbox`.`source`) = hex(UNHEX(:source)) LOCK IN SHARE MODE;
 
 -- Used by: cloudevents
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = UNHEX(:event_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`source`) = hex(UNHEX(:source)) AND hex(`inbox`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
+WHERE `inbox`.`source` = UNHEX(:source) AND `inbox`.`event_id` = UNHEX(:event_id)
+    AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`source`) = hex(UNHEX(:source))
+    AND hex(`inbox`.`event_id`) = hex(UNHEX(:event_id)) LOCK IN SHARE MODE;
 
 -- Used by: custom_names
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `group`.`order`
 FROM `group`
-WHERE `group`.`from` = UNHEX(:from_) AND `group`.`Event "Id"` = :event_id AND `group`.`user` = UNHEX(:consumer) AND hex(`group`.`from`) = hex(UNHEX(:from_)) LOCK IN SHARE MODE;
+WHERE `group`.`from` = UNHEX(:from_) AND `group`.`Event "Id"` = :event_id AND `group`.`user` = UNHEX(:consumer)
+    AND hex(`group`.`from`) = hex(UNHEX(:from_)) LOCK IN SHARE MODE;
 
 -- Used by: dead_letters
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT `inbox`.`id`, `inbox`.`fingerprint`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`, `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS inbox__now
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+SELECT `inbox`.`id`, `inbox`.`fingerprint`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`,
+    `inbox`.`leased_until`, `inbox`.`attempt`, `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS inbox__now
 FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 
 -- Used by: existing_table
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `processed_messages`.`id`
 FROM `processed_messages`
-WHERE `processed_messages`.`message_id` = UNHEX(:message_id) AND `processed_messages`.`handler` = UNHEX(:consumer) AND hex(`processed_messages`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
+WHERE `processed_messages`.`message_id` = UNHEX(:message_id) AND `processed_messages`.`handler` = UNHEX(:consumer)
+    AND hex(`processed_messages`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: external
 -- Read the marker after a rejected claim, in a separate transaction.
-SELECT `inbox`.`id`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`, `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS inbox__now
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+SELECT `inbox`.`id`, `inbox`.`received_at`, `inbox`.`state`, `inbox`.`token`, `inbox`.`leased_until`, `inbox`.`attempt`,
+    `inbox`.`claim_idempotency_key`, UTC_TIMESTAMP(6) AS inbox__now
 FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 
 -- Used by: fingerprint
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`, `inbox`.`fingerprint`
 FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 
 -- Used by: kafka
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`epoch` = UNHEX(:epoch) AND `inbox`.`topic` = UNHEX(:topic) AND `inbox`.`partition` = :partition AND `inbox`.`offset` = :offset AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`epoch`) = hex(UNHEX(:epoch)) AND hex(`inbox`.`topic`) = hex(UNHEX(:topic)) LOCK IN SHARE MODE;
+WHERE `inbox`.`epoch` = UNHEX(:epoch) AND `inbox`.`topic` = UNHEX(:topic) AND `inbox`.`partition` = :partition
+    AND `inbox`.`offset` = :offset AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND hex(`inbox`.`epoch`) = hex(UNHEX(:epoch)) AND hex(`inbox`.`topic`) = hex(UNHEX(:topic)) LOCK IN SHARE MODE;
 
 -- Used by: result
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`, `inbox`.`result`
 FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 
 -- Used by: schema
 -- Read the marker after a rejected claim, in a separate transaction.
+--   A row: the message is a duplicate.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `messaging`.`inbox`.`id`
 FROM `messaging`.`inbox`
-WHERE `messaging`.`inbox`.`message_id` = :message_id AND `messaging`.`inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `messaging`.`inbox`.`message_id` = :message_id
+    AND `messaging`.`inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
 
--- Used by: batch_claim, standalone_managed
+-- Used by: batch_claim, caller, standalone_managed
 -- Read the marker after a rejected claim.
 --   A row: the message is a duplicate.
---   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
 WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
@@ -356,25 +734,26 @@ WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consume
 -- Used by: string_key
 -- Read the marker after a rejected claim.
 --   A row: the message is a duplicate.
---   No row: there is no marker. The claim is tried once more, because a purge may have just deleted it.
---     A second miss fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
+--   No row after a claim: it is tried again, because a purge may have just deleted the marker. A second miss
+--     fails the delivery: a trigger, another unique key or a changed collation is rejecting the claim.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
-
--- Used by: caller
--- Read the marker in the caller's transaction. A rejected claim is rolled back to a savepoint.
-SELECT `inbox`.`id`
-FROM `inbox`
-WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) LOCK IN SHARE MODE;
+WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND hex(`inbox`.`message_id`) = hex(UNHEX(:message_id)) LOCK IN SHARE MODE;
 
 -- Used by: dead_letters, external
 -- Reclaim a message whose lease has expired, or set its final state.
-UPDATE `inbox` SET `state`=:new_state, `token`=:new_token, `leased_until`=UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, `attempt`=(`inbox`.`attempt` + 1), `claim_idempotency_key`=:claim_idempotency_key WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`token` = :token AND coalesce(`inbox`.`state`, '') = 'in progress' AND (`inbox`.`leased_until` IS NULL OR `inbox`.`leased_until` <= UTC_TIMESTAMP(6));
+UPDATE `inbox` SET `state`=:new_state, `token`=:new_token, `leased_until`=UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND,
+    `attempt`=(`inbox`.`attempt` + 1), `claim_idempotency_key`=:claim_idempotency_key
+    WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`token` = :token
+    AND coalesce(`inbox`.`state`, '') = 'in progress'
+    AND (`inbox`.`leased_until` IS NULL OR `inbox`.`leased_until` <= UTC_TIMESTAMP(6));
 
 -- Used by: changes/add_options/2, ignore_older
 -- Record the entity's version after the claim. Changes no row unless the version is newer.
-UPDATE `<INBOX>_versions` SET `version`=:version, `applied_at`=UTC_TIMESTAMP(6) WHERE `<INBOX>_versions`.`consumer` = UNHEX(:consumer) AND `<INBOX>_versions`.`entity` = UNHEX(:entity) AND `<INBOX>_versions`.`version` < :version;
+UPDATE `<INBOX>_versions` SET `version`=:version, `applied_at`=UTC_TIMESTAMP(6)
+    WHERE `<INBOX>_versions`.`consumer` = UNHEX(:consumer) AND `<INBOX>_versions`.`entity` = UNHEX(:entity)
+    AND `<INBOX>_versions`.`version` < :version;
 
 -- Used by: outbox
 -- Relay: calculate the claim's next expiry, during a slow attempt.
@@ -384,11 +763,14 @@ WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1) AND `<INBOX>_outbox`.`id` IN 
 
 -- Used by: outbox
 -- Relay: claim the first row of the batch, so that other relays wait. Its lists have only that row.
-UPDATE `<INBOX>_outbox` FORCE INDEX (PRIMARY) SET `claimed_until`=:until WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1) AND `<INBOX>_outbox`.`id` IN (:ids_0, :ids_1) AND (`<INBOX>_outbox`.`claimed_until` IS NULL OR `<INBOX>_outbox`.`claimed_until` <= UTC_TIMESTAMP(6));
+UPDATE `<INBOX>_outbox` FORCE INDEX (PRIMARY) SET `claimed_until`=:until
+    WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1) AND `<INBOX>_outbox`.`id` IN (:ids_0, :ids_1)
+    AND (`<INBOX>_outbox`.`claimed_until` IS NULL OR `<INBOX>_outbox`.`claimed_until` <= UTC_TIMESTAMP(6));
 
 -- Used by: outbox
 -- Relay: delete the rows that the broker has confirmed (two shown).
-DELETE `<INBOX>_outbox` FROM `<INBOX>_outbox` FORCE INDEX (PRIMARY) WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1) AND `<INBOX>_outbox`.`id` IN (:ids_0, :ids_1);
+DELETE `<INBOX>_outbox` FROM `<INBOX>_outbox` FORCE INDEX (PRIMARY) WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1)
+    AND `<INBOX>_outbox`.`id` IN (:ids_0, :ids_1);
 
 -- Used by: outbox
 -- Relay: detect a server that a failover has made read-only.
@@ -396,33 +778,57 @@ UPDATE `<INBOX>_outbox` SET `error`=NULL WHERE false = 1;
 
 -- Used by: outbox
 -- Relay: end the claim, if its row was not deleted.
-UPDATE `<INBOX>_outbox` FORCE INDEX (PRIMARY) SET `claimed_until`=NULL WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1) AND `<INBOX>_outbox`.`id` IN (:ids_0, :ids_1) AND `<INBOX>_outbox`.`claimed_until` = :held_until;
+UPDATE `<INBOX>_outbox` FORCE INDEX (PRIMARY) SET `claimed_until`=NULL WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1)
+    AND `<INBOX>_outbox`.`id` IN (:ids_0, :ids_1) AND `<INBOX>_outbox`.`claimed_until` = :held_until;
 
 -- Used by: outbox
 -- Relay: extend the claim, unless another relay has taken it over.
-UPDATE `<INBOX>_outbox` FORCE INDEX (PRIMARY) SET `claimed_until`=:until WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1) AND `<INBOX>_outbox`.`id` IN (:ids_0, :ids_1) AND `<INBOX>_outbox`.`claimed_until` = :held_until;
+UPDATE `<INBOX>_outbox` FORCE INDEX (PRIMARY) SET `claimed_until`=:until
+    WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1) AND `<INBOX>_outbox`.`id` IN (:ids_0, :ids_1)
+    AND `<INBOX>_outbox`.`claimed_until` = :held_until;
 
 -- Used by: outbox
 -- Relay: find a failed row that is claimed, or else the first one to retry.
-SELECT `<INBOX>_outbox`.`seq`, CAST(`<INBOX>_outbox`.`id` AS CHAR(36)) AS id, CASE WHEN (`<INBOX>_outbox`.`claimed_until` > UTC_TIMESTAMP(6)) THEN 1 END AS is_claimed, UTC_TIMESTAMP(6) AS found_at, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND AS expiry
+SELECT `<INBOX>_outbox`.`seq`, CAST(`<INBOX>_outbox`.`id` AS CHAR(36)) AS id,
+    CASE WHEN (`<INBOX>_outbox`.`claimed_until` > UTC_TIMESTAMP(6)) THEN 1 END AS is_claimed,
+    UTC_TIMESTAMP(6) AS found_at, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND AS expiry
 FROM `<INBOX>_outbox`
-WHERE `<INBOX>_outbox`.`failed` = 1 AND (`<INBOX>_outbox`.`retry_at` <= UTC_TIMESTAMP(6) AND (`<INBOX>_outbox`.`aggregatetype` NOT IN (UNHEX(:paused_0), UNHEX(:paused_1))) OR `<INBOX>_outbox`.`claimed_until` > UTC_TIMESTAMP(6)) ORDER BY CASE WHEN (`<INBOX>_outbox`.`claimed_until` > UTC_TIMESTAMP(6)) THEN 0 ELSE 1 END, `<INBOX>_outbox`.`attempts`, `<INBOX>_outbox`.`retry_at`, `<INBOX>_outbox`.`seq`
+WHERE `<INBOX>_outbox`.`failed` = 1 AND (`<INBOX>_outbox`.`retry_at` <= UTC_TIMESTAMP(6)
+    AND (`<INBOX>_outbox`.`aggregatetype` NOT IN (UNHEX(:paused_0), UNHEX(:paused_1)))
+    OR `<INBOX>_outbox`.`claimed_until` > UTC_TIMESTAMP(6))
+    ORDER BY CASE WHEN (`<INBOX>_outbox`.`claimed_until` > UTC_TIMESTAMP(6)) THEN 0 ELSE 1 END,
+    `<INBOX>_outbox`.`attempts`, `<INBOX>_outbox`.`retry_at`, `<INBOX>_outbox`.`seq`
  LIMIT 1;
 
 -- Used by: outbox
 -- Relay: find the oldest row that is ready or claimed. Each of its statements commits by itself.
-SELECT `<INBOX>_outbox`.`seq`, CAST(`<INBOX>_outbox`.`id` AS CHAR(36)) AS id, CASE WHEN (`<INBOX>_outbox`.`claimed_until` > UTC_TIMESTAMP(6)) THEN 1 END AS is_claimed, UTC_TIMESTAMP(6) AS found_at, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND AS expiry
+SELECT `<INBOX>_outbox`.`seq`, CAST(`<INBOX>_outbox`.`id` AS CHAR(36)) AS id,
+    CASE WHEN (`<INBOX>_outbox`.`claimed_until` > UTC_TIMESTAMP(6)) THEN 1 END AS is_claimed,
+    UTC_TIMESTAMP(6) AS found_at, UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND AS expiry
 FROM `<INBOX>_outbox`
-WHERE (coalesce(`<INBOX>_outbox`.`failed`, 0) != 1 AND (`<INBOX>_outbox`.`aggregatetype` NOT IN (UNHEX(:paused_0), UNHEX(:paused_1))) AND NOT (EXISTS (SELECT *
+WHERE (coalesce(`<INBOX>_outbox`.`failed`, 0) != 1
+    AND (`<INBOX>_outbox`.`aggregatetype` NOT IN (UNHEX(:paused_0), UNHEX(:paused_1))) AND NOT (EXISTS (SELECT *
 FROM `<INBOX>_outbox` AS failure
-WHERE failure.`failed` = 1 AND failure.`aggregateid` = `<INBOX>_outbox`.`aggregateid` AND failure.`aggregatetype` = `<INBOX>_outbox`.`aggregatetype`)) OR `<INBOX>_outbox`.`claimed_until` > UTC_TIMESTAMP(6)) AND `<INBOX>_outbox`.`seq` >= :from_seq ORDER BY `<INBOX>_outbox`.`seq`
+WHERE failure.`failed` = 1 AND failure.`aggregateid` = `<INBOX>_outbox`.`aggregateid`
+    AND failure.`aggregatetype` = `<INBOX>_outbox`.`aggregatetype`))
+    OR `<INBOX>_outbox`.`claimed_until` > UTC_TIMESTAMP(6)) AND `<INBOX>_outbox`.`seq` >= :from_seq
+    ORDER BY `<INBOX>_outbox`.`seq`
  LIMIT 1;
 
 -- Used by: outbox
 -- Relay: read the failed rows whose retry is due, those with the fewest attempts first.
-SELECT `<INBOX>_outbox`.`seq`, CAST(`<INBOX>_outbox`.`id` AS CHAR(36)) AS id, `<INBOX>_outbox`.`aggregatetype`, `<INBOX>_outbox`.`aggregateid`, `<INBOX>_outbox`.`type`, CASE WHEN (length(`<INBOX>_outbox`.`payload`) <= 8192) THEN `<INBOX>_outbox`.`payload` END AS small_body, `<INBOX>_outbox`.`headers`, `<INBOX>_outbox`.`attempts`, length(`<INBOX>_outbox`.`payload`) AS body_size, CASE WHEN (`<INBOX>_outbox`.`claimed_until` > :found_at AND `<INBOX>_outbox`.`seq` != :own_seq) THEN 1 END AS is_claimed
+SELECT `<INBOX>_outbox`.`seq`, CAST(`<INBOX>_outbox`.`id` AS CHAR(36)) AS id, `<INBOX>_outbox`.`aggregatetype`,
+    `<INBOX>_outbox`.`aggregateid`, `<INBOX>_outbox`.`type`, CASE WHEN (length(`<INBOX>_outbox`.`payload`) <= 8192)
+    THEN `<INBOX>_outbox`.`payload` END AS small_body, `<INBOX>_outbox`.`headers`, `<INBOX>_outbox`.`attempts`,
+    length(`<INBOX>_outbox`.`payload`) AS body_size,
+    CASE WHEN (`<INBOX>_outbox`.`claimed_until` > :found_at AND `<INBOX>_outbox`.`seq` != :own_seq)
+    THEN 1 END AS is_claimed
 FROM `<INBOX>_outbox`
-WHERE `<INBOX>_outbox`.`failed` = 1 AND (`<INBOX>_outbox`.`retry_at` <= UTC_TIMESTAMP(6) AND (`<INBOX>_outbox`.`aggregatetype` NOT IN (UNHEX(:paused_0), UNHEX(:paused_1))) OR `<INBOX>_outbox`.`claimed_until` > :found_at AND `<INBOX>_outbox`.`seq` != :own_seq) ORDER BY CASE WHEN (`<INBOX>_outbox`.`claimed_until` > :found_at AND `<INBOX>_outbox`.`seq` != :own_seq) THEN 0 ELSE 1 END, `<INBOX>_outbox`.`attempts`, `<INBOX>_outbox`.`retry_at`, `<INBOX>_outbox`.`seq`
+WHERE `<INBOX>_outbox`.`failed` = 1 AND (`<INBOX>_outbox`.`retry_at` <= UTC_TIMESTAMP(6)
+    AND (`<INBOX>_outbox`.`aggregatetype` NOT IN (UNHEX(:paused_0), UNHEX(:paused_1)))
+    OR `<INBOX>_outbox`.`claimed_until` > :found_at AND `<INBOX>_outbox`.`seq` != :own_seq)
+    ORDER BY CASE WHEN (`<INBOX>_outbox`.`claimed_until` > :found_at AND `<INBOX>_outbox`.`seq` != :own_seq)
+    THEN 0 ELSE 1 END, `<INBOX>_outbox`.`attempts`, `<INBOX>_outbox`.`retry_at`, `<INBOX>_outbox`.`seq`
  LIMIT 500;
 
 -- Used by: outbox
@@ -433,42 +839,39 @@ WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1) AND `<INBOX>_outbox`.`id` IN 
 
 -- Used by: outbox
 -- Relay: read the oldest rows that no failed row holds back. The batch ends at another relay's claim.
-SELECT `<INBOX>_outbox`.`seq`, CAST(`<INBOX>_outbox`.`id` AS CHAR(36)) AS id, `<INBOX>_outbox`.`aggregatetype`, `<INBOX>_outbox`.`aggregateid`, `<INBOX>_outbox`.`type`, CASE WHEN (length(`<INBOX>_outbox`.`payload`) <= 8192) THEN `<INBOX>_outbox`.`payload` END AS small_body, `<INBOX>_outbox`.`headers`, `<INBOX>_outbox`.`attempts`, length(`<INBOX>_outbox`.`payload`) AS body_size, CASE WHEN (`<INBOX>_outbox`.`claimed_until` > :found_at AND `<INBOX>_outbox`.`seq` != :own_seq) THEN 1 END AS is_claimed
+SELECT `<INBOX>_outbox`.`seq`, CAST(`<INBOX>_outbox`.`id` AS CHAR(36)) AS id, `<INBOX>_outbox`.`aggregatetype`,
+    `<INBOX>_outbox`.`aggregateid`, `<INBOX>_outbox`.`type`, CASE WHEN (length(`<INBOX>_outbox`.`payload`) <= 8192)
+    THEN `<INBOX>_outbox`.`payload` END AS small_body, `<INBOX>_outbox`.`headers`, `<INBOX>_outbox`.`attempts`,
+    length(`<INBOX>_outbox`.`payload`) AS body_size,
+    CASE WHEN (`<INBOX>_outbox`.`claimed_until` > :found_at AND `<INBOX>_outbox`.`seq` != :own_seq)
+    THEN 1 END AS is_claimed
 FROM `<INBOX>_outbox`
-WHERE coalesce(`<INBOX>_outbox`.`failed`, 0) != 1 AND (`<INBOX>_outbox`.`aggregatetype` NOT IN (UNHEX(:paused_0), UNHEX(:paused_1))) AND NOT (EXISTS (SELECT *
+WHERE coalesce(`<INBOX>_outbox`.`failed`, 0) != 1
+    AND (`<INBOX>_outbox`.`aggregatetype` NOT IN (UNHEX(:paused_0), UNHEX(:paused_1))) AND NOT (EXISTS (SELECT *
 FROM `<INBOX>_outbox` AS failure
-WHERE failure.`failed` = 1 AND failure.`aggregateid` = `<INBOX>_outbox`.`aggregateid` AND failure.`aggregatetype` = `<INBOX>_outbox`.`aggregatetype`)) OR `<INBOX>_outbox`.`claimed_until` > :found_at AND `<INBOX>_outbox`.`seq` != :own_seq ORDER BY `<INBOX>_outbox`.`seq`
+WHERE failure.`failed` = 1 AND failure.`aggregateid` = `<INBOX>_outbox`.`aggregateid`
+    AND failure.`aggregatetype` = `<INBOX>_outbox`.`aggregatetype`)) OR `<INBOX>_outbox`.`claimed_until` > :found_at
+    AND `<INBOX>_outbox`.`seq` != :own_seq ORDER BY `<INBOX>_outbox`.`seq`
  LIMIT 500;
 
 -- Used by: outbox
 -- Relay: record a failure, and the time of the next attempt.
-UPDATE `<INBOX>_outbox` FORCE INDEX (PRIMARY) SET `retry_at`=UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, `failed`=1, `attempts`=(coalesce(`<INBOX>_outbox`.`attempts`, 0) + 1), `error`=UNHEX(:reason) WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1) AND `<INBOX>_outbox`.`id` IN (:ids_0, :ids_1);
+UPDATE `<INBOX>_outbox` FORCE INDEX (PRIMARY) SET `retry_at`=UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND, `failed`=1,
+    `attempts`=(coalesce(`<INBOX>_outbox`.`attempts`, 0) + 1), `error`=UNHEX(:reason)
+    WHERE `<INBOX>_outbox`.`seq` IN (:seqs_0, :seqs_1) AND `<INBOX>_outbox`.`id` IN (:ids_0, :ids_1);
 
--- Used by: alternate_key, ascii_key, async_api, batch, bigint_key, bytes_key, changes/add_key_column/2,
---   changes/add_key_column_to_alternate_key/2, changes/add_options/2, changes/external_to_transaction/2,
---   changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
---   changes/rename_column/2, changes/rename_column/settled, changes/rename_columns/2, changes/rename_table/2,
---   changes/rename_table_with_alternate_key/2, changes/replace_extra_column/2, changes/three_consumers/2,
---   changes/transaction_to_external/2, cloudevents, custom_names, dead_letters, digest_key, drivers, existing_table,
---   external, fingerprint, ignore_older, kafka, kafka_fallback, mariadb_mysql, natural, outbox, result, schema, seeded,
---   sql_files_only, three_consumers
--- Release the savepoint before COMMIT. Fails if the transaction ended early.
-RELEASE SAVEPOINT inbox_marker;
+-- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2, dead_letters, external, natural
+-- Release the savepoint just before COMMIT. This fails if the transaction was rolled back.
+RELEASE SAVEPOINT inboxgen_hold;
 
--- Used by: alternate_key, ascii_key, async_api, batch, bigint_key, bytes_key, changes/add_key_column/2,
---   changes/add_key_column_to_alternate_key/2, changes/add_options/2, changes/external_to_transaction/2,
---   changes/external_to_transaction/settled, changes/remove_key_column/2, changes/remove_options/2,
---   changes/rename_column/2, changes/rename_column/settled, changes/rename_columns/2, changes/rename_table/2,
---   changes/rename_table_with_alternate_key/2, changes/replace_extra_column/2, changes/three_consumers/2,
---   changes/transaction_to_external/2, cloudevents, custom_names, dead_letters, digest_key, drivers, existing_table,
---   external, fingerprint, ignore_older, kafka, kafka_fallback, mariadb_mysql, natural, outbox, result, schema, seeded,
---   sql_files_only, three_consumers
--- Set a savepoint after the claim. It is lost if the transaction ends early.
-SAVEPOINT inbox_marker;
+-- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2, dead_letters, external, natural
+-- Set a savepoint if the work has no new marker to look for. A rollback removes it.
+SAVEPOINT inboxgen_hold;
 
 -- Used by: changes/add_options/2
 -- Store the handler's return value, in the handler's transaction.
-UPDATE `inbox` SET `result`=:result WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer);
+UPDATE `inbox` SET `result`=:result WHERE `inbox`.`message_id` = UNHEX(:message_id)
+    AND `inbox`.`consumer` = UNHEX(:consumer);
 
 -- Used by: result
 -- Store the handler's return value, in the handler's transaction.
@@ -478,28 +881,33 @@ UPDATE `inbox` SET `result`=:result WHERE `inbox`.`message_id` = :message_id AND
 -- Sweep: find claims that will not be redelivered. The seconds parameter is negative.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`state` != 'done' AND `inbox`.`state` = 'in progress' AND (`inbox`.`leased_until` IS NULL OR `inbox`.`leased_until` <= UTC_TIMESTAMP(6)) AND `inbox`.`received_at` <= UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND ORDER BY `inbox`.`id`
+WHERE `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`state` != 'done' AND `inbox`.`state` = 'in progress'
+    AND (`inbox`.`leased_until` IS NULL OR `inbox`.`leased_until` <= UTC_TIMESTAMP(6))
+    AND `inbox`.`received_at` <= UTC_TIMESTAMP(6) + INTERVAL :seconds SECOND ORDER BY `inbox`.`id`
  LIMIT :limit;
 
 -- Used by: dead_letters, external
 -- Sweep: find claims whose lease has expired.
 SELECT `inbox`.`id`
 FROM `inbox`
-WHERE `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`state` != 'done' AND `inbox`.`state` = 'in progress' AND `inbox`.`leased_until` <= UTC_TIMESTAMP(6) ORDER BY `inbox`.`id`
+WHERE `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`state` != 'done' AND `inbox`.`state` = 'in progress'
+    AND `inbox`.`leased_until` <= UTC_TIMESTAMP(6) ORDER BY `inbox`.`id`
  LIMIT :limit;
 
 -- Used by: dead_letters, external
 -- Sweep: find unfinished markers that have no stored idempotency key.
 SELECT `inbox`.`id`, `inbox`.`consumer`, `inbox`.`attempt`, `inbox`.`message_id`
 FROM `inbox`
-WHERE `inbox`.`state` != 'done' AND `inbox`.`state` IN ('in progress', 'parked', 'failed') AND `inbox`.`claim_idempotency_key` IS NULL;
+WHERE `inbox`.`state` != 'done' AND `inbox`.`state` IN ('in progress', 'parked', 'failed')
+    AND `inbox`.`claim_idempotency_key` IS NULL;
 
 -- Used by: dead_letters, external
 -- Sweep: set the final state of a claim, unless another session is using the row.
 UPDATE `inbox` SET `state`=:new_state WHERE `inbox`.`id` = (SELECT free.`id`
 FROM (SELECT `inbox`.`id` AS `id`
 FROM `inbox`
-WHERE `inbox`.`id` = :claim AND coalesce(`inbox`.`state`, '') = 'in progress' AND (`inbox`.`leased_until` IS NULL OR `inbox`.`leased_until` <= UTC_TIMESTAMP(6)) FOR UPDATE SKIP LOCKED) AS free);
+WHERE `inbox`.`id` = :claim AND coalesce(`inbox`.`state`, '') = 'in progress'
+    AND (`inbox`.`leased_until` IS NULL OR `inbox`.`leased_until` <= UTC_TIMESTAMP(6)) FOR UPDATE SKIP LOCKED) AS free);
 
 -- Used by: dead_letters, external
 -- Sweep: store a missing idempotency key, unless another session is using the row.
@@ -510,15 +918,22 @@ WHERE `inbox`.`id` = :claim AND `inbox`.`claim_idempotency_key` IS NULL FOR UPDA
 
 -- Used by: changes/external_to_transaction/2, changes/transaction_to_external/2
 -- Take over a released claim, for a consumer whose effect is no longer external.
-UPDATE `inbox` SET `processed_at`=UTC_TIMESTAMP(6), `state`='done', `token`=NULL WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`token` IS NOT NULL AND coalesce(`inbox`.`state`, '') = 'in progress' AND `inbox`.`leased_until` IS NULL;
+UPDATE `inbox` SET `processed_at`=UTC_TIMESTAMP(6), `state`='done', `token`=NULL
+    WHERE `inbox`.`message_id` = UNHEX(:message_id) AND `inbox`.`consumer` = UNHEX(:consumer)
+    AND `inbox`.`token` IS NOT NULL AND coalesce(`inbox`.`state`, '') = 'in progress'
+    AND `inbox`.`leased_until` IS NULL;
 
 -- Used by: dead_letters, external
 -- Take over a released claim, for a consumer whose effect is no longer external.
-UPDATE `inbox` SET `processed_at`=UTC_TIMESTAMP(6), `state`='done', `token`=NULL WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`token` IS NOT NULL AND coalesce(`inbox`.`state`, '') = 'in progress' AND `inbox`.`leased_until` IS NULL;
+UPDATE `inbox` SET `processed_at`=UTC_TIMESTAMP(6), `state`='done', `token`=NULL
+    WHERE `inbox`.`message_id` = :message_id AND `inbox`.`consumer` = UNHEX(:consumer) AND `inbox`.`token` IS NOT NULL
+    AND coalesce(`inbox`.`state`, '') = 'in progress' AND `inbox`.`leased_until` IS NULL;
 
 -- Used by: changes/add_options/2, dead_letters, outbox
 -- Update the failure count and the last error.
-UPDATE `<INBOX>_dead_letters` SET `state`=:state, `reason`=:reason, `attempts`=:attempts, `error_class`=UNHEX(:error_class), `error`=UNHEX(:error), `retries`=:retries WHERE `<INBOX>_dead_letters`.`identity` = :identity;
+UPDATE `<INBOX>_dead_letters` SET `state`=:state, `reason`=:reason, `attempts`=:attempts,
+    `error_class`=UNHEX(:error_class), `error`=UNHEX(:error), `retries`=:retries
+    WHERE `<INBOX>_dead_letters`.`identity` = :identity;
 
 -- Used by: dead_letters, external
 -- Verify the UPDATE privilege before the handler runs. Changes no rows.

@@ -15,11 +15,13 @@ from ._core.aio.application.named_sessions import lazy_session_class, lazy_sessi
 from ._core.aio.commits import open_service_session, register_callback
 from ._core.aio.consume import Marking
 from ._core.aio.sessions import AnySession, Factory, LazyFactory
+from ._core.databases.postgresql import PostgreSQL
+from ._core.databases.sqlite import SQLite
 from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
-from ._core.guards.postgresql import GuardedPostgreSQL
-from ._core.guards.sqlite import GuardedSQLite
+from ._core.holds.postgresql import CursorHold
+from ._core.holds.sqlite import SQLiteHold
 from ._core.outcomes import Report
 from .classifier import CLASSIFIER
 from .key import MessageKey
@@ -40,14 +42,16 @@ INBOX = InboxDefinition(
     "app_async",
     logger=__name__.rpartition(".")[0],
     marker=Marker,
+    key_class=MessageKey,
     unique_key=("message_id", "consumer"),
     databases=[
-        GuardedPostgreSQL(
+        PostgreSQL(
             drivers=("psycopg", "asyncpg"),
             grants='GRANT SELECT, INSERT ON "inbox"; GRANT SELECT, INSERT, UPDATE, DELETE ON "app_async_dead_letters"',
         ),
-        GuardedSQLite(drivers=("aiosqlite",)),
+        SQLite(drivers=("aiosqlite",)),
     ],
+    holds={"postgresql": CursorHold, "sqlite": SQLiteHold},
     classifier=CLASSIFIER,
     context=CONTEXT,
     session_class=lazy_session_class("sqlmodel.ext.asyncio.session:AsyncSession"),

@@ -11,10 +11,11 @@ from typing import NamedTuple, TypeVar
 from sqlalchemy.orm import Session
 
 from ._core.application.flask_context import FlaskApplication
+from ._core.databases.sqlite import SQLite
 from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
-from ._core.guards.sqlite import GuardedSQLite
+from ._core.holds.sqlite import SQLiteHold
 from ._core.outcomes import Report
 from ._core.sync.application.context import AppContext
 from ._core.sync.application.named_sessions import lazy_sessions
@@ -35,10 +36,12 @@ INBOX = InboxDefinition(
     "app_flask",
     logger=__name__.rpartition(".")[0],
     marker=Marker,
+    key_class=MessageKey,
     unique_key=("message_id", "consumer"),
     databases=[
-        GuardedSQLite(drivers=("pysqlite",)),
+        SQLite(drivers=("pysqlite",)),
     ],
+    holds={"sqlite": SQLiteHold},
     classifier=CLASSIFIER,
     context=CONTEXT,
 )

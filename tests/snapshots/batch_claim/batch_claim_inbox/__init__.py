@@ -11,13 +11,8 @@ A marker row records each message, in the same transaction as the message's writ
 Omit `service_session` unless the work commits or rolls back by itself.
 `SessionLocal` is your scoped session, or else your sessionmaker.
 
-To review the package, read its private modules in this order:
-
-- _claim.py has the INSERT.
-- _guard.py calls it, and catches mistakes.
-- _drivers.py asks each driver about its connection.
-- _pg8000.py prevents a fault of that driver, with a listener that the import adds.
-- _types.py has the message's key and the errors.
+The folder _core/ is copied from inboxgen. Its claims/ has the INSERT, and its holds/
+makes a commit fail until the message's work has ended.
 
 To get an optional part, write its line in the spec, and regenerate:
 
@@ -28,11 +23,16 @@ from collections.abc import Iterable
 from contextlib import AbstractContextManager
 from typing import Any, TypeVar
 
+import sqlalchemy as sa
 from sqlalchemy.orm import Session, scoped_session
 
-from ._guard import BatchBlock as _BatchBlock
-from ._guard import guarded_claim as _guarded_claim
-from ._types import AtomicityError, MessageKey, RefusedWithoutMarker
+from ._core.claims.caller import claim as _claim
+from ._core.claims.postgresql_batches import ArrayClaims as _ArrayClaims
+from ._core.errors import AtomicityError, RefusedWithoutMarker
+from ._core.sync.batch_block import BatchBlock as _BatchBlock
+from ._core.sync.current_session import current_session as _current_session
+from ._inbox import INBOX as _INBOX
+from ._types import MessageKey
 from .classifier import Verdict, classify
 from .models import Marker
 
@@ -47,6 +47,7 @@ __all__ = [
     "classify",
 ]
 _Item = TypeVar("_Item")
+_TOGETHER = _ArrayClaims(_INBOX, {"message_id": sa.Uuid})
 
 
 def claim_credit(session: Session | scoped_session[Any], key: MessageKey) -> bool:
@@ -55,7 +56,7 @@ def claim_credit(session: Session | scoped_session[Any], key: MessageKey) -> boo
     Call this in `with session.begin():`, and acknowledge only after that block.
     To fail, raise and respond with an error, because a `return` commits the marker.
     """
-    return _guarded_claim(session, "credit", key)
+    return _claim(_current_session(session), _INBOX, "credit", key)
 
 
 def claim_credit_batch(
@@ -72,4 +73,4 @@ def claim_credit_batch(
     of them inside the block, and commit after it. To fail an item, raise, because one
     that you skip keeps its marker. An empty iterator raises ValueError.
     """
-    return _BatchBlock(session, "credit", pairs)
+    return _BatchBlock(_INBOX, session, "credit", pairs, _TOGETHER)

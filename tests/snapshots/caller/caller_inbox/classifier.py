@@ -46,7 +46,7 @@ CLASSIFIER = Classifier(
 def classify(error: BaseException) -> Verdict:
     """Classify an error from SQLAlchemy or a driver. Unrecognized errors are OTHER.
 
-    DUPLICATE describes the rejected row. Only `claim_*` or a `deduplicate_*` block
+    DUPLICATE describes the rejected row. Only the result of a claim
     shows whether the message was processed and can be acknowledged.
 
     An ExceptionGroup is OTHER, so classify its exceptions individually.

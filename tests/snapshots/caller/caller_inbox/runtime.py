@@ -15,6 +15,10 @@ from ._core.databases.mysql import MySQL
 from ._core.databases.postgresql import PostgreSQL
 from ._core.databases.sqlite import SQLite
 from ._core.definition import InboxDefinition
+from ._core.holds.checked import CheckedHold
+from ._core.holds.mssql import SQLServerHold
+from ._core.holds.postgresql import CursorHold
+from ._core.holds.sqlite import SQLiteHold
 from ._core.sync.commits import open_service_session, register_callback
 from ._core.sync.sessions import AnySession, Factory
 from .classifier import CLASSIFIER
@@ -27,6 +31,7 @@ INBOX = InboxDefinition(
     "caller",
     logger=__name__.rpartition(".")[0],
     marker=Marker,
+    key_class=MessageKey,
     unique_key=("message_id", "consumer"),
     databases=[
         PostgreSQL(drivers=("psycopg", "psycopg2", "pg8000")),
@@ -34,10 +39,16 @@ INBOX = InboxDefinition(
         SQLServer(drivers=("pyodbc", "pymssql", "mssqlpython")),
         SQLite(drivers=("pysqlite",)),
     ],
+    holds={
+        "postgresql": CursorHold,
+        "mysql": CheckedHold,
+        "mssql": SQLServerHold,
+        "sqlite": SQLiteHold,
+    },
     classifier=CLASSIFIER,
 )
 DEDUPLICATOR = Deduplicator(
-    INBOX, MessageKey, guards={"postgresql": PostgreSQLGuard, "mssql": SQLServerGuard}
+    INBOX, guards={"postgresql": PostgreSQLGuard, "mssql": SQLServerGuard}
 )
 
 

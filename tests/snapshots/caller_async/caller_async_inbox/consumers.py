@@ -3,11 +3,12 @@
 
 from collections.abc import Awaitable
 
+from ._core.aio.current_session import AnySession, current_session
 from ._core.aio.deduplication import Deduplication
-from ._core.aio.sessions import AnySession, current_session
-from ._core.caller.awaiting import MustAwait
+from ._core.claims.awaiting import MustAwait
+from ._core.claims.caller import claim
 from .key import MessageKey
-from .runtime import DEDUPLICATOR
+from .runtime import DEDUPLICATOR, INBOX
 
 
 def deduplicate_audit(session: AnySession, key: MessageKey) -> Deduplication:
@@ -18,11 +19,11 @@ def deduplicate_audit(session: AnySession, key: MessageKey) -> Deduplication:
 def claim_audit(session: AnySession, key: MessageKey) -> Awaitable[bool]:
     """Insert the message's marker, or return False if the message is a duplicate.
 
-    Your next commit stores the marker, so it must include all of the message's writes.
-    If you give up, roll back. Otherwise the retry counts as a duplicate.
+    Call this in `async with session.begin():`, and acknowledge only after that block.
+    To fail, raise and respond with an error, because a `return` commits the marker.
     """
     current = current_session(session)
-    return MustAwait(current.run_sync(DEDUPLICATOR.claim, "audit", key))
+    return MustAwait(current.run_sync(claim, INBOX, "audit", key))
 
 
 def deduplicate_credit(session: AnySession, key: MessageKey) -> Deduplication:
@@ -33,8 +34,8 @@ def deduplicate_credit(session: AnySession, key: MessageKey) -> Deduplication:
 def claim_credit(session: AnySession, key: MessageKey) -> Awaitable[bool]:
     """Insert the message's marker, or return False if the message is a duplicate.
 
-    Your next commit stores the marker, so it must include all of the message's writes.
-    If you give up, roll back. Otherwise the retry counts as a duplicate.
+    Call this in `async with session.begin():`, and acknowledge only after that block.
+    To fail, raise and respond with an error, because a `return` commits the marker.
     """
     current = current_session(session)
-    return MustAwait(current.run_sync(DEDUPLICATOR.claim, "credit", key))
+    return MustAwait(current.run_sync(claim, INBOX, "credit", key))

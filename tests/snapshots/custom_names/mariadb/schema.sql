@@ -8,7 +8,7 @@
 -- Event "Id": a UUID as its 16 bytes, which HEX() shows.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `group` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `group` TO consumer_user;
 
 CREATE TABLE `group` (
     `order` BIGINT NOT NULL AUTO_INCREMENT,

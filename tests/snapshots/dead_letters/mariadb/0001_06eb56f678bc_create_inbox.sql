@@ -9,7 +9,7 @@
 -- message_id: a UUID as its 16 bytes, which HEX() shows.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT, UPDATE ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, UPDATE, DELETE ON `inbox` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE, DELETE ON `dead_letters_dead_letters` TO consumer_user;
 --
 -- Run with `mysql DATABASE < FILE`. Do not use `--force` or `source`, which continue after an error.

@@ -20,6 +20,7 @@ class MessageKey:
     message_id: str
 
     def __post_init__(self) -> None:
+        """Reject values that could make different messages look the same."""
         _check.digest("message_id", self.message_id)
 
     def columns(self) -> dict[str, object]:

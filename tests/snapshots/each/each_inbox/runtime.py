@@ -14,11 +14,12 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 from ._core.aio.commits import open_service_session, register_callback
 from ._core.aio.consume import Marking
 from ._core.aio.sessions import AnySession, Factory
+from ._core.databases.postgresql import PostgreSQL
 from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.features.external.leases import Leases
-from ._core.guards.postgresql import GuardedPostgreSQL
+from ._core.holds.postgresql import CursorHold
 from ._core.outcomes import Report
 from .classifier import CLASSIFIER
 from .key import MessageKey
@@ -32,13 +33,15 @@ INBOX = InboxDefinition(
     "each",
     logger=__name__.rpartition(".")[0],
     marker=Marker,
+    key_class=MessageKey,
     unique_key=("event_id", "consumer"),
     databases=[
-        GuardedPostgreSQL(
+        PostgreSQL(
             drivers=("psycopg", "asyncpg"),
             grants='GRANT SELECT, INSERT, UPDATE ON "inbox"; GRANT SELECT, INSERT, UPDATE, DELETE ON "each_dead_letters"',
         ),
     ],
+    holds={"postgresql": CursorHold},
     classifier=CLASSIFIER,
     fingerprint="fingerprint",
     leases=LEASES,

@@ -7,7 +7,7 @@
 -- done_at: equal to created_at, or for an external effect NULL until it completes.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `processed_messages` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `processed_messages` TO consumer_user;
 
 CREATE TABLE `processed_messages` (
     `id` BIGINT NOT NULL AUTO_INCREMENT,

@@ -8,7 +8,7 @@
 -- message_id: a UUID as its 16 bytes, which HEX() shows.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT, UPDATE ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, UPDATE, DELETE ON `inbox` TO consumer_user;
 --
 -- A separate database user can run `python -m external_inbox`, with these privileges:
 -- GRANT SELECT, UPDATE, DELETE ON `inbox` TO operator_user;

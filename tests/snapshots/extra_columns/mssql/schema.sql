@@ -2,7 +2,7 @@
 -- Schema of the inbox extra_columns on SQL Server 2017 or later
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON [inbox] TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON [inbox] TO consumer_user;
 
 SET QUOTED_IDENTIFIER ON;
 SET XACT_ABORT ON;

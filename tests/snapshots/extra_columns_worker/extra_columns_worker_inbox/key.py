@@ -22,6 +22,7 @@ class MessageKey:
     event_type: str | None = field(default=None, compare=False, repr=False)
 
     def __post_init__(self) -> None:
+        """Reject values that could make different messages look the same."""
         _check.string("event_id", self.event_id, max_length=100)
 
     def columns(self) -> dict[str, object]:

@@ -8,7 +8,7 @@
 -- The table is created in the default schema of the user who runs this script, usually dbo.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON [inbox] TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON [inbox] TO consumer_user;
 
 SET QUOTED_IDENTIFIER ON;
 SET XACT_ABORT ON;

@@ -9,7 +9,7 @@
 -- message_id: a UUID as its 16 bytes, which HEX() shows.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `inbox` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE ON `ignore_older_versions` TO consumer_user;
 --
 -- Run with `mysql DATABASE < FILE`. Do not use `--force` or `source`, which continue after an error.

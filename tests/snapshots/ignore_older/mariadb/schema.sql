@@ -8,7 +8,7 @@
 -- message_id: a UUID as its 16 bytes, which HEX() shows.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `inbox` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE ON `ignore_older_versions` TO consumer_user;
 
 SET NAMES utf8mb4;

@@ -24,6 +24,7 @@ class MessageKey:
     offset: int
 
     def __post_init__(self) -> None:
+        """Reject values that could make different messages look the same."""
         _check.ascii("epoch", self.epoch, max_length=40)
         _check.ascii("topic", self.topic, max_length=249)
         _check.position("partition", self.partition)

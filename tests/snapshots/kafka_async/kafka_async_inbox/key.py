@@ -40,6 +40,7 @@ class MessageKey:
     coordinates: KafkaCoordinates
 
     def __post_init__(self) -> None:
+        """Reject values that could make different messages look the same."""
         _check.exact_type("message_id", self.message_id, str)
         _check.exact_type("coordinates", self.coordinates, KafkaCoordinates)
         if self.message_id.startswith(_FALLBACK_PREFIX):

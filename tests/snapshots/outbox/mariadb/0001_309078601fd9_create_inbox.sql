@@ -9,7 +9,7 @@
 -- message_id: a UUID as its 16 bytes, which HEX() shows.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `inbox` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE, DELETE ON `outbox_dead_letters` TO consumer_user;
 -- GRANT INSERT ON `outbox_outbox` TO consumer_user;
 --

@@ -24,9 +24,9 @@ COMMAND_LINE = CommandLine(
         grants={
             "postgresql": 'GRANT SELECT, INSERT ON "inbox"; GRANT SELECT, INSERT, UPDATE, DELETE ON "outbox_dead_letters"; GRANT INSERT ON "outbox_outbox"; GRANT SELECT, UPDATE ON "inbox"; GRANT SELECT, UPDATE, DELETE ON "outbox_outbox"',
             "sqlite": "",
-            "mssql": "GRANT SELECT, INSERT ON [inbox]; GRANT SELECT, INSERT, UPDATE, DELETE ON [outbox_dead_letters]; GRANT INSERT ON [outbox_outbox]; GRANT SELECT ON [inbox]; GRANT SELECT, UPDATE, DELETE ON [outbox_outbox]",
-            "mysql": "GRANT SELECT, INSERT ON `inbox`; GRANT SELECT, INSERT, UPDATE, DELETE ON `outbox_dead_letters`; GRANT INSERT ON `outbox_outbox`; GRANT SELECT ON `inbox`; GRANT SELECT, UPDATE, DELETE ON `outbox_outbox`",
-            "mariadb": "GRANT SELECT, INSERT ON `inbox`; GRANT SELECT, INSERT, UPDATE, DELETE ON `outbox_dead_letters`; GRANT INSERT ON `outbox_outbox`; GRANT SELECT ON `inbox`; GRANT SELECT, UPDATE, DELETE ON `outbox_outbox`",
+            "mssql": "GRANT SELECT, INSERT, DELETE ON [inbox]; GRANT SELECT, INSERT, UPDATE, DELETE ON [outbox_dead_letters]; GRANT INSERT ON [outbox_outbox]; GRANT SELECT ON [inbox]; GRANT SELECT, UPDATE, DELETE ON [outbox_outbox]",
+            "mysql": "GRANT SELECT, INSERT, DELETE ON `inbox`; GRANT SELECT, INSERT, UPDATE, DELETE ON `outbox_dead_letters`; GRANT INSERT ON `outbox_outbox`; GRANT SELECT ON `inbox`; GRANT SELECT, UPDATE, DELETE ON `outbox_outbox`",
+            "mariadb": "GRANT SELECT, INSERT, DELETE ON `inbox`; GRANT SELECT, INSERT, UPDATE, DELETE ON `outbox_dead_letters`; GRANT INSERT ON `outbox_outbox`; GRANT SELECT ON `inbox`; GRANT SELECT, UPDATE, DELETE ON `outbox_outbox`",
         },
     ),
     commands=[

@@ -9,7 +9,7 @@
 -- message_id: a UUID as its 16 bytes, which HEX() shows.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `messaging`.`inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `messaging`.`inbox` TO consumer_user;
 --
 -- Run with `mysql DATABASE < FILE`. Do not use `--force` or `source`, which continue after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 3823a021a550`.

@@ -8,7 +8,7 @@
 -- message_id: a UUID as its 16 bytes, which HEX() shows.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `messaging`.`inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `messaging`.`inbox` TO consumer_user;
 
 CREATE TABLE `messaging`.`inbox` (
     `id` BIGINT NOT NULL AUTO_INCREMENT,

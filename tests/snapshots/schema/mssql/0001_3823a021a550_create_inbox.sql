@@ -8,7 +8,7 @@
 -- processed_at: equal to received_at, or for an external effect NULL until it completes.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON [messaging].[inbox] TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON [messaging].[inbox] TO consumer_user;
 --
 -- Run with `sqlcmd -b -i FILE`, or in SSMS.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 3823a021a550`.

@@ -8,7 +8,7 @@
 -- The table is created in the default schema of the user who runs this script, usually dbo.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON [inbox] TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON [inbox] TO consumer_user;
 --
 -- A separate database user can run `python -m seeded_inbox`, with these privileges:
 -- GRANT SELECT, DELETE ON [inbox] TO operator_user;

@@ -10,11 +10,13 @@ from typing import NamedTuple, TypeVar
 
 from sqlalchemy.orm import Session, sessionmaker
 
+from ._core.databases.postgresql import PostgreSQL
+from ._core.databases.sqlite import SQLite
 from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
-from ._core.guards.postgresql import GuardedPostgreSQL
-from ._core.guards.sqlite import GuardedSQLite
+from ._core.holds.postgresql import CursorHold
+from ._core.holds.sqlite import SQLiteHold
 from ._core.outcomes import Report
 from ._core.sync.commits import open_service_session, register_callback
 from ._core.sync.consume import Marking
@@ -30,14 +32,16 @@ INBOX = InboxDefinition(
     "smallest",
     logger=__name__.rpartition(".")[0],
     marker=Marker,
+    key_class=MessageKey,
     unique_key=("message_id", "consumer"),
     databases=[
-        GuardedPostgreSQL(
+        PostgreSQL(
             drivers=("psycopg", "psycopg2", "pg8000"),
             grants='GRANT SELECT, INSERT ON "inbox"',
         ),
-        GuardedSQLite(drivers=("pysqlite",)),
+        SQLite(drivers=("pysqlite",)),
     ],
+    holds={"postgresql": CursorHold, "sqlite": SQLiteHold},
     classifier=CLASSIFIER,
 )
 

@@ -7,8 +7,10 @@ from typing import NamedTuple
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from ._claim import BIND, TABLE
-from ._types import AtomicityError
+from ._core.errors import AtomicityError
+from ._inbox import INBOX
+
+TABLE = INBOX.table
 
 
 class Purged(NamedTuple):
@@ -35,7 +37,7 @@ def purge(sessions: Callable[[], Session]) -> Purged:
         while True:
             if not session.in_transaction():  # A test's commit() may only flush.
                 session.begin()  # The session may have autobegin=False.
-            connection = session.connection({**BIND})
+            connection = session.connection({**INBOX.bind})
             ids: list[int] = list(connection.scalars(batch))
             if not ids:
                 return Purged(rows)

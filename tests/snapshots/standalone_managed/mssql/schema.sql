@@ -2,7 +2,7 @@
 -- Schema of the inbox standalone_managed on SQL Server 2017 or later
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON [inbox] TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON [inbox] TO consumer_user;
 --
 -- A separate database user can call `standalone_managed_inbox.purge()`, with these privileges:
 -- GRANT SELECT, DELETE ON [inbox] TO operator_user;

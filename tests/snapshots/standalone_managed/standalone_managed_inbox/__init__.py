@@ -4,27 +4,22 @@
 A marker row records each message, in the same transaction as the message's writes.
 Write your code in handlers/, and pass each delivery to a `consume_*` function.
 
-To review the package, read its private modules in this order:
-
-- _delivery.py claims a message, runs its handler and commits.
-- _claim.py has the INSERT.
-- _guard.py catches a handler's mistakes.
-- _drivers.py asks each driver about its connection.
-- _types.py has the message's key and the errors.
-- _purge.py deletes expired markers.
-- _services.py has `service_session`.
-- _savepoints.py detects that one service has undone another's write.
-- _scopes.py supports scoped sessions.
+The folder _core/ is copied from inboxgen. Its claims/ has the INSERT, and its holds/
+makes a commit fail until the message's work has ended.
 """
 
 from collections.abc import Callable
+from contextlib import AbstractAsyncContextManager
+from typing import Any
 
-from sqlalchemy.ext.asyncio import AsyncSession
+from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 
-from ._delivery import consume as _consume
+from ._core.aio.scoped_delivery import consume as _consume
+from ._core.aio.scoped_services import ScopedServiceSessions as _ScopedServiceSessions
+from ._core.errors import AtomicityError, RefusedWithoutMarker
+from ._inbox import INBOX as _INBOX
 from ._purge import Purged, purge
-from ._services import service_session
-from ._types import AtomicityError, Handled, MessageKey, Outcome, RefusedWithoutMarker
+from ._types import Handled, MessageKey, Outcome
 from .classifier import Verdict, classify
 from .messages import OrderPlaced
 from .models import Marker
@@ -57,6 +52,26 @@ async def consume_credit(
     # A late import lets the handler import this package.
     from .handlers import credit as handler
 
-    return await _consume(
-        sessions, "credit", key, lambda session: handler.handle(session, message)
+    is_new = await _consume(
+        _INBOX,
+        sessions,
+        "credit",
+        key,
+        lambda session: handler.handle(session, message),
     )
+    return Handled(Outcome.PROCESSED if is_new else Outcome.DUPLICATE)
+
+
+def service_session(
+    session: AsyncSession | async_scoped_session[Any],
+    factory: Callable[[], AsyncSession] | None = None,
+) -> AbstractAsyncContextManager[AsyncSession]:
+    """Open a session whose commits and rollbacks affect only a savepoint in `session`.
+
+    A service that gives up must raise, because its rollback keeps the marker. It must not
+    send mail or jobs, because `session` can still roll back.
+
+    `factory` creates the new session. If it is a scoped session, it refers to the new
+    one until the `with` statement ends.
+    """
+    return _ScopedServiceSessions.open(_INBOX, session, factory)

@@ -7,9 +7,10 @@ from typing import NamedTuple
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ._claim import BIND, TABLE
-from ._drivers import reject_other_dialect
-from ._types import AtomicityError
+from ._core.errors import AtomicityError
+from ._inbox import INBOX
+
+TABLE = INBOX.table
 
 
 class Purged(NamedTuple):
@@ -31,9 +32,9 @@ async def purge(sessions: Callable[[], AsyncSession]) -> Purged:
         "mysql": "UTC_TIMESTAMP(6) - INTERVAL 2592000 SECOND",
         "mariadb": "UTC_TIMESTAMP(6) - INTERVAL 2592000 SECOND",
     }
-    dialect = session.get_bind(**BIND).dialect.name
-    reject_other_dialect(dialect)
-    cutoff = sa.text(cutoffs[dialect])
+    dialect = session.get_bind(**INBOX.bind).dialect
+    INBOX.backend(dialect)  # This raises for a database that the spec lacks.
+    cutoff = sa.text(cutoffs[dialect.name])
     is_own = TABLE.c["consumer"].in_(["credit"])
     is_expired = sa.and_(is_own, TABLE.c["processed_at"] <= cutoff)
     # In the SELECT, this would make PostgreSQL expect few rows and scan for each batch.
@@ -46,7 +47,7 @@ async def purge(sessions: Callable[[], AsyncSession]) -> Purged:
         while True:
             if not session.in_transaction():  # A test's commit() may only flush.
                 await session.begin()  # The session may have autobegin=False.
-            connection = await session.connection({**BIND})
+            connection = await session.connection({**INBOX.bind})
             ids: list[int] = list(await connection.scalars(batch))
             if not ids:
                 return Purged(rows)

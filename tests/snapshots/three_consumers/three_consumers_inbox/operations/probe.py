@@ -69,7 +69,7 @@ WHERE "id" = (SELECT MIN("id") FROM "inbox"
     ),
     "mssql": SQLServerChecks(
         tables=_TABLES,
-        grants="GRANT SELECT, INSERT ON [inbox]",
+        grants="GRANT SELECT, INSERT, DELETE ON [inbox]",
         purge_checks=[
             Check(
                 "old-markers",
@@ -94,7 +94,7 @@ WHERE database_name = DB_NAME()
     ),
     "mysql": MySQLChecks(
         tables=_TABLES,
-        grants="GRANT SELECT, INSERT ON `inbox`",
+        grants="GRANT SELECT, INSERT, DELETE ON `inbox`",
         purge_checks=[
             Check(
                 "old-markers",
@@ -117,7 +117,7 @@ WHERE ROUTINE_SCHEMA = DATABASE() AND ROUTINE_NAME = 'purge_three_consumers'
     ),
     "mariadb": MariaDBChecks(
         tables=_TABLES,
-        grants="GRANT SELECT, INSERT ON `inbox`",
+        grants="GRANT SELECT, INSERT, DELETE ON `inbox`",
         purge_checks=[
             Check(
                 "old-markers",

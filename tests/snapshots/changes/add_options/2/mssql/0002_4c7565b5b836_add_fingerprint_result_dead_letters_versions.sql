@@ -5,7 +5,7 @@
 -- Readers and writers can be blocked until the commit. After a lock timeout (5 seconds), run it again.
 --
 -- Before deploying the code, grant its database user the new privileges:
--- GRANT SELECT, INSERT, UPDATE ON [inbox] TO consumer_user;
+-- GRANT SELECT, INSERT, UPDATE, DELETE ON [inbox] TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE, DELETE ON [orders_dead_letters] TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE ON [orders_versions] TO consumer_user;
 -- Before deploying the code, grant these to the user that runs maintenance:

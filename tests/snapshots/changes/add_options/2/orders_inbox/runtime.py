@@ -10,13 +10,17 @@ from typing import Generic, NamedTuple, TypeVar
 
 from sqlalchemy.orm import Session, sessionmaker
 
+from ._core.databases.mssql import SQLServer
+from ._core.databases.mysql import MySQL
+from ._core.databases.postgresql import PostgreSQL
+from ._core.databases.sqlite import SQLite
 from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
-from ._core.guards.mssql import GuardedSQLServer
-from ._core.guards.mysql import GuardedMariaDB
-from ._core.guards.postgresql import GuardedPostgreSQL
-from ._core.guards.sqlite import GuardedSQLite
+from ._core.holds.checked import CheckedHold
+from ._core.holds.mssql import SQLServerHold
+from ._core.holds.postgresql import CursorHold
+from ._core.holds.sqlite import SQLiteHold
 from ._core.outcomes import Report
 from ._core.sync.commits import open_service_session, register_callback
 from ._core.sync.consume import Marking
@@ -33,22 +37,29 @@ INBOX = InboxDefinition(
     "orders",
     logger=__name__.rpartition(".")[0],
     marker=Marker,
+    key_class=MessageKey,
     unique_key=("message_id", "consumer"),
     databases=[
-        GuardedPostgreSQL(
+        PostgreSQL(
             drivers=("psycopg", "psycopg2", "pg8000"),
             grants='GRANT SELECT, INSERT, UPDATE ON "inbox"; GRANT SELECT, INSERT, UPDATE, DELETE ON "orders_dead_letters"; GRANT SELECT, INSERT, UPDATE ON "orders_versions"',
         ),
-        GuardedMariaDB(
+        MySQL(
             drivers=("pymysql", "mysqldb", "mysqlconnector", "mariadbconnector"),
-            grants="GRANT SELECT, INSERT, UPDATE ON `inbox`; GRANT SELECT, INSERT, UPDATE, DELETE ON `orders_dead_letters`; GRANT SELECT, INSERT, UPDATE ON `orders_versions`",
+            grants="GRANT SELECT, INSERT, UPDATE, DELETE ON `inbox`; GRANT SELECT, INSERT, UPDATE, DELETE ON `orders_dead_letters`; GRANT SELECT, INSERT, UPDATE ON `orders_versions`",
         ),
-        GuardedSQLServer(
+        SQLServer(
             drivers=("pyodbc", "pymssql", "mssqlpython"),
-            grants="GRANT SELECT, INSERT, UPDATE ON [inbox]; GRANT SELECT, INSERT, UPDATE, DELETE ON [orders_dead_letters]; GRANT SELECT, INSERT, UPDATE ON [orders_versions]",
+            grants="GRANT SELECT, INSERT, UPDATE, DELETE ON [inbox]; GRANT SELECT, INSERT, UPDATE, DELETE ON [orders_dead_letters]; GRANT SELECT, INSERT, UPDATE ON [orders_versions]",
         ),
-        GuardedSQLite(drivers=("pysqlite",)),
+        SQLite(drivers=("pysqlite",)),
     ],
+    holds={
+        "postgresql": CursorHold,
+        "mysql": CheckedHold,
+        "mssql": SQLServerHold,
+        "sqlite": SQLiteHold,
+    },
     classifier=CLASSIFIER,
     fingerprint="fingerprint",
     result="result",

@@ -7,7 +7,7 @@
 -- processed_at: equal to received_at, or for an external effect NULL until it completes.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON [messaging].[inbox] TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON [messaging].[inbox] TO consumer_user;
 
 SET QUOTED_IDENTIFIER ON;
 SET XACT_ABORT ON;

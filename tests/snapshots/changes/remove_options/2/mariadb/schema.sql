@@ -7,7 +7,7 @@
 -- processed_at: equal to received_at, or for an external effect NULL until it completes.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT, UPDATE ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, UPDATE, DELETE ON `inbox` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE, DELETE ON `orders_dead_letters` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE ON `orders_versions` TO consumer_user;
 

@@ -7,7 +7,7 @@
 -- Writers wait only for short locks. After a lock timeout (5 seconds), run it again.
 --
 -- Before deploying the code, grant its database user privileges on the new table:
--- GRANT SELECT, INSERT ON `inbox_next` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `inbox_next` TO consumer_user;
 --
 -- Run with `mysql DATABASE < FILE`. Do not use `--force` or `source`, which continue after an error.
 -- This script does not update Alembic's version. Afterwards, run `alembic stamp 41f711c4cd03`.

@@ -7,7 +7,7 @@
 -- processed_at: equal to received_at, or for an external effect NULL until it completes.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `inbox` TO consumer_user;
 
 CREATE TABLE `inbox` (
     `id` BIGINT NOT NULL AUTO_INCREMENT,

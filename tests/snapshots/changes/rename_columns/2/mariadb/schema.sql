@@ -7,7 +7,7 @@
 -- done_at: equal to received_at, or for an external effect NULL until it completes.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `orders_markers` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `orders_markers` TO consumer_user;
 
 CREATE TABLE `orders_markers` (
     `id` BIGINT NOT NULL AUTO_INCREMENT,

@@ -8,7 +8,7 @@
 -- message_id: a UUID as its 16 bytes, which HEX() shows.
 --
 -- The consumers' database user needs only these privileges on the inbox:
--- GRANT SELECT, INSERT ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, DELETE ON `inbox` TO consumer_user;
 --
 -- A separate database user can call `three_consumers_inbox.purge()`, with these privileges:
 -- GRANT SELECT, DELETE ON `inbox` TO operator_user;

@@ -4,7 +4,7 @@
 -- cannot add or drop a column instantly.
 --
 -- Before deploying the code, grant its database user the new privileges:
--- GRANT SELECT, INSERT, UPDATE ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, UPDATE, DELETE ON `inbox` TO consumer_user;
 -- Before deploying the code, grant these to the user that runs maintenance:
 -- GRANT SELECT, UPDATE ON `inbox` TO operator_user;
 --

@@ -4,7 +4,7 @@
 -- cannot add or drop a column instantly.
 --
 -- Before deploying the code, grant its database user the new privileges:
--- GRANT SELECT, INSERT, UPDATE ON `inbox` TO consumer_user;
+-- GRANT SELECT, INSERT, UPDATE, DELETE ON `inbox` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE, DELETE ON `orders_dead_letters` TO consumer_user;
 -- GRANT SELECT, INSERT, UPDATE ON `orders_versions` TO consumer_user;
 --
