@@ -67,6 +67,13 @@ class SQLiteHold(Hold):
         if self.is_taken and self._unfinished is None:
             self._unfinished = self._run(UNFINISHED)
 
+    def _note_error(self, error: BaseException, sql: str, context: Any) -> None:
+        """Close an interrupted query's cursor now. Later, it would keep its lock."""
+        if not self._dialect.is_async:
+            with suppress(self._dialect.loaded_dbapi.Error):
+                context.cursor.close()
+        super()._note_error(error, sql, context)
+
     def _take(self) -> None:
         if not self._driver.in_transaction:
             self._run(f"BEGIN {self._driver.isolation_level}")
