@@ -224,7 +224,7 @@ NO_UNDONE_CLAIM = Change(SQLITE_HOLD, "if row_count == 0:", "if False:")
 NO_LOOKUP = Change(CHECKED_HOLD, "if not _is_stored(self.connection, self._markers[0]):", "if False:")
 NO_DELETE = Change(CHECKED_HOLD, "self._delete_survivors(markers)", "pass")
 # What a delivery adds.
-NO_COMPARISON = Change(GUARD, "if self.connection.get_transaction() is not self.hold.transaction:", "if False:")
+NO_COMPARISON = Change(GUARD, "if not (is_same and self.hold.is_taken):", "if False:")
 NO_BEGIN = Change(LISTENERS, '"after_begin", _after_begin', '"after_begin", lambda *_: None')
 NO_OTHER_SESSIONS = Change(CONSUME, "if violation := others.violation():", "if False:")
 NO_COMMITTED_CHECK = Change(LISTENERS, " and not guard.committed", "")
