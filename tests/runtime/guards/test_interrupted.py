@@ -21,6 +21,7 @@ from sqlalchemy.pool import QueuePool
 from tests.runtime.guards.conftest import SYNC_DRIVERS, DriverCase
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, apply, rolled_back
 from tests.support.generated import SYNC, generated
+from tests.support.library import runtime_module
 from tests.support.matrix import FULL_MATRIX
 
 MESSAGES, MAX_ATTEMPTS = 40, 50
@@ -147,7 +148,7 @@ def test_interrupted_connection_is_discarded(translating: Counter, where: str) -
     def handle(session: Session, message: str) -> None:
         apply(session, message)
         session.execute(text("SELECT 1"))
-        hold = translating.package._core.holds.hold.hold_of(session.connection())
+        hold = runtime_module(translating.package, "holds.hold").hold_of(session.connection())
         vars(hold)["_commit"] = commit  # A driver that is written in C cannot be patched.
 
     assert translating.deliver(handle, sessions=sessionmaker(engine)) == rolled_back("LookupError")
