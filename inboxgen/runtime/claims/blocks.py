@@ -49,7 +49,8 @@ class _Watcher:
             raise AtomicityError(early_commit)
         current = [hold for hold in self.holds if root.is_active and hold.is_current()]
         for hold in current:
-            hold.check()
+            if not hold.connection.invalidated:  # SQLAlchemy raises for that.
+                hold.check()
         commit()
         if self.has_marker and any(hold.mistake for hold in current):
             raise AtomicityError(SKIPPED_COMMIT)  # The hold saw only a rollback.

@@ -38,7 +38,7 @@ def test_no_more_names_are_reserved():
     sizes = {name: len(words - set(dir(builtins))) for name, words in vars(reserved).items() if name.isupper()}
     released = {"DEVICES": 22, "CLASSES": 45, "WORK_CLASSES": 5, "LETTER_CLASSES": 5, "TYPES": 4, "KEY_FIELDS": 9}
     released["OUTBOX_CLASSES"] = 5  # These came with the key `outbox`, and apply only to specs that have it.
-    released["STANDALONE_CLASSES"] = 28  # Likewise with `runtime: none`.
+    released["STANDALONE_CLASSES"] = 13  # Likewise with `runtime: none`.
     released["EXTRA_FIELDS"] = 15  # These apply only to the names in `extra_columns`.
     released["KEY_FIELDS"] += 2  # An inbox that already has `columns` or `sa` gets a warning.
     assert sizes == released, "An existing spec may use the name. Give the generated code a private one instead."
