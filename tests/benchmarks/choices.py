@@ -1,6 +1,7 @@
 """The throughput of what a user chooses between: a claim by hand, a standalone package, the runtime, and batches.
 
-Each is measured with new messages and with duplicates, on each driver. All drivers together take about five minutes.
+Each is measured with new messages and with duplicates, on each driver. With `--against`, all drivers together take
+about six minutes.
 
 Run: python -m tests.benchmarks.choices [--drivers NAME ...] [--against CHECKOUT] [--orm | --plot docs/throughput.svg]
 """
