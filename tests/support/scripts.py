@@ -24,7 +24,7 @@ def body(script: str, dialect: Dialect) -> str:
     """Return a script without its transaction and character set. Assert that each transaction is committed."""
     if dialect is Dialect.MSSQL:
         found = _TRIED.search(script)
-        assert bool(found) == ("BEGIN" in script.replace("IF @@TRANCOUNT = 0 BEGIN TRANSACTION", "")), script
+        assert bool(found) == ("BEGIN" in script), script
         return found["body"] if found else script
     if dialect in MYSQL_DIALECTS:
         return script.replace("SET NAMES utf8mb4;\n", "")

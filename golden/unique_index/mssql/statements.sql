@@ -24,7 +24,7 @@ WHERE [inbox].[source] = CAST(:source AS VARCHAR(8000)) AND [inbox].[event_id] =
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]

@@ -171,7 +171,7 @@ DELETE FROM [inbox] WHERE [inbox].[message_id] = :message_id AND [inbox].[consum
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
@@ -181,7 +181,7 @@ WHERE [inbox].[message_id] = :message_id AND [inbox].[consumer] = :consumer AND 
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
@@ -192,7 +192,7 @@ WHERE [inbox].[message_id] = CAST(:message_id AS VARCHAR(8000)) AND [inbox].[con
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
@@ -203,7 +203,7 @@ WHERE [inbox].[producer] = :producer AND [inbox].[number] = :number AND [inbox].
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
@@ -214,7 +214,7 @@ WHERE [inbox].[message_id] = :message_id AND [inbox].[tenant] = :tenant AND [inb
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
@@ -225,7 +225,7 @@ WHERE [inbox].[tenant] = :tenant AND [inbox].[message_id] = :message_id AND [inb
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [messaging].[inbox]
@@ -236,7 +236,7 @@ WHERE [messaging].[inbox].[message_id] = :message_id AND [messaging].[inbox].[co
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox_next]
@@ -246,7 +246,7 @@ WHERE [inbox_next].[event_id] = :event_id AND [inbox_next].[consumer] = :consume
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
@@ -256,7 +256,7 @@ WHERE [inbox].[event_id] = :event_id AND [inbox].[consumer] = :consumer AND [inb
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [<INBOX>_markers]
@@ -267,7 +267,7 @@ WHERE [<INBOX>_markers].[event_id] = :event_id AND [<INBOX>_markers].[tenant] = 
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [<INBOX>_markers]
@@ -278,7 +278,7 @@ WHERE [<INBOX>_markers].[message_id] = :message_id AND [<INBOX>_markers].[consum
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
@@ -289,7 +289,7 @@ WHERE [inbox].[message_id] = :message_id AND [inbox].[source] = CAST(:source AS 
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
@@ -300,7 +300,7 @@ WHERE [inbox].[source] = :source AND [inbox].[event_id] = :event_id AND [inbox].
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [group]
@@ -311,7 +311,7 @@ WHERE [group].[from] = :from_ AND [group].[Event "Id"] = :event_id AND [group].[
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [Inbox]
@@ -321,7 +321,7 @@ WHERE [Inbox].[MessageId] = :message_id AND [Inbox].[Consumer] = :consumer AND [
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [processed_messages]
@@ -332,7 +332,7 @@ WHERE [processed_messages].[message_id] = :message_id AND [processed_messages].[
 -- Before COMMIT, check that the transaction still has its marker, and is not nested.
 --   1: the transaction can commit.
 --   No row: a rollback has removed the marker, so the delivery fails.
---   0: another commit has stored the marker. BEGIN TRANSACTION follows, because the driver's COMMIT needs one.
+--   0: another commit has stored the marker. A transaction is begun, because the driver's COMMIT needs one.
 --   Another number: COMMIT would not commit the marker together with the work, so the delivery fails.
 SELECT @@TRANCOUNT
 FROM [inbox]
