@@ -4,8 +4,9 @@ A batch has the same result as single claims of its distinct keys. Its markers c
 commit only after the block that writes its items has finished.
 """
 
-from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from sqlalchemy import event
@@ -17,9 +18,11 @@ from ..inbox import Inbox, Key
 from .caller import claim, start_claims
 
 _Item = TypeVar("_Item")
-# Claims some of the keys with one statement. It returns the new ones, and those that
+# A batch's keys, by their stored values.
+Keys = dict[tuple[Any, ...], Key]
+# Claims the keys with one statement, if it can. It returns the new ones, and those that
 # still need a single claim.
-ClaimTogether = Callable[[Session, Hold, str, list[Key]], tuple[set[Key], list[Key]]]
+ClaimTogether = Callable[[Session, Hold, str, Keys], tuple[set[Key], list[Key]] | None]
 
 _ENDED_IN_BLOCK = (
     "the session must not commit or roll back inside a claim_*_batch block, not even "
@@ -71,21 +74,23 @@ def claim_batch(
     inbox: Inbox,
     session: Session,
     consumer: str,
-    items: Mapping[Key, _Item],
+    items: dict[Key, _Item],
     together: ClaimTogether | None,
 ) -> Generator[list[_Item], None, None]:
     """Yield the items whose keys are new."""
     # Batches in different orders would deadlock. Every release uses this one.
-    keys = sorted(items, key=lambda key: tuple(key.columns().values()))
+    by_values = {tuple(key.columns().values()): key for key in reversed(items)}
+    in_order = dict(sorted(by_values.items(), key=itemgetter(0)))
     hold = start_claims(inbox, session)
     block = _Block(inbox, session, hold, has_items=bool(items))
     with block.guarded():
         new: set[Key] = set()
-        if together:
-            new, keys = together(session, hold, consumer, keys)
+        rest = list(in_order.values())
+        if together and (claimed := together(session, hold, consumer, in_order)):
+            new, rest = claimed
         # On InnoDB, an INSERT of many rows that meets a duplicate undoes its earlier
         # rows, and overlapping batches then deadlock. On SQL Server, it would fail.
-        new.update(key for key in keys if claim(session, inbox, consumer, key))
+        new.update(key for key in rest if claim(session, inbox, consumer, key))
         block.start_work(has_new_items=bool(new))
         yield [item for key, item in items.items() if key in new]
 

@@ -1,5 +1,6 @@
 """Implements `claim_*`, which runs inside the application's own transaction."""
 
+from collections.abc import Collection
 from contextvars import ContextVar
 from typing import cast
 from weakref import WeakKeyDictionary, ref
@@ -20,8 +21,8 @@ from .zope_sessions import mark_changed_for_zope
 # In `Session.info`: a variable for each open `deduplicate_*` block, of any inbox. It is
 # true inside its block, and in the tasks that the block starts.
 OPEN_BLOCKS = "inbox_open_blocks"
-# The messages that each session's transaction has claimed.
-_claimed = WeakKeyDictionary[SessionTransaction, set[tuple[str, Key]]]()
+# The keys that each session's transaction has claimed, by consumer.
+_claimed = WeakKeyDictionary[SessionTransaction, dict[str, set[Key]]]()
 # The holds of the sessions whose transaction no `with` statement will end.
 _without_block = WeakKeyDictionary[SessionTransaction, ref[Hold]]()
 
@@ -42,8 +43,8 @@ def claim(session: Session, inbox: Inbox, consumer: str, key: Key) -> bool:
     finally:
         hold.open_work -= 1
     if is_new:
-        record_claims(inbox, session, hold, {(consumer, key)})
-    elif is_claimed(session, consumer, key):
+        record_claims(inbox, session, hold, consumer, {key})
+    elif key in claimed_keys(session, consumer):
         raise AtomicityError(
             f"{marker} was already claimed in this transaction, and its writes may be "
             "incomplete. Roll back before a retry. For a list with copies, use one "
@@ -63,12 +64,12 @@ def start_claims(inbox: Inbox, session: Session) -> Hold:
 
 
 def record_claims(
-    inbox: Inbox, session: Session, hold: Hold, messages: set[tuple[str, Key]]
+    inbox: Inbox, session: Session, hold: Hold, consumer: str, keys: set[Key]
 ) -> None:
     """Let the session's transaction commit only at the end of these messages' work."""
     root = _root(session)
     is_first = root not in _claimed
-    _claimed.setdefault(root, set()).update(messages)
+    _claimed.setdefault(root, {}).setdefault(consumer, set()).update(keys)
     watch_session(root, hold, has_marker=True)
     if not isinstance(inbox.bind_of(session), Connection):
         hold.session_transactions.add(root)  # Only the session may commit.
@@ -77,9 +78,9 @@ def record_claims(
         event.listen(session, "after_soft_rollback", _after_rollback)
 
 
-def is_claimed(session: Session, consumer: str, key: Key) -> bool:
-    """Return whether the session's transaction has claimed the message."""
-    return (consumer, key) in _claimed.get(_root(session), ())
+def claimed_keys(session: Session, consumer: str) -> Collection[Key]:
+    """Return the keys that the session's transaction has claimed for a consumer."""
+    return _claimed.get(_root(session), {}).get(consumer, ())
 
 
 def reject_foreign_block(session: Session) -> None:

@@ -3,7 +3,7 @@
 Each column is one array, so one statement serves every size.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import sqlalchemy as sa
@@ -14,7 +14,8 @@ from ..databases.postgresql import HAS_STANDBY, WRITE_WAL, PostgreSQL
 from ..errors import RefusedWithoutMarker
 from ..holds.hold import Hold
 from ..inbox import Inbox, Key
-from .caller import is_claimed, record_claims
+from .batches import Keys
+from .caller import claimed_keys, record_claims
 from .claim import send_pending_savepoint
 from .event_loop import blocked_task
 
@@ -58,35 +59,35 @@ class ArrayClaims:
         self.find = proof.order_by(keys.c.ordinality)
 
     def __call__(
-        self, session: Session, hold: Hold, consumer: str, keys: list[Key]
-    ) -> tuple[set[Key], list[Key]]:
+        self, session: Session, hold: Hold, consumer: str, keys: Keys
+    ) -> tuple[set[Key], list[Key]] | None:
         """Return the new keys, and those that only a single claim can decide."""
         connection = hold.connection
         # Only a single claim detects a wait that would freeze an event loop.
         if not keys or blocked_task(connection):
-            return set(), keys
+            return None
         if connection.dialect.driver not in ARRAY_DRIVERS:
-            return set(), keys
+            return None
         send_pending_savepoint(self._inbox, session, connection)
-        new = self._insert(hold, consumer, keys)
-        if new is None:  # Without its cursor, the hold needs the id of each marker.
-            return set(), keys
+        inserted = self._insert(hold, consumer, keys)
+        if inserted is None:  # Without its cursor, the hold needs each marker's id.
+            return None
+        rejected = keys.copy()
+        try:
+            new = {rejected.pop(tuple(row)) for row in inserted}
+        except KeyError:
+            hold.discard("a trigger or the column's type has changed a key")
         if new:
-            record_claims(self._inbox, session, hold, {(consumer, key) for key in new})
-        rejected = [key for key in keys if key not in new]
-        stored = self._find(hold, consumer, rejected) if rejected else set[Key]()
-        # The rare rest follows a purge, a trigger, or a second claim.
-        return new, [
-            key
-            for key in rejected
-            if key not in stored or is_claimed(session, consumer, key)
-        ]
+            record_claims(self._inbox, session, hold, consumer, new)
+        return new, (
+            self._unproven(session, hold, consumer, rejected) if rejected else []
+        )
 
-    def _insert(self, hold: Hold, consumer: str, keys: list[Key]) -> set[Key] | None:
-        """Insert the markers in this order, and return those that were not rejected."""
+    def _insert(self, hold: Hold, consumer: str, keys: Keys) -> Sequence[Any] | None:
+        """Insert the markers in this order, and return the rows of the new ones."""
         arrays = self._arrays(consumer, keys)
         if extra := self._inbox.extra:
-            rows = extra.values(hold.connection, keys)
+            rows = extra.values(hold.connection, keys.values())
             arrays |= {name: [row[name] for row in rows] for name in extra.names}
         result = hold.claim_many(self.insert, arrays)
         if result is None:
@@ -96,30 +97,29 @@ class ArrayClaims:
         columns = cursor.description if result.returns_rows else ()
         if [column[0] for column in columns] != self._names:
             hold.discard("a listener has reused the claim's cursor")
-        inserted = {tuple(row) for row in result}
-        new = {key for key in keys if tuple(key.columns().values()) in inserted}
-        if len(new) != len(inserted):
-            hold.discard("a trigger or the column's type has changed a key")
-        return new
+        return result.all()
 
-    def _find(self, hold: Hold, consumer: str, keys: list[Key]) -> set[Key]:
-        """Return the keys that have a marker, unless a trigger may have written it."""
+    def _unproven(
+        self, session: Session, hold: Hold, consumer: str, keys: Keys
+    ) -> list[Key]:
+        """Return the rare keys that follow a purge, a trigger or a second claim."""
         rows = hold.connection.execute(self.find, self._arrays(consumer, keys)).all()
-        stored: set[Key] = set()
-        for key, (is_proven, _) in zip(keys, rows, strict=True):
+        claimed = claimed_keys(session, consumer)
+        unproven: list[Key] = []
+        for key, (is_proven, _) in zip(keys.values(), rows, strict=True):
             if is_proven is False:  # None means that there is no marker.
                 hold.fail(f"{key}: a trigger may have written the marker")
                 raise RefusedWithoutMarker(hold.failure)
-            if is_proven:
-                stored.add(key)
+            if is_proven is None or key in claimed:
+                unproven.append(key)
         _, has_standby = rows[0]
-        if stored and has_standby:
+        if has_standby:
             hold.connection.execute(WRITE_WAL)
-        return stored
+        return unproven
 
-    def _arrays(self, consumer: str, keys: list[Key]) -> dict[str, object]:
-        rows = [key.columns() for key in keys]
-        arrays = {name: [row[name] for row in rows] for name in self._names}
+    def _arrays(self, consumer: str, keys: Keys) -> dict[str, object]:
+        columns = map(list, zip(*keys, strict=True))
+        arrays: dict[str, object] = dict(zip(self._names, columns, strict=True))
         return {**arrays, self._inbox.consumer: consumer}
 
 

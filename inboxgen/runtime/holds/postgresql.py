@@ -44,7 +44,7 @@ class CursorHold(Hold):
     """Makes the server reject every commit, also the driver's and a procedure's."""
 
     saves_round_trips = True
-    _returns_rows = False  # The claim's. SQLAlchemy reads none from a pipeline.
+    _returns_rows = False  # Whether the running claim does.
     _has_no_claim = False
 
     def claim_many(
@@ -92,9 +92,11 @@ class CursorHold(Hold):
 
     def _declare_and_send(self, send: Send, sql: str) -> None:
         driver = self._dialect.driver
+        # SQLAlchemy's async cursor would look for the rows before a pipeline has ended.
+        may_pipeline = not (self._returns_rows and self._dialect.is_async)
         if driver == "psycopg2":  # It reports the result of the last statement.
             send(f"{DECLARE}; {sql}")
-        elif driver == "psycopg" and not self._returns_rows:
+        elif driver == "psycopg" and may_pipeline:
             with pipeline_after(DECLARE, self._dialect, self._driver):
                 send(sql)
         elif driver == "asyncpg" and self._may_extend_begin():

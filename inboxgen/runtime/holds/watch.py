@@ -6,7 +6,7 @@ failed one, only a rollback is allowed, as PostgreSQL itself requires.
 
 from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from sqlalchemy import Connection, Executable, exc
 
@@ -136,7 +136,7 @@ class Watch:
         self.mistake = mistake
         raise AtomicityError(mistake)
 
-    def discard(self, reason: str) -> None:
+    def discard(self, reason: str) -> NoReturn:
         """Close the connection, which may have a marker that must not commit."""
         self.connection.invalidate()
         raise AtomicityError(
