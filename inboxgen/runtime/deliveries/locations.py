@@ -36,6 +36,10 @@ def _is_application_frame(frame: FrameType, package: str) -> bool:
     path = frame.f_code.co_filename
     if is_runtime_frame(frame) or path.startswith("<"):  # such as <string>
         return False
+    # An engine's statements pass through the core of the first inbox that used it.
+    owner, core, _ = module.partition("._core.")
+    if core and f"{owner}._core.holds" in sys.modules:
+        return False
     if module.startswith(f"{package}."):
         return _top_level(module.removeprefix(f"{package}.")) in _USER_OWNED_MODULES
     if _top_level(module) == _top_level(package):

@@ -1,12 +1,14 @@
 """`show` gives the line of the application's code at which a message failed."""
 
 import json
+from dataclasses import replace
 
 import pytest
 import sqlalchemy as sa
 
-from tests.runtime.dead_letters.harness import FAIL_LOCATION, fail
+from tests.runtime.dead_letters.harness import FAIL_LOCATION, SPEC, Harness, fail
 from tests.runtime.dead_letters.letter_table import each_database, sqlite_only
+from tests.support.generated import generated
 from tests.support.shop import orders
 
 
@@ -48,6 +50,17 @@ def test_the_location_is_in_the_application(harness, letter_table, handler):
     line = handler.__code__.co_firstlineno + 1
     assert shown(letter_table)["location"] == f"{__file__}:{line} in {handler.__name__}"
     assert len(harness.letters[0].error) <= 2000
+
+
+@sqlite_only
+def test_the_listeners_of_another_inbox_are_not_the_application(harness, letter_table):
+    engine = sa.create_engine(harness.engine.url, poolclass=sa.NullPool)
+    # An engine has the listeners of the first inbox that uses it.
+    other = Harness(generated(f"{SPEC}api: sync\n"), engine)
+    assert other.package is not harness.package
+    assert other.deliver() == "PROCESSED"
+    replace(harness, engine=engine).deliver(handler=in_the_driver)
+    assert shown(letter_table)["location"].endswith(" in in_the_driver")
 
 
 @sqlite_only
