@@ -27,12 +27,6 @@ def case_with(runtime: str, name: str) -> Case:
     return StandaloneCase(name) if runtime == "none" else CASES[name]
 
 
-def other_key_error(runtime: str, url: URL) -> str:
-    """A standalone package does not wrap the error for a key that its ON CONFLICT does not name."""
-    is_unwrapped = runtime == "none" and url.get_backend_name() in ("postgresql", "sqlite")
-    return "IntegrityError" if is_unwrapped else "RefusedWithoutMarker"
-
-
 def expanded(case: Case, url: URL, folder: Path) -> tuple[Repository, Replicas, Replicas]:
     """Migrate to the second spec, and keep a copy of the first release's code."""
     roots = [folder / "old", folder / "new"]
@@ -49,7 +43,7 @@ def expanded(case: Case, url: URL, folder: Path) -> tuple[Repository, Replicas, 
 @on_both_runtimes(copy="sqlite postgresql mariadb", none="postgresql mariadb")
 def test_add_key_column(tmp_path: Path, url: URL, runtime: str) -> None:
     case = case_with(runtime, "add_key_column")
-    error = other_key_error(runtime, url)
+    error = "RefusedWithoutMarker"
     repository, old, new = expanded(case, url, tmp_path)
     assert old.deliver("message_id=a", "message_id=b", "message_id=a") == ["PROCESSED", "PROCESSED", "DUPLICATE"]
     # The old key still applies. A different message that violates it raises, and one that matches the backfill value is
@@ -67,7 +61,7 @@ def test_add_key_column(tmp_path: Path, url: URL, runtime: str) -> None:
 @on_both_runtimes(copy="sqlite postgresql mysql", none="sqlite")
 def test_remove_key_column(tmp_path: Path, url: URL, runtime: str) -> None:
     case = case_with(runtime, "remove_key_column")
-    error = other_key_error(runtime, url)
+    error = "RefusedWithoutMarker"
     repository, old, new = expanded(case, url, tmp_path)
     assert old.deliver("message_id=a,tenant=#1", "message_id=a,tenant=#2") == ["PROCESSED", error]
     assert new.deliver("message_id=a", "message_id=b", "message_id=b") == ["DUPLICATE", "PROCESSED", "DUPLICATE"]
