@@ -64,18 +64,25 @@ def test_a_listener_that_leaves_a_transaction_open_loses_no_message(full_counter
 @pytest.mark.parametrize("api", ["sync", "async"])
 @pytest.mark.parametrize("extras", [NO_EXTRAS, ALL_EXTRAS], ids=["no extras", "all extras"])
 @pytest.mark.parametrize(
-    ("mode", "sql", "commits"),
+    ("mode", "sql"),
     [
-        ("create_savepoint", "PRAGMA foreign_keys = ON", True),
-        ("create_savepoint", "BEGIN", False),
-        ("conditional_savepoint", "PRAGMA foreign_keys = ON", False),
+        ("create_savepoint", "PRAGMA foreign_keys = ON"),
+        ("create_savepoint", "BEGIN"),
+        ("conditional_savepoint", "PRAGMA foreign_keys = ON"),
     ],
 )
-def test_sqlite_commits_only_with_its_outermost_savepoint(full_counter_on, api, extras, mode, sql, commits):
+def test_releasing_a_savepoint_on_sqlite_is_no_commit(full_counter_on, api, extras, mode, sql):
+    def run_and_commit(connection):
+        connection.exec_driver_sql(sql)
+        connection.commit()
+
     counter = full_counter_on("sqlite", standalone("sqlite", api, extras))
     result = deliver(counter, api, lambda connection: connection.exec_driver_sql(sql), join_transaction_mode=mode)
-    is_skipped = sa.__version__.startswith("2.0.") and not commits
-    assert result == (rolled_back() if is_skipped else PROCESSED)
+    if sa.__version__.startswith("2.0."):
+        assert result == rolled_back()
+        assert "does not call connection.commit()" in str(result.error)
+        result = deliver(counter, api, run_and_commit, join_transaction_mode=mode)
+    assert result == PROCESSED
 
 
 @pytest.mark.slow
