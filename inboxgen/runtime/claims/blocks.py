@@ -49,7 +49,8 @@ class _Watcher:
             raise AtomicityError(early_commit)
         current = [hold for hold in self.holds if root.is_active and hold.is_current()]
         for hold in current:
-            if not hold.connection.invalidated:  # SQLAlchemy raises for that.
+            # SQLAlchemy itself raises for a connection that was merely lost.
+            if hold.mistake or not hold.connection.invalidated:
                 hold.check()
         commit()
         if self.has_marker and any(hold.mistake for hold in current):
