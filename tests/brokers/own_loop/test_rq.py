@@ -100,9 +100,9 @@ def test_without_the_scheduler_a_retry_does_not_run(own_loop):
         assert workers.payments() == {AFTER_THE_FAILURE: 1}
 
 
-@pytest.mark.parametrize(("disposes", "payments"), [(True, {1: 1}), (False, {})], ids=["dispose", "shared connection"])
-def test_a_worker_that_queries_before_it_forks_must_dispose_of_its_engine(own_loop, disposes, payments):
-    """On a shared connection, the retry finds the killed job's uncommitted marker, and commits it."""
+@pytest.mark.parametrize("disposes", [True, False], ids=["dispose", "shared connection"])
+def test_a_worker_that_queries_before_it_forks_loses_no_killed_job(own_loop, disposes):
+    """On a shared connection, the killed job's hold keeps the retry from committing that job's marker."""
     _, dispose = Row(CHECKLIST, "Celery, RQ").code
     with rq_workers(own_loop, RETRY, WORKER_THAT_QUERIES.format(after_query=dispose if disposes else "")) as workers:
         workers.start()
@@ -110,4 +110,4 @@ def test_a_worker_that_queries_before_it_forks_must_dispose_of_its_engine(own_lo
         wait_for_job(workers, "finished")
         assert "killing the job" in workers.log()
         assert workers.database.execute("SELECT event_id FROM inbox").fetchall() == [("event-1",)]
-        assert workers.payments() == payments
+        assert workers.payments() == {1: 1}
