@@ -6,7 +6,6 @@ commit only after the block that writes its items has finished.
 
 from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import contextmanager
-from operator import itemgetter
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from sqlalchemy import event
@@ -78,9 +77,7 @@ def claim_batch(
     together: ClaimTogether | None,
 ) -> Generator[list[_Item], None, None]:
     """Yield the items whose keys are new."""
-    # Batches in different orders would deadlock. Every release uses this one.
-    by_values = {tuple(key.columns().values()): key for key in reversed(items)}
-    in_order = dict(sorted(by_values.items(), key=itemgetter(0)))
+    in_order = _in_lock_order(items)
     hold = start_claims(inbox, session)
     block = _Block(inbox, session, hold, has_items=bool(items))
     with block.guarded():
@@ -92,7 +89,21 @@ def claim_batch(
         # rows, and overlapping batches then deadlock. On SQL Server, it would fail.
         new.update(key for key in rest if claim(session, inbox, consumer, key))
         block.start_work(has_new_items=bool(new))
-        yield [item for key, item in items.items() if key in new]
+        if len(new) == len(items):
+            yield list(items.values())
+        else:
+            yield [item for key, item in items.items() if key in new]
+
+
+def _in_lock_order(keys: Iterable[Key]) -> Keys:
+    """Batches in different orders would deadlock. Every release uses this one."""
+    pairs = [(tuple(key.columns().values()), key) for key in keys]
+    # A UUID has the order of its number, which Python compares much faster.
+    pairs.sort(key=lambda pair: [getattr(value, "int", value) for value in pair[0]])
+    in_order: Keys = {}
+    for values, key in pairs:
+        in_order.setdefault(values, key)
+    return in_order
 
 
 class _Block:

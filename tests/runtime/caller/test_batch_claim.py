@@ -5,6 +5,7 @@ import re
 import sqlite3
 from contextlib import closing, suppress
 from hashlib import sha256
+from uuid import UUID
 
 import pytest
 import sqlalchemy as sa
@@ -207,6 +208,17 @@ def test_markers_are_locked_in_the_order_of_their_stored_values(runtime):
     with sqlite_sessions(package).begin() as session, package.claim_credit_batch(session, batch):
         stored = session.execute(sa.text("SELECT shop, ref FROM inbox ORDER BY id")).all()
     assert stored == sorted((shop, sha256(ref.encode()).digest()) for shop, ref in pairs)
+
+
+def test_uuids_are_locked_in_the_order_of_their_bytes(runtime):
+    spec = "inbox: orders\ndialects: [sqlite]\ntransaction: caller\nconsumers: {credit: {batch: whole}}\n"
+    package = generated(f"{spec}key: {{message_id: uuid}}\nruntime: {runtime}\n")
+    ids = [UUID(bytes=sha256(letter.encode()).digest()[:16]) for letter in "abcdefgh"]
+    batch = [(package.MessageKey(message_id=message_id), 0) for message_id in ids]
+    with sqlite_sessions(package).begin() as session, package.claim_credit_batch(session, batch):
+        marker = package.models.Marker
+        stored = session.scalars(sa.select(marker.message_id).order_by(marker.id)).all()
+    assert stored == sorted(ids) != ids
 
 
 @pytest.mark.parametrize("app", ARRAY_DRIVERS, indirect=True)
