@@ -6,7 +6,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 
 from ..claims.delivery import Delivery
 from ..inbox import Inbox, Key
-from .api import API_NEEDS
+from .api import API_NEEDS, as_context
 from .current_session import reject_missing_scopes
 
 
@@ -23,7 +23,7 @@ async def consume(
     delivery = Delivery(inbox, session.sync_session)
     try:
         # Leaving this block commits, or rolls back after an exception.
-        async with session, session.begin():
+        async with as_context(session), session.begin():
             is_new = await session.run_sync(delivery.claim, consumer, key)
             if is_new and (result := await handle(session)) is not None:
                 raise TypeError(f"the handler must return None, got {result!r}")

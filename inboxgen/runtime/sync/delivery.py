@@ -7,7 +7,7 @@ from sqlalchemy.orm import Session, scoped_session
 
 from ..claims.delivery import Delivery
 from ..inbox import Inbox, Key
-from .api import API_NEEDS
+from .api import API_NEEDS, as_context
 from .current_session import reject_missing_scopes
 
 
@@ -24,7 +24,7 @@ def consume(
     delivery = Delivery(inbox, session)
     try:
         # Leaving this block commits, or rolls back after an exception.
-        with session, session.begin():
+        with as_context(session), session.begin():
             is_new = delivery.claim(session, consumer, key)
             if is_new and (result := handle(session)) is not None:
                 raise TypeError(f"the handler must return None, got {result!r}")
