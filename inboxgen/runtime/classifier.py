@@ -14,7 +14,7 @@ from sqlalchemy import exc
 from .databases import COMMENTS
 from .databases.savepoints import is_savepoint_rollback
 from .faults import DatabaseErrors, Fault
-from .faults.pool_internals import failed_to_connect, follows_disconnect
+from .faults.pool import failed_to_connect, follows_disconnect
 
 _E = TypeVar("_E", bound=BaseException)
 

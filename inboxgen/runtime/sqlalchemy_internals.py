@@ -1,6 +1,7 @@
-"""What every inbox needs of SQLAlchemy beyond its documented interfaces.
+"""The only module that uses SQLAlchemy's private names.
 
-The import fails if a name is missing that a guarantee depends on.
+The import fails if a name is missing that every inbox depends on. A module that needs
+other names calls a `require_*` function when it is imported.
 """
 
 import sys
@@ -10,7 +11,7 @@ from itertools import chain
 from typing import Any
 from weakref import ref
 
-from sqlalchemy import Connection, Engine, Transaction, TwoPhaseTransaction, event
+from sqlalchemy import Connection, Engine, Transaction, TwoPhaseTransaction, event, pool
 
 from .private_names import require_names
 
@@ -19,8 +20,14 @@ _get_frame = sys._getframe  # pyright: ignore[reportPrivateUsage]
 _EXIT = Transaction.__exit__.__code__
 _require = partial(require_names, library="SQLAlchemy", purpose="hold a transaction")
 _require(_EXIT, "_trans_subject", "_transaction_is_closed", "commit", "rollback")
-_require(_EXIT, "type_", "value")
+_require(_EXIT, "_transaction_is_active", "type_", "value")
 _require(Connection, "_transaction")
+
+# The classifier looks for these functions in tracebacks.
+CHECKOUT_FUNCTION, RECONNECT_FUNCTION = "_checkout", "_revalidate_connection"
+_CLASSIFY = "recognize a missing connection"
+_require(Connection, RECONNECT_FUNCTION, purpose=_CLASSIFY)
+_require(getattr(pool, "_ConnectionFairy", pool), CHECKOUT_FUNCTION, purpose=_CLASSIFY)
 
 
 def discard_connections(engine: Engine) -> None:
@@ -144,6 +151,83 @@ def reopen(transaction: Any) -> bool:
     # A second rollback of a two-phase transaction would fail.
     if connection.get_transaction() or isinstance(transaction, TwoPhaseTransaction):
         return False
-    connection._transaction = transaction
-    transaction.is_active = True
+    reattach(transaction)
     return True
+
+
+def reattach(transaction: Any) -> None:
+    """Make an ended transaction the active one of its connection again."""
+    transaction.connection._transaction = transaction
+    transaction.is_active = True
+
+
+def require_lost_work_names() -> None:
+    """Check the names that the next four functions use."""
+    from sqlalchemy import NestedTransaction
+    from sqlalchemy.orm import Session, SessionTransaction, session
+
+    require = partial(_require, purpose="fail a commit whose work was lost")
+    require(Connection, "_dbapi_connection")
+    require(NestedTransaction, "_savepoint")
+    require(Session, "_transaction")
+    require(SessionTransaction, "_state", "_rollback_exception")
+    require(SessionTransaction, "_transaction_is_active", "_transaction_is_closed")
+    require(session.SessionTransactionState, "DEACTIVE")
+
+
+def force_commit_attempt(transaction: Any) -> None:
+    """Make the end of a `with` statement commit a session's inactive transaction."""
+    transaction._transaction_is_active = (
+        lambda: not transaction._transaction_is_closed()
+    )
+
+
+def reattach_as_failed(root: Any, reason: Exception) -> None:
+    """Give a session its ended transaction back, in the state after a failed flush."""
+    root._state = root._state.__class__.DEACTIVE
+    root._rollback_exception = reason
+    root.session._transaction = root
+
+
+def forget_pooled(connection: Any) -> None:
+    """Make a connection count as invalidated, without closing the driver's."""
+    connection._dbapi_connection = None
+
+
+def savepoint_name(transaction: Any) -> str:
+    """Return the name that a connection's nested transaction has in SQL."""
+    return str(transaction._savepoint)
+
+
+def require_callback_names() -> None:
+    """Check the names that the next two functions use. Their public forms connect."""
+    from sqlalchemy.engine.default import DefaultDialect
+    from sqlalchemy.orm import SessionTransaction
+
+    require = partial(_require, purpose="run callbacks only after a commit")
+    require(SessionTransaction, "_connections")
+    require(DefaultDialect(), "_on_connect_isolation_level")
+
+
+def open_connections(session: Any) -> dict[Engine | Connection, tuple[Any, ...]]:
+    """Return each bind's connection, its transaction, and whether to commit that."""
+    root = session.get_transaction()
+    return root._connections if root else {}
+
+
+def engine_isolation_level(dialect: object) -> object:
+    """Return the level that was given to create_engine(), if any."""
+    return getattr(dialect, "_on_connect_isolation_level", None)
+
+
+def require_async_cursor_names() -> None:
+    """Check the names that the next function uses."""
+    from sqlalchemy.connectors.asyncio import AsyncAdapt_dbapi_cursor
+
+    purpose = "notice failed statements on SQL Server"
+    _require(AsyncAdapt_dbapi_cursor, "_cursor", "_rows", purpose=purpose)
+
+
+def unwrap_async_cursor(cursor: Any) -> tuple[Any, Any]:
+    """Return the driver's cursor, and the buffer from which rows are fetched."""
+    return cursor._cursor, cursor._rows

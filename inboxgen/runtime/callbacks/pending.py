@@ -10,12 +10,18 @@ from sqlalchemy.orm import Session, SessionTransaction
 from ..claims.simulated import SIMULATED_OPTION
 from ..definition import InboxDefinition
 from ..errors import AtomicityError
+from ..sqlalchemy_internals import (
+    engine_isolation_level,
+    open_connections,
+    require_callback_names,
+)
 from . import DELIVERY_KEY, FOLLOW_UPS_KEY, PENDING_KEY
 from .callback import Callback
 from .connections import ConnectionWatch
 from .follow_ups import note_follow_up
 from .savepoints import DeliveryCallbacks
-from .sqlalchemy_internals import configured_isolation_level, open_connections
+
+require_callback_names()
 
 _JOINED = (
     "after_commit cannot see the COMMIT, because the session has joined its "
@@ -146,7 +152,8 @@ def _require_visible_commit(inbox: InboxDefinition, session: Session) -> None:
     if bind not in connections:
         if isinstance(bind, Connection) and bind.in_transaction():
             raise AtomicityError(_JOINED)
-        if configured_isolation_level(bind) == "AUTOCOMMIT":
+        default = engine_isolation_level(bind.dialect)
+        if bind.get_execution_options().get("isolation_level", default) == "AUTOCOMMIT":
             raise AtomicityError(_AUTOCOMMIT)
         return
     connection, transaction, session_commits_it, *_ = connections[bind]

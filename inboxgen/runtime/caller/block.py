@@ -17,16 +17,12 @@ from ..definition import Key
 from ..errors import AtomicityError
 from ..faults import Fault
 from ..holds.hold import hold_of
+from ..sqlalchemy_internals import force_commit_attempt
 from ..translated_errors import is_database_error, raise_hidden_violation
 from .claim import Deduplicator
 from .guard import TRANSACTION_ENDED, Guard
 from .loaded_objects import loaded_values, restore_objects
-from .lost_work_internals import (
-    fail_connection_commit,
-    fail_session_commit,
-    restore_as_failed,
-    set_savepoint_again,
-)
+from .lost_work import fail_connection_commit, restore_as_failed, set_savepoint_again
 from .nesting import innermost_block
 
 
@@ -122,7 +118,7 @@ class Block:
         try:
             self._session.flush()
         except BaseException:
-            fail_session_commit(self._session.get_nested_transaction() or self._root)
+            force_commit_attempt(self._session.get_nested_transaction() or self._root)
             bind = self._session.get_bind(**self._inbox.bind)
             is_callers_connection = bind is self._connection
             if is_callers_connection and not self._transaction.is_active:
@@ -198,7 +194,7 @@ class Block:
                 self._hold.rollback()  # This deletes a marker that has escaped.
         if self._session.get_transaction() is not self._root:
             restore_as_failed(self._root, AtomicityError(TRANSACTION_ENDED))
-        fail_session_commit(self._root)
+        force_commit_attempt(self._root)
         fail_connection_commit(self._transaction)
         if self._session.get_nested_transaction() is self._savepoint:
             if self._connection.get_nested_transaction():

@@ -6,7 +6,7 @@ from typing import Any
 from sqlalchemy import Connection, Select
 
 from ..databases.mssql import TRANCOUNT, XACT_ABORT
-from ..databases.mssql_internals import skip_row_counts
+from ..databases.mssql_row_counts import skip_row_counts
 from ..errors import AtomicityError
 from .checked import CheckedHold
 from .watch import ENDED, Send

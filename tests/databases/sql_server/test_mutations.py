@@ -22,7 +22,7 @@ NO_NEW_TRANSACTION = Change(HOLD, "self.connection.exec_driver_sql(_BEGIN_IF_END
 NO_OUTER_COMMIT = Change(HOLD, "connection.exec_driver_sql(_LEAVE_NESTED)", "pass")
 NO_ROLLBACK = Change(HOLD, "self.rollback()", "pass")
 NO_COUNTS = Change(
-    "_core/databases/mssql_internals", "cursor.description is None and _next_result(", "False and _next_result("
+    "_core/databases/mssql_row_counts", "cursor.description is None and _next_result(", "False and _next_result("
 )
 NO_ROW_COUNT = Change(MSSQL, "@@ROWCOUNT = 1 AND ", "")
 NO_NEWNESS = Change(MSSQL, " AND SCOPE_IDENTITY() <> COALESCE(@last, 0)", "")

@@ -43,7 +43,7 @@ def test_it_carries_the_whole_license():
 def test_only_needed_modules_are_copied():
     assert {path.stem for path in (CORE / "faults").iterdir()} == {
         "__init__",
-        "pool_internals",
+        "pool",
         "postgresql",
         "postgresql_drivers",
     }

@@ -4,6 +4,7 @@ The tests of the joined statements, in tests/runtime/guards, cover the names of 
 """
 
 import re
+from enum import Enum
 from importlib import import_module
 from importlib.util import module_from_spec
 from types import SimpleNamespace
@@ -22,12 +23,14 @@ from tests.support.databases import database
 from tests.support.generated import SYNC, consume, generated
 
 HOLD = "inboxgen.runtime.sqlalchemy_internals"
-CALLER = "inboxgen.runtime.caller.lost_work_internals"
-CALLBACKS = "inboxgen.runtime.callbacks.sqlalchemy_internals"
-SQL_SERVER = "inboxgen.runtime.databases.mssql_internals"
+CALLER = "inboxgen.runtime.caller.lost_work"
+CALLBACKS = "inboxgen.runtime.callbacks.pending"
+SQL_SERVER = "inboxgen.runtime.databases.mssql_row_counts"
 REQUIRED = [
     (HOLD, sa.Connection, "_transaction"),
-    (CALLER, sa.Connection, "_transaction"),
+    (HOLD, sa.Connection, "_revalidate_connection"),
+    (HOLD, sa.pool._ConnectionFairy, "_checkout"),
+    (CALLER, sa.NestedTransaction, "_savepoint"),
     (CALLER, sa.Connection, "_dbapi_connection"),
     (CALLER, Session, "_transaction"),
     (CALLER, SessionTransaction, "_state"),
@@ -77,7 +80,27 @@ def test_a_missing_isolation_level_stops_the_import(monkeypatch):
     assert_import_fails(spec, "DefaultDialect._on_connect_isolation_level")
 
 
-@pytest.mark.parametrize("name", ["_trans_subject", "_transaction_is_closed", "commit", "rollback", "type_", "value"])
+def test_a_missing_state_stops_the_import(monkeypatch):
+    spec = import_module(CALLER).__spec__
+    monkeypatch.setattr("sqlalchemy.orm.session.SessionTransactionState", Enum("SessionTransactionState", "ACTIVE"))
+    assert_import_fails(spec, "SessionTransactionState.DEACTIVE")
+
+
+def test_a_name_that_only_some_packages_use_does_not_stop_the_others(monkeypatch):
+    spec = import_module(HOLD).__spec__
+    monkeypatch.delattr(sa.NestedTransaction, "_savepoint")
+    monkeypatch.delattr(AsyncAdapt_dbapi_cursor, "_rows")
+    monkeypatch.delitem(SessionTransaction.__annotations__, "_connections")
+    module = module_from_spec(spec)
+    spec.loader.exec_module(module)
+    with pytest.raises(UnsupportedLibrary, match="_connections"):
+        module.require_callback_names()
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["_trans_subject", "_transaction_is_active", "_transaction_is_closed", "commit", "rollback", "type_", "value"],
+)
 def test_a_changed_end_of_the_with_statement_stops_the_import(name, monkeypatch):
     def without_name(names):
         return tuple("renamed" if item == name else item for item in names)
@@ -154,10 +177,18 @@ def test_binds_are_found(engine):
     assert not has_binds(Session(engine))
 
 
-def test_discarding_connections_keeps_the_pool(engine):
+@pytest.mark.parametrize("has_name", [True, False])
+def test_discarding_connections_replaces_the_pool_only_without_the_name(engine, has_name, monkeypatch):
+    if not has_name:
+        monkeypatch.delattr(sa.Pool, "_invalidate")
     pool = engine.pool
+    with engine.connect() as connection:
+        discarded = connection.connection.driver_connection
     discard_connections(engine)
-    assert engine.pool is pool
+    with engine.connect() as connection:
+        assert connection.connection.driver_connection is not discarded
+    assert (engine.pool is pool) == has_name
+    discarded.close()
 
 
 def test_sql_server_dialect_has_the_flag_that_the_generator_sets():

@@ -1,23 +1,13 @@
-"""Reads past SQL Server's row counts, which can hide an error or a claim's id.
-
-SQLAlchemy's async cursor has no public way to fetch a later result set.
-"""
+"""Reads past SQL Server's row counts, which can hide an error or a claim's id."""
 
 from typing import Any
 
 import sqlalchemy as sa
-from sqlalchemy.connectors.asyncio import AsyncAdapt_dbapi_cursor
 from sqlalchemy.util import await_only
 
-from ..private_names import require_names
+from ..sqlalchemy_internals import require_async_cursor_names, unwrap_async_cursor
 
-require_names(
-    AsyncAdapt_dbapi_cursor,
-    "_cursor",
-    "_rows",
-    library="SQLAlchemy",
-    purpose="notice failed statements on SQL Server",
-)
+require_async_cursor_names()
 
 
 def skip_row_counts(cursor: Any, context: Any) -> None:
@@ -44,8 +34,8 @@ def _next_result(cursor: Any, dialect: sa.Dialect) -> bool:
     if not dialect.is_async:
         return bool(cursor.nextset())
     # SQLAlchemy's async cursor adapter drops the return value of nextset().
-    driver_cursor = cursor._cursor
+    driver_cursor, rows = unwrap_async_cursor(cursor)
     has_result: bool = await_only(driver_cursor.nextset())
     if has_result and driver_cursor.description:
-        cursor._rows.extend(await_only(driver_cursor.fetchall()))
+        rows.extend(await_only(driver_cursor.fetchall()))
     return has_result

@@ -1,12 +1,10 @@
-"""Recognizes a missing connection by the functions of SQLAlchemy in a traceback.
-
-If SQLAlchemy renames one, only the verdict changes. No message is acknowledged for it.
-"""
+"""Recognizes a missing connection by the functions of SQLAlchemy in a traceback."""
 
 from itertools import pairwise
 
 from sqlalchemy import exc
 
+from ..sqlalchemy_internals import CHECKOUT_FUNCTION, RECONNECT_FUNCTION
 from . import raised_through
 
 
@@ -19,7 +17,7 @@ def failed_to_connect(error: BaseException) -> bool:
     """
     frames = raised_through(error)
     is_from_checkout_listener = any(
-        caller == "_checkout" and module.startswith("sqlalchemy.event.")
+        caller == CHECKOUT_FUNCTION and module.startswith("sqlalchemy.event.")
         for (_, caller), (module, _) in pairwise(frames)
     )
     return not is_from_checkout_listener and any(
@@ -31,5 +29,5 @@ def failed_to_connect(error: BaseException) -> bool:
 def follows_disconnect(error: BaseException) -> bool:
     """Detect the use of a transaction whose lost connection the application caught."""
     return isinstance(error, exc.PendingRollbackError) and any(
-        function == "_revalidate_connection" for _, function in raised_through(error)
+        function == RECONNECT_FUNCTION for _, function in raised_through(error)
     )
