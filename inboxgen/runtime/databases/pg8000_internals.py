@@ -31,13 +31,16 @@ def _recover(context: Any) -> None:
         for frame, _ in frames
         if str(frame.f_globals.get("__name__")).startswith("pg8000.")
     }
+    if not functions or functions & {"send_PARSE", "send_QUERY"}:
+        return  # The statement has not been sent.
+    # Reading cannot be resumed in the middle of a reply. Closing is also the safe
+    # answer if pg8000 has renamed a function, or if the recovery below fails.
+    context.is_disconnect = True
+    context.invalidate_pool_on_disconnect = False
     if functions & {"make_params", "send_BIND"}:
         # Encoding failed. Keep the transaction, because the caller may catch the error.
         driver = context.connection.connection.driver_connection
         probe = driver.execute_simple("SELECT 1")
         if not probe.rows:  # It got the unread reply, so its own is still waiting.
             driver.handle_messages(probe)
-    elif "handle_messages" in functions:
-        # Reading stopped in the middle of a reply, and cannot be resumed.
-        context.is_disconnect = True
-        context.invalidate_pool_on_disconnect = False
+        context.is_disconnect = False
