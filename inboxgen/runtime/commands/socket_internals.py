@@ -1,13 +1,16 @@
 """Finds a connection's socket, for which most drivers have no public name.
 
-No guarantee depends on it. Without the socket, a connection keeps the operating
-system's timeouts, and can wait much longer for a server that has vanished.
+This is the only module with private names of the MySQL and MariaDB drivers. No
+guarantee depends on them. Without the socket, a connection keeps the operating system's
+timeouts, and can wait much longer for a server that has vanished.
 """
 
 from collections.abc import Callable
 from contextlib import suppress
 from socket import socket
 from typing import Any
+
+from ..databases.pg8000_internals import pg8000_socket
 
 # These drivers are missing because they hide their socket: those for SQL Server, and
 # mysql-connector's C extension.
@@ -19,7 +22,7 @@ _SOCKETS: dict[str, Callable[[Any], socket | int | None]] = {
     "mariadbconnector": lambda driver: driver._get_socket(),
     "mysqlconnector": lambda driver: driver._socket.sock,
     "mysqldb": lambda driver: driver.fileno(),
-    "pg8000": lambda driver: driver._usock,
+    "pg8000": pg8000_socket,
     "psycopg": lambda driver: driver.fileno(),
     "psycopg2": lambda driver: driver.fileno(),
     "pymysql": lambda driver: driver._sock,

@@ -1,10 +1,4 @@
-"""Keeps pg8000 in step with the server, through functions that it does not document.
-
-If pg8000 cannot encode a parameter, it leaves a reply unread. It then misreads the
-transaction status and skips BEGIN, so a later marker could commit without its writes.
-
-Other drivers never run this listener.
-"""
+"""What the inbox knows about pg8000 beyond its documentation."""
 
 from functools import cache
 from traceback import walk_tb
@@ -14,9 +8,23 @@ from sqlalchemy import event
 from sqlalchemy.dialects import registry
 
 
+def pg8000_pid(driver: object) -> int:
+    """Return the process id that the server announced, or 0 if it is unknown."""
+    return int.from_bytes(getattr(driver, "_backend_key_data", b"")[:4])
+
+
+def pg8000_socket(driver: object) -> Any:
+    """Return a connection's socket, or None if it is unknown."""
+    return getattr(driver, "_usock", None)
+
+
 @cache
 def watch_pg8000() -> None:
-    """Listen to every pg8000 engine, because any user of a pool can cause the error."""
+    """Keep every pg8000 engine in step with the server, whoever uses its pool.
+
+    If pg8000 cannot encode a parameter, it leaves a reply unread. It then misreads the
+    transaction status and skips BEGIN, so a marker could commit without its writes.
+    """
     event.listen(registry.load("postgresql.pg8000"), "handle_error", _recover)
 
 

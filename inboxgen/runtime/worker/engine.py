@@ -10,8 +10,8 @@ from typing import Any
 from sqlalchemy import Engine, event, make_url
 
 from ..commands.engines import EngineSetup
-from ..commands.pg8000_internals import end_pg8000_timeout
 from ..commands.pooling import announced_pid
+from ..databases.pg8000_internals import pg8000_socket
 from .asyncpg_cache import cache_on_direct_connections
 
 CONNECT_SECONDS = 10
@@ -66,7 +66,13 @@ class WorkerEngineSetup(EngineSetup):
         if engine.driver == "asyncpg":
             cache_on_direct_connections(engine)
         if engine.driver == "pg8000" and "timeout" not in engine.url.query:
-            event.listen(engine, "connect", end_pg8000_timeout)
+            event.listen(engine, "connect", _end_pg8000_timeout)
+
+
+def _end_pg8000_timeout(connection: object, _record: object) -> None:
+    """Remove the connect timeout, which pg8000 would also apply to every statement."""
+    if socket := pg8000_socket(connection):
+        socket.settimeout(None)
 
 
 def _configure_postgresql(connection: Any, record: Any) -> None:

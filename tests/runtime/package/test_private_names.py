@@ -1,6 +1,7 @@
 """SQLAlchemy and pg8000 have the private names that inboxgen uses, and a change to one is never silent.
 
 The tests of the joined statements, in tests/runtime/guards, cover the names of psycopg and asyncpg.
+test_pg8000_pool.py covers the functions of pg8000.
 """
 
 import re
@@ -16,7 +17,7 @@ from sqlalchemy.dialects import mssql
 from sqlalchemy.engine import default
 from sqlalchemy.orm import Session, SessionTransaction, sessionmaker
 
-from inboxgen.runtime.commands.pg8000_internals import pg8000_pid
+from inboxgen.runtime.databases.pg8000_internals import pg8000_pid, pg8000_socket
 from inboxgen.runtime.private_names import UnsupportedLibrary
 from inboxgen.runtime.sqlalchemy_internals import discard_connections, has_binds, is_in_with_statement, listen_first
 from tests.support.databases import database
@@ -200,4 +201,8 @@ def test_pg8000_has_its_process_id_and_socket(postgresql_url):
     with engine.connect() as connection:
         driver = connection.connection.driver_connection
         assert pg8000_pid(driver) == connection.scalar(sa.func.pg_backend_pid().select())
-        assert hasattr(driver, "_usock")
+        assert pg8000_socket(driver).fileno() >= 0
+
+
+def test_pg8000_without_those_names_looks_like_a_pooler_without_a_socket():
+    assert (pg8000_pid(object()), pg8000_socket(object())) == (0, None)

@@ -14,9 +14,8 @@ from ...decoding.delivery import describe_error
 from ...deliveries.decisions import Unreachable, Unusable
 from ...worker.protocol import Rejected
 from ..tls import CONTEXT_SETTINGS
-from .header_internals import require_header_methods
 from .headers import RawHeaders
-from .tls_internals import TlsCheckingClient
+from .nats_internals import TlsCheckingClient, require_header_methods
 
 TIMEOUT_SECONDS = 5
 NANOSECONDS = 10**9  # per second; the unit of JetStream's durations
