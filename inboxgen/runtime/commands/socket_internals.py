@@ -10,6 +10,7 @@ from contextlib import suppress
 from socket import socket
 from typing import Any
 
+from ..databases.asyncpg_internals import asyncpg_socket
 from ..databases.pg8000_internals import pg8000_socket
 
 # These drivers are missing because they hide their socket: those for SQL Server, and
@@ -17,7 +18,7 @@ from ..databases.pg8000_internals import pg8000_socket
 _SOCKETS: dict[str, Callable[[Any], socket | int | None]] = {
     "aiomysql": lambda driver: driver._writer.get_extra_info("socket"),
     "asyncmy": lambda driver: driver._transport.get_extra_info("socket"),
-    "asyncpg": lambda driver: driver._transport.get_extra_info("socket"),
+    "asyncpg": asyncpg_socket,
     # The public property `socket` would close the descriptor a second time.
     "mariadbconnector": lambda driver: driver._get_socket(),
     "mysqlconnector": lambda driver: driver._socket.sock,

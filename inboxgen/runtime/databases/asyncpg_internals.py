@@ -33,6 +33,11 @@ def is_in_raw_transaction(driver: Any) -> bool:
     return is_open and driver._top_xact is None
 
 
+def asyncpg_socket(driver: Any) -> Any:
+    """Return a connection's socket."""
+    return driver._transport.get_extra_info("socket")
+
+
 def is_extendable(driver: Any) -> bool:
     """Exclude the proxy of asyncpg's own pool, whose transactions bypass it."""
     return issubclass(driver.__class__, sys.modules["asyncpg"].Connection)
