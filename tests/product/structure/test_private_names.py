@@ -1,4 +1,4 @@
-"""The runtime uses other libraries' private names only in modules named `*_internals.py`."""
+"""The runtime uses each library's private names in only one module, named `*_internals.py`."""
 
 import ast
 import re
@@ -8,10 +8,43 @@ import pytest
 from tests.product.structure.runtime_modules import MODULES
 
 PRIVATE = re.compile(r"_(?!\w*__$)\w+")
-NAMED_TUPLE_MEMBERS = {"_asdict", "_fields", "_make", "_replace"}
+DOCUMENTED_BY_PYTHON = {"_asdict", "_fields", "_getframe", "_make", "_replace"}
 OWN_OBJECTS = {"self", "cls", "super()"}
-# Attributes of another instance of the class that reads them.
-OWN_ATTRIBUTES = {("commands/probe/builder.py", "_repeat")}
+# A string can name an attribute, as in `vars(session)["_Session__binds"]`, or a function in a traceback. This omits
+# type variables and Kafka's documented error codes, which start with a capital.
+PRIVATE_STRING = re.compile(r"_([a-z]|[A-Z]\w*__)\w+")
+NOT_OF_A_LIBRARY = {
+    ("commands/probe/builder.py", "_repeat"),  # an attribute of another instance of the same class
+    # Suffixes of names.
+    ("faults/postgresql.py", "_pool"),
+    ("guards/read_only_savepoints.py", "_savepoint"),
+    ("webhook/flask_routes.py", "_webhooks"),
+}
+# Each library's module, and its names that start with an underscore. Before you add a name, test what happens when a
+# release lacks it. docs/architecture.md has the rule.
+LIBRARIES = {
+    "SQLAlchemy": (
+        "sqlalchemy_internals.py",
+        """_ConnectionFairy _Session__binds _checkout _connections _cursor _dbapi_connection _invalidate
+        _on_connect_isolation_level _revalidate_connection _rollback_exception _rows _savepoint _state _trans_subject
+        _transaction _transaction_is_active _transaction_is_closed""",
+    ),
+    "psycopg": ("databases/psycopg_internals.py", "_autocommit _fetch_gen"),
+    "asyncpg": ("databases/asyncpg_internals.py", "_state _top_xact _transport"),
+    "pg8000": ("databases/pg8000_internals.py", "_backend_key_data _usock"),
+    "MySQL and MariaDB drivers": ("commands/socket_internals.py", "_get_socket _sock _socket _transport _writer"),
+    "Celery": ("brokers/celery/canvas_internals.py", "_chain"),
+    "py-amqp": ("outbox/brokers/py_amqp_internals.py", ""),
+    "pamqp": ("brokers/rabbitmq/pamqp_internals.py", ""),
+    "pika": (
+        "brokers/rabbitmq/pika_internals.py",
+        "_channel _close_and_finalize _connection _ioloop_thread _transport",
+    ),
+    "nats-py": (
+        "brokers/nats/nats_internals.py",
+        "_current_server _flush_pending _process_headers _process_msg _send_command _send_publish _server_info",
+    ),
+}
 
 
 def names_of_others(tree):
@@ -28,18 +61,40 @@ def names_of_others(tree):
                     yield from path.split(".")
 
 
+def private_strings(tree):
+    """Return the strings that look like private names, except for attributes that the module's classes declare."""
+    nodes = list(ast.walk(tree))
+    strings = {node.value for node in nodes if isinstance(node, ast.Constant) and isinstance(node.value, str)}
+    targets = (node for node in nodes if isinstance(getattr(node, "ctx", None), ast.Store))
+    declared = {ast.unparse(node).removeprefix("self.") for node in targets}
+    return set(filter(PRIVATE_STRING.fullmatch, strings)) - declared
+
+
 def private_names(tree):
-    return set(filter(PRIVATE.fullmatch, names_of_others(tree))) - NAMED_TUPLE_MEMBERS
+    return (set(filter(PRIVATE.fullmatch, names_of_others(tree))) | private_strings(tree)) - DOCUMENTED_BY_PYTHON
 
 
-def test_private_names_are_only_in_the_designated_modules():
-    ordinary = [module for module in MODULES if not module.endswith("_internals.py")]
-    assert {(module, name) for module in ordinary for name in private_names(MODULES[module])} == OWN_ATTRIBUTES
+def test_each_library_has_one_module():
+    designated = [module for module in MODULES if module.endswith("_internals.py")]
+    assert sorted(designated) == sorted(module for module, _ in LIBRARIES.values())
+
+
+def test_private_names_are_only_in_their_librarys_module():
+    found = {(module, name) for module, tree in MODULES.items() for name in private_names(tree)}
+    allowed = {(module, name) for module, names in LIBRARIES.values() for name in names.split()}
+    assert found - NOT_OF_A_LIBRARY == allowed
 
 
 @pytest.mark.parametrize(
     "source",
-    ["self._session._name = 1", "getattr(pool, '_name', None)", "from library import _name", "import library._name"],
+    [
+        "self._session._name = 1",
+        "getattr(pool, '_name', None)",
+        "from library import _name",
+        "import library._name",
+        "vars(pool)['_name']",
+        "code.co_name == '_name'",
+    ],
 )
 def test_each_kind_of_use_is_found(source):
     assert private_names(ast.parse(source)) == {"_name"}
