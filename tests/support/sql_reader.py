@@ -19,7 +19,7 @@ from inboxgen.model import Dialect
 _DML = (exp.Insert, exp.Update, exp.Delete)
 _READABLE = (exp.Create, exp.Drop, exp.Query, *_DML, exp.Comment, exp.Declare, exp.Execute)
 # Commands that sqlglot cannot parse, and that are accepted as they are.
-_COMMANDS = re.compile(r"((?:RELEASE )?SAVEPOINT|RELEASE|CLOSE|SHOW CREATE TABLE|PRAGMA) ([\w.`]+)")
+_COMMANDS = re.compile(r"((?:RELEASE |ROLLBACK TO )?SAVEPOINT|RELEASE|CLOSE|SHOW CREATE TABLE|PRAGMA) ([\w.`]+)")
 _BATCH_END = re.compile(r"^GO$", re.MULTILINE)
 
 

@@ -45,7 +45,6 @@ class CheckedHold(Hold):
     def __init__(self, inbox: "Inbox", connection: sa.Connection) -> None:
         super().__init__(inbox, connection)
         self._markers: list[OwnMarker] = []
-        self._new_id: int | None = None
         self._has_witness = self._has_deleted = False
 
     def keep(
@@ -56,7 +55,7 @@ class CheckedHold(Hold):
             self.take()
             return
         values = {column.name: row[column.name] for column in inbox.unique_key}
-        values[inbox.id] = self._new_id or self._read_id(inbox, values)
+        values[inbox.id] = self.new_id or self._read_id(inbox, values)
         self._markers.append(OwnMarker(inbox, values, self.savepoints.now, []))
         if not self.is_taken:
             self._note_taken()
@@ -80,7 +79,7 @@ class CheckedHold(Hold):
 
     def _send_claim(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
         row_count = self._send(send, cursor, sql, context)
-        self._new_id = cursor.lastrowid
+        self.new_id = cursor.lastrowid
         return row_count
 
     def _read_id(self, inbox: "Inbox", key: Mapping[str, object]) -> object:

@@ -66,6 +66,7 @@ class Hold(Watch):
         self.knows_end_of_work = False
         self.is_taken = False  # Whether the database or a witness guards the work.
         self.is_committed = False
+        self.new_id: int | None = None  # The newest claim's first id, if it is known.
         # Whether it ends before its transaction, with a block or a test's delivery.
         self.is_temporary = False
         self.transaction = connection.get_transaction() or connection.begin()

@@ -22,6 +22,7 @@ _CLASSES = {
     Dialect.SQLITE: ("sqlite", "SQLite", "sqlite", "SQLiteHold"),
 }
 _WITHOUT_CURSOR = ("postgresql", "PostgreSQL", "postgresql_checked", "CursorlessHold")
+ROW_DIALECTS = {Dialect.MYSQL, Dialect.MARIADB, Dialect.SQLITE}
 # pg8000 sends the string "null" in an array as NULL.
 _ARRAY_DRIVERS = {"psycopg", "psycopg2", "asyncpg"}
 _ELEMENT_TYPES: dict[Kind, type[Any]] = {
@@ -54,6 +55,12 @@ def array_types(inbox: Inbox) -> dict[str, type[Any]]:
     return {column.column: _ELEMENT_TYPES[column.type.kind] for column in inbox.key}
 
 
+def claims_rows(inbox: Inbox) -> bool:
+    """Return whether `claim_*_batch` claims with a multi-row INSERT on one of the inbox's databases."""
+    # Only a single claim reads an external effect's state.
+    return bool(inbox.batch_claims and ROW_DIALECTS.intersection(inbox.dialects)) and not inbox.claim_columns
+
+
 @dataclass(frozen=True)
 class RuntimeContext(SharedContext):
     """The signatures and checks of the runtime that depend on the spec."""
@@ -71,8 +78,13 @@ class RuntimeContext(SharedContext):
 
     @property
     def array_types(self) -> dict[str, type[Any]]:
-        """The arguments of `ArrayClaims`, or nothing if a batch is claimed one message at a time."""
+        """The arguments of `ArrayClaims`, or nothing if the package does not use it."""
         return array_types(self.inbox)
+
+    @property
+    def claims_rows(self) -> bool:
+        """Whether the package uses `RowClaims`."""
+        return claims_rows(self.inbox)
 
     @property
     def column_names(self) -> dict[str, str]:

@@ -41,6 +41,24 @@ Check the marker of each rejected message of a batch.
   true: the message is a duplicate.
   false: a trigger may have written the marker, so the batch fails.
   NULL: there is no marker, so the message is claimed by itself, as above.""",
+    "set chunk": """\
+Begin a chunk of a batch, which has up to 128 messages. A batch of one or two messages is claimed as above,
+and so is every batch on MySQL (but not MariaDB) at REPEATABLE READ or SERIALIZABLE.""",
+    "claim chunk": """\
+Claim the chunk (two messages shown). The rows are sorted by key, because batches in different orders would deadlock.
+  Every row inserted: the messages are new.
+  Fewer rows: the next statements decide. On SQLite, the chunk is undone first.""",
+    "check chunk": """\
+Count the warnings, because IGNORE also hides other errors than duplicates. Read the id of the first new marker.
+  One for each skipped row: the result can be trusted.
+  Another number: the chunk is undone.""",
+    "find chunk": """\
+If a row was skipped, read each message's marker. The queries of a chunk are joined with UNION ALL.
+  A row: the message is a duplicate, unless the row has the time of the chunk's first new marker, and no lower id.
+  No row: the chunk is undone. On SQLite, where it is already undone, these messages are claimed together again.""",
+    "undo chunk": """\
+Undo a chunk whose result is not explained by new markers and duplicates. Its messages, and all later ones,
+are then claimed one at a time, as above.""",
     "declare": """\
 Hold the transaction, together with its first claim. A COMMIT must run this cursor's query, which fails,
 so the marker cannot commit before the message's work has ended.""",

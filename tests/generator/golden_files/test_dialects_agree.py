@@ -247,6 +247,15 @@ def expected_shapes(of: Inbox, dialect: Dialect) -> list[Shape]:
         compared = (*(name for column in key[:-1] for name in (column, column)), names.consumer)
         compared += tuple(name for column in texts for name in (column.column, column.column))
         shapes.append(Shape("SELECT", table, ("", ""), compared, ("consumer", *arrays)))
+    if dialect in (SQLITE, *MYSQL_DIALECTS) and of.batch_claims:
+        rows = [[f"{name}_{number}" for name in parameters[:-1]] for number in range(2)]
+        values = [(*row, "consumer", *(f"{name}_{number}" for name in stored)) for number, row in enumerate(rows)]
+        shapes += [
+            Shape("SAVEPOINT", "inboxgen_chunk"),
+            Shape("INSERT", table, claimed, (), values[0] + values[1], upsert or ("IGNORE",)),
+            Shape("SELECT", table, (names.id, "", *key[:-1]), key, (*rows[0], "consumer"), lock),
+            Shape("ROLLBACK TO SAVEPOINT", "inboxgen_chunk"),
+        ]
     shapes += expected_hold(of, dialect, table, key, parameters)
     if of.caller_transaction:
         return shapes
@@ -285,7 +294,7 @@ def expected_hold(
         return [Shape("SAVEPOINT", hold), unfinished, Shape("RELEASE", hold), files]
     own = (*key, of.table.id), (*parameters, "id")
     shapes = [Shape("SELECT", table, (of.table.id,), *own), Shape("DELETE", table, (), *own)]
-    if any(consumer.batch for consumer in of.consumers) and not of.caller_transaction:
+    if any(consumer.batch for consumer in of.consumers) and not (of.caller_transaction and dialect is MSSQL):
         shapes.append(Shape("DELETE", table, (), key, parameters))
     if dialect is MSSQL:
         return [Shape("SELECT", table, ("",), *own), *shapes]
@@ -423,6 +432,8 @@ def test_statements_match_the_spec(example: str, dialect: Dialect) -> None:
         sent.remove("SELECT @@TRANCOUNT")
     if dialect is MSSQL and (inbox(example).standalone or inbox(example).caller_transaction):
         sent.remove("SELECT @@OPTIONS & 16384")
+    if dialect in MYSQL_DIALECTS and inbox(example).batch_claims:
+        sent.remove("SELECT @@warning_count, LAST_INSERT_ID()")
     if dialect is POSTGRESQL and inbox(example).table.extra:
         sent.remove("SELECT " + " AND ".join(f"current_setting('{side}_encoding') = 'UTF8'" for side in SIDES))
     if inbox(example).outbox and dialect not in (MSSQL, SQLITE):

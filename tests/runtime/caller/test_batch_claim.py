@@ -16,15 +16,14 @@ from inboxgen.model import Dialect
 from inboxgen.spec import load
 from inboxgen.targets.sql.scripts import golden_files
 from tests.generator.golden_files.normalized_sql import normal
-from tests.runtime.caller.application import SPEC, Application, Rejected
+from tests.runtime.caller.application import Application, Rejected
+from tests.runtime.caller.batches import BATCH, ODD_IDS, block, call, claim
 from tests.runtime.caller.conftest import connect, drivers_of, on
 from tests.runtime.guards.table_faults import TABLE_FAULTS
 from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.sql_reader import split
 
-BATCH = SPEC.replace("[credit, email]", "{credit: {batch: whole}, email: {}}")
-ODD_IDS = ["null", "NULL", 'a"b', "a\\b", "{a,b}", "é", "😀", "%s", "A", "a"]
 ARRAY_DRIVERS = [name for name in drivers_of("postgresql") if name != "pg8000"]  # pg8000 claims each key by itself.
 
 
@@ -36,21 +35,6 @@ def runtime(request):
 @pytest.fixture(params=drivers_of("sqlite", "postgresql", "mariadb", "mysql"))
 def app(request, observers, monkeypatch, runtime):
     return Application(*connect(request.param, observers, monkeypatch), spec=f"{BATCH}runtime: {runtime}\n")
-
-
-def call(app, session, ids):
-    """Claim a batch whose items are the positions of `ids`."""
-    batch = [(app.package.MessageKey(message_id=name + app.message), index) for index, name in enumerate(ids)]
-    return app.package.claim_credit_batch(async_session(session) or session, batch)
-
-
-def block(app, session, ids):
-    return app.entered(call(app, session, ids))
-
-
-def claim(app, session, ids):
-    with block(app, session, ids) as new:
-        return new
 
 
 def sqlite_sessions(package):

@@ -3,10 +3,10 @@
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Generic, TypeVar
 
+from ...claims.rows import Row
 from ...definition import Key
 from ...outcomes import Report
 from . import Postponed
-from .statements import Row
 
 _M = TypeVar("_M")
 

@@ -4,6 +4,7 @@ import pytest
 
 from tests.runtime.caller.batch_search.client import KEYS, Client, package_for
 from tests.runtime.caller.batch_search.programs import random_program, run_program
+from tests.runtime.caller.batches import level_for
 from tests.runtime.caller.conftest import ALL_DRIVERS, drivers_of
 from tests.runtime.guards.claim_counts import MODULES
 
@@ -21,7 +22,7 @@ def compare(driver, runtime, kind, open_tables, seeds):
 
     def compare_programs():
         effects = 0
-        with client.session() as session:
+        with client.session(**level_for(server)) as session:
             for seed in seeds:
                 program = random_program(seed, kind)
                 found = run_program(program, client, session, client.as_batch, tables)

@@ -1,0 +1,207 @@
+"""Claims a batch on MySQL, MariaDB and SQLite, with one INSERT for each chunk of keys.
+
+The INSERT skips duplicates, and locks the keys in their order. A plain one would undo
+its earlier rows at a duplicate, and overlapping batches would then deadlock on InnoDB.
+
+It can also skip or change a row that a single claim would reject. So unless new markers
+and duplicates explain the whole result, the chunk is undone, and left to single claims.
+"""
+
+from collections.abc import Iterable
+from functools import cache
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from ..databases import Database
+from ..faults import Fault
+from ..holds.hold import Hold
+from ..inbox import Inbox, Key
+from .batches import ClaimTogether, Keys
+from .caller import claimed_keys, record_claims
+from .claim import send_pending_savepoint
+from .event_loop import blocked_task
+from .mysql_warnings import without_warnings
+from .rows import CONSUMER, MarkerRows
+
+SAVEPOINT = "inboxgen_chunk"
+DIAGNOSTICS = "SELECT @@warning_count, LAST_INSERT_ID()"
+# Single claims of fewer keys need fewer statements.
+_MIN_KEYS = 3
+# A lookup is padded to a multiple of this, because it takes long to compile.
+_LOOKUP_STEP = 16
+
+
+class RowClaims:
+    """The statements of one inbox. `otherwise` serves its other databases."""
+
+    def __init__(self, inbox: Inbox, otherwise: ClaimTogether | None = None) -> None:
+        self._inbox = inbox
+        self._otherwise = otherwise
+        self.rows = MarkerRows(inbox)
+        self.insert = cache(self._new_insert)
+        self._lookup = cache(self._new_lookup)
+
+    def __call__(
+        self, session: Session, hold: Hold, consumer: str, keys: Keys
+    ) -> tuple[set[Key], list[Key]] | None:
+        """Return the new keys, and those that only a single claim can decide."""
+        inbox, connection = self._inbox, hold.connection
+        backend = inbox.backend(connection.dialect)
+        if backend.database.names[0] not in ("mysql", "sqlite"):
+            return self._otherwise and self._otherwise(session, hold, consumer, keys)
+        if len(keys) < _MIN_KEYS or _would_deadlock_more(connection):
+            return None
+        # Only a single claim detects a wait that would freeze an event loop.
+        if blocked_task(connection):
+            return None
+        claimed = claimed_keys(session, consumer)
+        if any(key in claimed for key in keys.values()):  # A single claim reports it.
+            return None
+        inbox.check_table(connection)
+        inbox.require_transaction(connection)
+        send_pending_savepoint(inbox, session, connection)
+
+        new: set[Key] = set()
+        pending = list(keys.items())
+        while pending:
+            chunk = dict(pending[: self.rows.max_rows])
+            inserted = self._claim_chunk(hold, consumer, chunk)
+            if inserted is None:
+                break
+            if inserted:
+                first, *others = (inbox.values(consumer, key) for key in inserted)
+                hold.keep(inbox, backend.claim, first)
+                hold.add_companions(others)
+                record_claims(inbox, session, hold, consumer, set(inserted))
+                new.update(inserted)
+            del pending[: len(chunk)]
+        return new, [key for _, key in pending]
+
+    def _claim_chunk(self, hold: Hold, consumer: str, keys: Keys) -> list[Key] | None:
+        """Return the new keys in their order, or undo the chunk and return None."""
+        inbox, connection = self._inbox, hold.connection
+        is_mysql = "mysql" in inbox.backend(connection.dialect).database.names
+        connection.dialect.do_savepoint(connection, SAVEPOINT)
+        try:
+            new = (self._on_mysql if is_mysql else self._on_sqlite)(
+                hold, consumer, keys
+            )
+        except Exception as error:
+            # The violation of a trigger or another key must not pass for a duplicate.
+            fault = inbox.classifier.diagnose(error)
+            if fault not in (Fault.UNIQUE_OURS, Fault.UNIQUE_OTHER):
+                raise
+            new = None
+        if new is None:
+            connection.dialect.do_rollback_to_savepoint(connection, SAVEPOINT)
+        return new
+
+    def _on_mysql(self, hold: Hold, consumer: str, keys: Keys) -> list[Key] | None:
+        """Insert the markers, and then find out which ones were skipped, and why."""
+        with without_warnings(hold.connection):
+            count = self._insert(hold, consumer, keys)
+        warnings, first_id = hold.connection.exec_driver_sql(DIAGNOSTICS).one()
+        # Each duplicate is one warning. Any other is an error that IGNORE has hidden.
+        if warnings != len(keys) - count:
+            return None
+        if count and first_id != hold.new_id:  # The ids are not AUTO_INCREMENT's.
+            return None
+        if count == len(keys):
+            return list(keys.values())
+        stored = self._find(hold, consumer, keys)
+        if len(stored) < len(keys):
+            return None
+        if count == 0:
+            return []
+        # Our markers have the time of the first one, and no lower id. Another marker
+        # could match by chance, but then there would be too many.
+        time = dict(stored.values()).get(first_id)
+        new = [
+            key
+            for key, (marker_id, received_at) in stored.items()
+            if marker_id >= first_id and received_at == time
+        ]
+        return new if len(new) == count and stored[new[0]][0] == first_id else None
+
+    def _on_sqlite(self, hold: Hold, consumer: str, keys: Keys) -> list[Key] | None:
+        """Insert only the missing markers, once an INSERT has locked the database."""
+        if self._insert(hold, consumer, keys) == len(keys):
+            return list(keys.values())
+        # A trigger may have written a marker that would pass for a duplicate's.
+        hold.connection.dialect.do_rollback_to_savepoint(hold.connection, SAVEPOINT)
+        stored = self._find(hold, consumer, keys)
+        new = {values: key for values, key in keys.items() if key not in stored}
+        if new and self._insert(hold, consumer, new) != len(new):
+            return None
+        return list(new.values())
+
+    def _insert(self, hold: Hold, consumer: str, keys: Keys) -> int:
+        """Insert the markers in this order, and return how many were not skipped."""
+        rows = list(keys)
+        if extra := self._inbox.extra:
+            pairs = zip(rows, extra.values(hold.connection, keys.values()), strict=True)
+            rows = [(*row, *extras.values()) for row, extras in pairs]
+        database = self._inbox.backend(hold.connection.dialect).database
+        parameters = self.rows.parameters(consumer, rows)
+        insert = self.insert(database, len(rows))
+        return hold.count_rows(insert, parameters, is_claim=True)
+
+    def _find(
+        self, hold: Hold, consumer: str, keys: Keys
+    ) -> dict[Key, tuple[int, object]]:
+        """Return the id and the time of each key's marker, in the order of the keys."""
+        rows = list(keys)
+        padding = min(-len(rows) % _LOOKUP_STEP, self.rows.max_rows - len(rows))
+        rows += rows[-1:] * padding
+        database = self._inbox.backend(hold.connection.dialect).database
+        markers: Iterable[Any] = hold.connection.execute(
+            self._lookup(database, len(rows)), self.rows.parameters(consumer, rows)
+        )
+        # Python compares the keys exactly, whatever the columns' collation is.
+        found = {row[2:]: (row[0], row[1]) for row in markers}
+        return {key: found[values] for values, key in keys.items() if values in found}
+
+    def _new_insert(self, database: Database, count: int) -> sa.Insert:
+        inbox = self._inbox
+        insert = database.insert(inbox.table, inbox.unique_key)
+        if "mysql" in database.names:
+            insert = insert.prefix_with("IGNORE")
+        return self.rows.insert(insert, database, count)
+
+    def _new_lookup(self, database: Database, count: int) -> sa.Executable:
+        """Join one query for each key, so that only these markers are locked.
+
+        For an IN list, InnoDB may scan the table, and wait for other batches' markers.
+        """
+        queries: list[Any] = [self.find_one(database, index) for index in range(count)]
+        if database.lookup_takes_locks:  # Only a locking clause needs parentheses.
+            queries = [query.self_group() for query in queries]
+        return sa.union_all(*queries)
+
+    def find_one(self, database: Database, index: int) -> sa.Select[Any]:
+        """Return the query for the marker of a chunk's key."""
+        inbox, rows = self._inbox, self.rows
+        table = inbox.table
+        # The time is only compared, so it need not be parsed.
+        time = sa.type_coerce(table.c[inbox.received_at], sa.types.NullType())
+        query = sa.select(table.c[inbox.id], time, *rows.key_columns)
+        for column, name in zip(rows.key_columns, rows.names, strict=False):
+            query = query.where(column == sa.bindparam(f"{name}_{index}"))
+        query = query.where(rows.consumer == sa.bindparam(CONSUMER))
+        return database.lookup(query, table)
+
+
+def _would_deadlock_more(connection: sa.Connection) -> bool:
+    """Return whether overlapping chunks would deadlock more often than single claims.
+
+    Above READ COMMITTED, MySQL locks the gap that a skipped row leaves in the primary
+    key. After a chunk has waited, that is the gap where every new marker goes.
+    """
+    dialect: Any = connection.dialect
+    if dialect.name != "mysql" or dialect.is_mariadb:
+        return False
+    options = connection.get_execution_options()
+    level = str(options.get("isolation_level", connection.default_isolation_level))
+    return level.upper().replace("_", " ") not in ("READ COMMITTED", "READ UNCOMMITTED")
