@@ -246,7 +246,9 @@ class Server:
             return self._runner.run(_worker_sessions(self._setup.url))
         if self._is_async:
             return async_sessionmaker(create_async_engine(self._setup.url))
-        engine = create_engine(self._setup.url)
+        is_mysql = make_url(self._setup.url).get_backend_name() in by_hand.MYSQL_DIALECTS
+        options = {"isolation_level": "READ COMMITTED"} if is_mysql else {}  # as the manual recommends
+        engine = create_engine(self._setup.url, **options)
         if self._setup.has_listener:
             # The events that OpenTelemetry's instrumentation of SQLAlchemy listens to.
             for name in ("before_cursor_execute", "after_cursor_execute", "handle_error"):

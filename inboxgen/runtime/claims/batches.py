@@ -19,8 +19,8 @@ from .caller import claim, start_claims
 _Item = TypeVar("_Item")
 # A batch's keys, by their stored values.
 Keys = dict[tuple[Any, ...], Key]
-# Claims the keys with one statement, if it can. It returns the new ones, and those that
-# still need a single claim.
+# Claims many keys with each statement, if it can. It returns the new ones, and those
+# that still need a single claim.
 ClaimTogether = Callable[[Session, Hold, str, Keys], tuple[set[Key], list[Key]] | None]
 
 _ENDED_IN_BLOCK = (
@@ -85,8 +85,6 @@ def claim_batch(
         rest = list(in_order.values())
         if together and (claimed := together(session, hold, consumer, in_order)):
             new, rest = claimed
-        # On InnoDB, an INSERT of many rows that meets a duplicate undoes its earlier
-        # rows, and overlapping batches then deadlock. On SQL Server, it would fail.
         new.update(key for key in rest if claim(session, inbox, consumer, key))
         block.start_work(has_new_items=bool(new))
         if len(new) == len(items):
