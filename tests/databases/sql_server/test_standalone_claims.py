@@ -6,6 +6,7 @@ from contextlib import nullcontext, suppress
 import pytest
 from sqlalchemy import event, exc, text
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
+from sqlalchemy.orm import Session
 
 from tests.databases.sql_server.deliveries import SPEC, apply, raw, swallow_an_error
 from tests.runtime.standalone.specs import ALL_EXTRAS, NO_EXTRAS
@@ -138,7 +139,7 @@ def test_procedure_that_rolls_back_prevents_the_commit(bench, steps):
             with session.begin_nested() as savepoint:
                 assert deliver(session, other)
                 savepoint.rollback()
-        with package.service_session(session) if steps == "service" else nullcontext(session) as inner:
+        with package.service_session(session, Session) if steps == "service" else nullcontext(session) as inner:
             inner.execute(text("EXEC aborts"))
             apply(inner, message)
         if steps == "later claim":

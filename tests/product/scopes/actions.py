@@ -115,7 +115,7 @@ class Interpreter:
             self._direct_service(program, outer.real, outer)
 
     def _direct_service(self, program, real_outer, outer):
-        with entered(self._package.service_session(real_outer)) as real:
+        with entered(self._package.service_session(real_outer, self._run.application.new_session)) as real:
             session = ModeledSession(real, commits_to=outer.pending)
             self.perform(program, session)
             self._run.scheduler.step()

@@ -73,7 +73,7 @@ def test_a_service_and_its_callback_have_the_applications_class_and_context(pack
             seen.append((tenant.get(), await titles(session)))
 
     async def handle(session, message):
-        async with package.service_session(session) as inner:
+        async with package.service_session(session, package.app_sessions) as inner:
             await publish(inner, message)
             package.after_commit(inner, notify)
             await inner.commit()

@@ -24,8 +24,9 @@ class Mode:
         self.after_commit(session, lambda: self.sent.append(name))
 
     @contextmanager
-    def service_session(self, session, *factory):
-        with self.app.entered(self.package.service_session(async_session(session) or session, *factory)) as inner:
+    def service_session(self, session, factory=None):
+        factory = factory or (async_sessionmaker(expire_on_commit=False) if self.app.is_async else sessionmaker())
+        with self.app.entered(self.package.service_session(async_session(session) or session, factory)) as inner:
             yield inner.sync_session if self.app.is_async else inner
 
 

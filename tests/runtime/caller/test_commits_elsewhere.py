@@ -89,7 +89,8 @@ def test_reads_rollbacks_services_and_callbacks_do_not_warn(app, monkeypatch, ca
             other.rollback()
             other.execute(sa.select(Entry).limit(1))
             other.commit()
-        with inbox.entered(inbox.package.service_session(async_session(session) or session)) as provided:
+        outer = async_session(session) or session
+        with inbox.entered(inbox.package.service_session(outer, type(outer))) as provided:
             service = provided.sync_session if inbox.is_async else provided
             inbox.add(service, "service")
             service.commit()

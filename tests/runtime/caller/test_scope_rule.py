@@ -209,7 +209,7 @@ def test_a_package_without_scoped_sessions_rejects_one_before_any_statement(app)
             deliver_with(mode.package, scoped)(app, lambda _: None)
         with pytest.raises(TypeError, match=ADD_THE_EXTRA), mode.service_session(session, scoped):
             pass
-        with pytest.raises(TypeError, match=ADD_THE_EXTRA), app.entered(mode.package.service_session(scoped)):
+        with pytest.raises(TypeError, match=ADD_THE_EXTRA), app.entered(mode.package.service_session(scoped, scoped)):
             pass
     assert statements == []
 

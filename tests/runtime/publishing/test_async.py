@@ -50,7 +50,7 @@ def sessions(async_url):
 def test_a_handler_and_its_service_publish_with_the_delivery(shop, sessions):
     async def handle(session, message):
         await shop.publish(session, message.amount)
-        async with shop.package.service_session(session) as inner:
+        async with shop.package.service_session(session, sessions) as inner:
             await shop.publish(inner, message.amount * 10)
             await inner.commit()
         if message.amount < 0:

@@ -2,6 +2,7 @@
 
 import json
 from contextlib import nullcontext, suppress
+from functools import partial
 
 import pytest
 from sqlalchemy import create_engine
@@ -50,7 +51,7 @@ def test_a_batch_publishes_once_for_each_processed_message(open_shop, engine_url
 @pytest.mark.parametrize("in_service", [False, True])
 def test_a_message_that_a_callback_does_not_commit_is_logged(open_shop, caplog, in_service):
     shop = open_shop("outbox")
-    enter = shop.package.service_session if in_service else nullcontext
+    enter = partial(shop.package.service_session, factory=Session) if in_service else nullcontext
 
     def handle(session, _message):
         def forgetful():
@@ -125,7 +126,7 @@ def test_a_callers_block_publishes_with_its_marker(open_shop):
 
 def publish_in_service(shop, session):
     """Commit the amount 1, roll back 2, and leave 3 uncommitted."""
-    with shop.package.service_session(session) as inner:
+    with shop.package.service_session(session, Session) as inner:
         shop.publish(inner, 1)
         inner.commit()
         shop.publish(inner, 2)

@@ -22,7 +22,7 @@ def deliver(package, sessions, handle=lambda session: None):
 def handler_commits(package, engine):
     def handle(session):
         if hasattr(package, "service_session"):
-            with package.service_session(session) as inner:
+            with package.service_session(session, sessionmaker()) as inner:
                 inner.commit()
         else:
             session.commit()

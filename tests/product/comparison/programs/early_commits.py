@@ -18,7 +18,7 @@ async def outer_commit_between_writes(app, session, case):
 @expect("a", case=("flushed", "flush"))
 @expect("a", case=("committed", "commit"))
 async def outer_commit_ends_the_block(app, session, case):
-    async with app.service(app.scoped or session) as a:
+    async with app.service(app.scoped or session, app.scoped or app.factory) as a:
         app.add(a, "a")
         if case:
             await getattr(a, case)()

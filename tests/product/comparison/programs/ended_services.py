@@ -8,7 +8,7 @@ from .tables import Effect
 
 @expect("a", "b", scopes=(None, "default"))
 async def ended_service_hides_the_outer_session(app, session):
-    async with app.service(app.scoped or session) as session:
+    async with app.service(app.scoped or session, app.scoped or app.factory) as session:
         app.add(session, "a")
         await session.commit()
     await session.execute(sa.insert(Effect).values(run=app.run, name="b"))

@@ -9,7 +9,7 @@ from .tables import User
 
 @expect("a")
 async def plain(app, session):
-    async with app.service(session) as a:
+    async with app.service(session, app.factory) as a:
         app.add(a, "a")
         await a.commit()
 
