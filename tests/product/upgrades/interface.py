@@ -40,6 +40,9 @@ SUBMODULE_NAMES = {
     "webhook.settings": ["required_list", "required_setting"],
     "wiring": ["check_wiring"],
 }
+# The new parameters of this version's deliberate breaks. Each needs its step in docs/upgrading.md. Empty this after
+# recording a release.
+CHANGED_ON_PURPOSE = {"service_session": ["session", "factory"]}
 
 
 def of_generator():
@@ -194,7 +197,7 @@ def breaks(released, current):
     for name, old in released.items():
         if name not in current:
             found.append(f"missing: {name}")
-        elif not _accepts_calls(old, current[name]):
+        elif not _accepts_calls(old, current[name]) and current[name] != CHANGED_ON_PURPOSE.get(name):
             found.append(f"changed: {name}({', '.join(old)}) is now ({', '.join(current[name])})")
     return found
 
