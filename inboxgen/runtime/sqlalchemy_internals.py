@@ -75,6 +75,16 @@ def listeners_of(dialect: Any, name: str) -> Iterable[Callable[..., object]]:
     return listeners
 
 
+def listen_at_any_time(session: Any, name: str, listener: Callable[..., None]) -> None:
+    """Add a session's listener once, even while that event's listeners are running."""
+    collection = getattr(session.dispatch, name)
+    if listener not in collection:
+        _require(collection, "listeners")
+        if collection.listeners:  # A running loop must keep the deque that it has.
+            collection.listeners = collection.listeners.copy()
+        event.listen(session, name, listener)
+
+
 def intercept_pooled(pooled: Any, hold: Any) -> None:
     """Pass a pooled connection's commit and rollback to `hold`, until it is returned.
 

@@ -10,6 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 IS_ASYNC = True
 # The start of the error for a session of another kind.
 API_NEEDS = "`api: async` needs an"
+new_task_lock = asyncio.Lock
 
 _S = TypeVar("_S", bound=AsyncSession)
 

@@ -1,6 +1,6 @@
 """What every package needs to know about its `api`. This is not derived."""
 
-from contextlib import AbstractContextManager
+from contextlib import AbstractContextManager, nullcontext
 from typing import TypeVar, cast
 
 from sqlalchemy.orm import Session
@@ -8,6 +8,7 @@ from sqlalchemy.orm import Session
 IS_ASYNC = False
 # The start of the error for a session of another kind.
 API_NEEDS = "`api: sync` needs a"
+new_task_lock = nullcontext  # Sync code has no tasks.
 
 _S = TypeVar("_S", bound=Session)
 

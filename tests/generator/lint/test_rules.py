@@ -287,7 +287,7 @@ BODIES = {
         session.add(Order(seen=session.get(Marker, 1).received_at))
     """,
     "ignore comments": """
-        session.commit()  # inboxgen: ignore[L105, W125, L102] a reason
+        session.commit()  # inboxgen: ignore[L105, W121, W125, L102] a reason
         # inboxgen: ignore[L102]
         session.commit()
         session.commit()  # inboxgen: ignore[L101]  # L102

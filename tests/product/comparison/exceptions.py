@@ -23,11 +23,7 @@ class Break(NamedTuple):
 
 SERVICES = "reference/sessions.md"
 LIMITS = (
-    Limit(r"gather_hides_errors", SERVICES, "Never run the services of one delivery concurrently"),
     Limit(r"outer_commit_before_any_write \w+\.claim", SERVICES, "misses writes that begin only after that commit"),
-    Limit(r"outer_writes_inside_a_service|nested_reader_flushes_outer", SERVICES, "Do not use `session` inside"),
-    Limit(r"scoped_service_undoes_nested_one\[rollback", SERVICES, "Its `rollback()` undoes their commits too"),
-    Limit(r"nested_write\[function\]", SERVICES, "a `SELECT` that writes through a function"),
     Limit(r"(late_task|thread_outlives)\S* (runtime|\w+\.claim)", SERVICES, "a late task shares its scope's session"),
     Limit(r"late_task_leaves_the_commit_to_the_request", SERVICES, "It must commit that session itself"),
 )
@@ -35,5 +31,13 @@ BREAKS = (
     Break(
         r"driver_ends_the_transaction\[commit\] standalone\.consume",
         "The hold rejects a handler's commit, because a failure after it would lose the remaining work.",
+    ),
+    Break(
+        r"ended_service_(hides_the_outer_session|is_called_again)",
+        "A service's session raises after its block, because its close() could undo the outer session's writes.",
+    ),
+    Break(
+        r"scoped_service_discards_nested_one_on_purpose\[rollback",
+        "It looks the same as a service that does not know of the nested one, whose commit it would silently undo.",
     ),
 )

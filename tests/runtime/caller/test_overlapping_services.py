@@ -8,65 +8,25 @@ from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from inboxgen.runtime.services.write_log import _may_write
-from tests.runtime.caller.application import SPEC, Application, Entry, Rejected, Setting
+from tests.runtime.caller.application import Entry, Rejected, Setting
 from tests.runtime.caller.conftest import on
-from tests.runtime.caller.modes import Caller, Claiming, Managed
+from tests.runtime.caller.modes import Managed
 from tests.runtime.caller.scoped_sessions import current, scoped_like
+from tests.runtime.caller.service_modes import MODES, NONE, UNDID, assert_fails, mode_named, read
 from tests.runtime.caller.shared_scope import Overlap
 
-NONE = "runtime: none\n"
-UNDID = "also undid the work"
 INSERT = "INSERT INTO entry (message, name) VALUES (:message, 'effect')"
-
-
-class Block(Caller):
-    def deliver(self, handle):
-        with self.app.session() as session:
-            try:
-                with self.app.block(session) as is_new:
-                    handle(session)
-            except self.package.AtomicityError:
-                with suppress(exc.PendingRollbackError):  # The block may have aborted the transaction.
-                    session.commit()
-                raise
-            session.commit()
-        return is_new
-
-
-def standalone_claiming(app):
-    return Claiming(Application(app.observer, app.url.drivername, app.is_async, SPEC + NONE))
-
-
-MODES = {
-    "managed": Managed,
-    "block": Block,
-    "claim": Claiming,
-    "standalone managed": lambda app: Managed(app, NONE),
-    "standalone claim": standalone_claiming,
-}
 
 
 @pytest.fixture(params=MODES)
 def mode(request, app):
-    mode = MODES[request.param](app)
-    mode.app.message = app.message
-    return mode
-
-
-def read(session):
-    session.scalars(sa.select(Setting)).all()
+    return mode_named(request.param, app)
 
 
 def store_in_service(mode, session, name="effect"):
     with mode.service_session(session) as writer:
         mode.app.add(writer, name)
         writer.commit()
-
-
-def assert_fails(mode, handle):
-    with pytest.raises(mode.package.AtomicityError, match=UNDID):
-        mode.deliver(handle)
-    assert mode.app.committed() == set()
 
 
 @pytest.mark.reduced_matrix
@@ -88,7 +48,7 @@ def test_undoing_a_nested_services_commit_fails_the_delivery(app, mode, ending, 
 
 
 @on("sqlite")
-def test_an_unflushed_object_after_the_block_fails_the_delivery(app, mode, request):
+def test_an_unflushed_object_after_the_block_fails_the_delivery(app, mode):
     services = []
 
     def handle(session, uses_ended_service=True):
@@ -96,10 +56,7 @@ def test_an_unflushed_object_after_the_block_fails_the_delivery(app, mode, reque
             services.append(service)
         mode.app.add(service if uses_ended_service else session, "effect")
 
-    advice = "do not use the service's session after that block"
-    if request.node.callspec.params["mode"] == "managed":  # Its guard against other sessions raises first.
-        advice = "Write through the handler's `session`"
-    with pytest.raises(mode.package.AtomicityError, match=advice):
+    with pytest.raises(mode.package.AtomicityError, match="used after its service_session block"):
         mode.deliver(handle)
     assert app.committed() == set()
     assert mode.deliver(lambda session: handle(session, uses_ended_service=False))

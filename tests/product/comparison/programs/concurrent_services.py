@@ -45,6 +45,19 @@ async def gather_hides_errors_of_the_outer_flush(app, session):
     await asyncio.gather(*(store(app, session, name) for name in "ab"), return_exceptions=True)
 
 
+@concurrent("a", "b", "c", "nested", "z")
+async def gathered_services_wait_for_the_outer_flush(app, session):
+    async def store_with_a_nested_service():
+        async with app.get_db(session) as db:
+            app.add(db, "a")
+            await db.commit()
+            await asyncio.create_task(store(app, session, "nested"))
+
+    app.add(session, "z")
+    others = (store(app, session, name) for name in "bc")
+    await asyncio.gather(store_with_a_nested_service(), *others, return_exceptions=True)
+
+
 @concurrent("a", "b", "z")
 async def gather_then_retry_the_failed(app, session):
     app.add(session, "z")

@@ -30,6 +30,15 @@ async def scoped_service_discards_nested_one_on_purpose(app, session, case):
         app.add(app.scoped, "z")
 
 
+@expect("z", scopes=("default", "request"))
+async def scoped_service_discards_nested_one_in_a_savepoint(app, session):
+    async with app.service(app.scoped):
+        savepoint = await app.scoped.begin_nested()
+        await record_payment(app)
+        await savepoint.rollback()
+        app.add(app.scoped, "z")
+
+
 @expect("b", scopes=["default"])
 async def scoped_service_undoes_nested_one_and_errors_are_caught(app, session):
     with suppress(Exception):

@@ -21,6 +21,8 @@ for label, statement, dialects in [
     ("keyword_labels", sa.select(sa.select(Permission).subquery()), PG + MYSQL + SQLITE),
     ("keyword_parameter", sa.text("SELECT :into").bindparams(into="x"), PG + MYSQL + SQLITE),
     ("explain", "EXPLAIN SELECT 1", PG + MYSQL + SQLITE),
+    ("function", "SELECT count(*), lower('A') FROM users", PG + MYSQL + SQLITE),
+    ("locking_function", "SELECT abs(id) FROM users FOR UPDATE", PG + MYSQL),
     ("set", "SET statement_timeout = 5000", PG),
     ("set_search_path", "SET search_path TO public", PG),
     ("dollar_quotes", "SELECT $$please update$$", PG),
@@ -65,12 +67,12 @@ for label, statement in [
     ("label_key", f"WITH note AS (SELECT 1 AS key) {INSERT}"),
     ("inside_with", f"WITH note AS ({INSERT}) SELECT 1"),
     ("do_block", f"DO $$ BEGIN {INSERT}; END $$"),
-    ("function", "SELECT put('RUN')"),
     ("function_named_insert", "SELECT public.insert('RUN')"),
     ("explain_analyze", f"EXPLAIN ANALYZE {INSERT}"),
     ("after_set", f"SET statement_timeout = 5000; DO $$ BEGIN {INSERT}; END $$"),
 ]:
     expect("b", case=(label, statement), dialects=PG)(nested_write)
+expect("b", case=("function", "SELECT put('RUN')"), dialects=PG + MYSQL)(nested_write)
 
 
 async def guard_allows(app, session, case):

@@ -35,6 +35,8 @@ def create_tables(connection, marker):
     connection.execute(sa.insert(User).values(id=1))
     if connection.dialect.name == "mysql":
         connection.exec_driver_sql("CREATE PROCEDURE only_reads() DO 1")
+        inserts = "BEGIN INSERT INTO effects (run, name) VALUES (run, 'b'); RETURN 1; END"
+        connection.exec_driver_sql(f"CREATE FUNCTION put(run TEXT) RETURNS INT DETERMINISTIC {inserts}")
     elif connection.dialect.name == "postgresql":
         inserts = "(text) RETURNS void LANGUAGE sql AS $$INSERT INTO effects (run, name) VALUES ($1, 'b')$$"
         connection.exec_driver_sql("CREATE PROCEDURE only_reads() LANGUAGE sql AS 'SELECT 1'")
