@@ -553,7 +553,12 @@ def test_a_factory_can_add_the_user_an_attribute_and_a_listener(shops, form, is_
 @pytest.mark.parametrize(("factory", "sends"), [(OUTER, 1), ("SessionLocal(info=db.info)", 2)], ids=["page", "copy"])
 def test_only_a_copy_of_all_entries_sends_a_queued_event_twice(shops, factory, sends):
     sent = []
-    shops.listen("after_commit", lambda session: sent.extend(session.info.pop("events", [])))
+
+    def send_events(session):
+        sent.extend(session.info.pop("events", []))
+
+    send_events.allowed_in_services = True
+    shops.listen("after_commit", send_events)
     route = 'db.commit()\ndb.info["events"] = ["paid"]\n' + with_service(RECIPE).replace(OUTER, factory)
     shops.run(lambda: shops.deliver(Example(route), "south", new_id()))
     assert sent == ["paid"] * sends
