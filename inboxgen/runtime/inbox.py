@@ -11,6 +11,7 @@ from sqlalchemy.exc import DisconnectionError, UnboundExecutionError
 from .classifier import Classifier
 from .databases import Database, Driver, KeyParameter, require_sqlalchemy
 from .errors import AtomicityError
+from .forks import INHERITED, is_inherited, watch_forks
 from .holds.engines import watch_engine
 from .holds.hold import Hold, hold_of
 from .sqlalchemy_internals import has_binds
@@ -105,6 +106,7 @@ class Inbox:
         lacks: Mapping[str, str] | None = None,
     ) -> None:
         require_sqlalchemy(max(item.minimum_sqlalchemy for item in databases))
+        watch_forks()
         self.log = getLogger(logger)
         self.marker = marker
         self.table = table_of(marker)
@@ -225,6 +227,8 @@ class Inbox:
 
     def check_engine(self, connection: sa.Connection) -> Driver:
         """Return the driver. Raise if it is unknown, autocommits or cannot commit."""
+        if is_inherited(connection):
+            raise AtomicityError(INHERITED, misconfigured=True)
         dialect = connection.dialect
         dbapi_connection = connection.connection.dbapi_connection
         if dialect.driver not in self.drivers:

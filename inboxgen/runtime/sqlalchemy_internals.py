@@ -28,6 +28,13 @@ CHECKOUT_FUNCTION, RECONNECT_FUNCTION = "_checkout", "_revalidate_connection"
 _CLASSIFY = "recognize a missing connection"
 _require(Connection, RECONNECT_FUNCTION, purpose=_CLASSIFY)
 _require(getattr(pool, "_ConnectionFairy", pool), CHECKOUT_FUNCTION, purpose=_CLASSIFY)
+_ENTRY = getattr(pool, "_ConnectionRecord", pool)
+_require(_ENTRY, "fairy_ref", purpose="give a forked process its own connections")
+
+
+def borrower_of(entry: Any) -> Any:
+    """Return the pooled connection that has checked out a pool's entry, if any."""
+    return entry.fairy_ref and entry.fairy_ref()
 
 
 def discard_connections(engine: Engine) -> None:

@@ -30,7 +30,7 @@ DECLARE = f"DECLARE {HOLD} CURSOR WITH HOLD FOR SELECT current_setting('{_REFUSA
 CLOSE = f"CLOSE {HOLD}"
 _SHARED = (
     "another delivery's transaction is open on this connection. If workers are forked "
-    "after a query, call engine.dispose() before the fork."
+    "after a query, import the inbox's package before the fork."
 )
 _HAS_ENDED = ("25P02", "34000")  # in_failed_sql_transaction, invalid_cursor_name
 _UNDEFINED_OBJECT = "42704"

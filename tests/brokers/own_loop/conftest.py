@@ -45,7 +45,8 @@ def own_loop(generate, postgresql_url, tmp_path):
 
         address = postgresql_url.render_as_string(hide_password=False)
         database = stack.enter_context(psycopg.connect(address, autocommit=True))
-        (schema,) = generated.rglob("schema.sql")
+        schemas = list(generated.rglob("schema.sql"))
+        (schema,) = [path for path in schemas if len(schemas) == 1 or "postgresql" in path.parts]
         database.execute(schema.read_text())
         database.execute(PAYMENTS)
 

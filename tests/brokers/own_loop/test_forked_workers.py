@@ -1,4 +1,4 @@
-"""The manual's remedy for a connection that is opened at import, in servers that fork their workers."""
+"""A connection that is opened at import, in servers that fork their workers."""
 
 import os
 import re
@@ -9,21 +9,30 @@ import sysconfig
 from contextlib import ExitStack, contextmanager, suppress
 
 import pytest
+import sqlalchemy as sa
 
 for library in ("celery", "gunicorn", "httpx", "pika"):
     pytest.importorskip(library)
 
-from tests.brokers.own_loop.harness import event  # noqa: E402
+from tests.brokers.own_loop.harness import EXAMPLE, event  # noqa: E402
 from tests.brokers.own_loop.senders import CELERY_TASK, CELERY_WORKER, request_sender, task_sender  # noqa: E402
+from tests.generator.changes.databases import url_of  # noqa: E402
 
+DIALECTS = "[postgresql, mysql, mariadb, sqlite]"
 # Message 1 pauses after its first claim, and then fails.
 PAUSE = """
 import os
 import time
 from pathlib import Path
 
-def pause_and_fail_once(event, backend):
-    os.write(1, f"claimed in process {os.getpid()} on backend {backend}\\n".encode())
+import sqlalchemy
+
+@sqlalchemy.event.listens_for(sqlalchemy.Pool, "connect")
+def note_opener(connection, entry):
+    entry.info["opener"] = os.getpid()
+
+def pause_and_fail_once(event, connection):
+    os.write(1, f"claimed in process {os.getpid()} on a connection of {connection.info['opener']}\\n".encode())
     resume = Path(os.environ["RESUME"])
     if event["amount"] == 1 and not resume.exists():
         while not resume.exists():
@@ -37,13 +46,13 @@ from sqlalchemy.orm import scoped_session, sessionmaker
 from orders_inbox import Marker, MessageKey, claim_credit
 from settings import DATABASE_URL
 
-engine = create_engine(DATABASE_URL)
+engine = create_engine(DATABASE_URL, pool_pre_ping=True)
 db = scoped_session(sessionmaker(engine))
 
 def credit(event):
     with db() as session:
         if claim_credit(session, MessageKey(event_id=event["event_id"])):
-            pause_and_fail_once(event, session.scalar(text("SELECT pg_backend_pid()")))
+            pause_and_fail_once(event, session.connection())
             session.execute(text("INSERT INTO payment VALUES (:amount)"), event)
         session.commit()
 
@@ -63,7 +72,7 @@ engine = create_async_engine(DATABASE_URL)
 async def apply(event):
     async with AsyncSession(engine) as session, session.begin():
         if await claim_credit(session, MessageKey(event_id=event["event_id"])):
-            pause_and_fail_once(event, await session.scalar(text("SELECT pg_backend_pid()")))
+            pause_and_fail_once(event, await session.connection())
             await session.execute(text("INSERT INTO payment VALUES (:amount)"), event)
 
 def credit(event):
@@ -123,58 +132,63 @@ def running(service, server, folder, **settings):
 
 
 @pytest.fixture
-def overlap(stack, own_loop, tmp_path):  # In this order, the server ends before its sender.
+def overlap(request, stack, own_loop, tmp_path):  # In this order, the server ends before its sender.
     """Provide a function that commits message 2 while another worker is between the claim and the failure of message 1.
 
-    It returns whether a claim found its connection shared, and the payments after message 1 was retried.
+    It returns whether a claim has used another process's connection, and the payments after message 1 was retried.
     """
 
-    def overlap(server, code):
-        business_code = "payments_async" if "async def" in code else "payments"
-        script = CELERY_WORKER if server == "celery" else WSGI.format(business_code=business_code)
-        files = {"application.py": script, "on_celery.py": CELERY_TASK, f"{business_code}.py": PAUSE + code}
+    def overlap(server, code, database="postgresql"):
+        suffix = "_async" if "async def" in code else ""
+        script = CELERY_WORKER if server == "celery" else WSGI.format(business_code=f"payments{suffix}")
+        files = {"application.py": script, "on_celery.py": CELERY_TASK, f"payments{suffix}.py": PAUSE + code}
         sender = stack.enter_context(task_sender() if server == "celery" else request_sender())
-        service = own_loop("application", sender, files=files)
+        spec = (EXAMPLE / f"orders{suffix}.yaml").read_text().replace("[postgresql]", DIALECTS)
+        service = own_loop("application", sender, spec=spec, files=files)
         resume = tmp_path / "resume"
+        url = url_of(request, database)
+        engine = sa.create_engine(url, poolclass=sa.NullPool)
+        with engine.begin() as connection:
+            connection.exec_driver_sql("CREATE TABLE IF NOT EXISTS payment (amount int)")
 
         def claims():
-            return re.findall(r"claimed in process (\d+) on backend (\d+)", service.log())
+            return re.findall(r"claimed in process (\d+) on a connection of (\d+)", service.log())
 
-        with running(service, server, tmp_path / "example", RESUME=str(resume)):
+        address = engine.url.render_as_string(hide_password=False)
+        with running(service, server, tmp_path / "example", RESUME=str(resume), DATABASE_URL=address):
             try:
                 sender.publish(event(1))
                 service.wait(claims, "the claim of message 1")
                 sender.publish(event(2))
-                service.wait(sender.replies, "the reply to message 2")
-                assert len({process for process, _ in claims()}) == 2
+                if database != "sqlite":  # It has one writer at a time.
+                    service.wait(sender.replies, "the reply to message 2")
+                    assert len({process for process, _ in claims()}) == 2
             finally:
                 resume.touch()
             service.wait(lambda: len(sender.replies()) == 2, "the reply to the retry of message 1")
-        return "is open on this connection" in service.log(), service.payments()
+        with engine.connect() as connection:
+            payments = connection.exec_driver_sql("SELECT amount FROM payment ORDER BY amount").scalars().all()
+        return any(process != opener for process, opener in claims()), payments
 
     return overlap
 
 
+@pytest.mark.parametrize("database", ["postgresql", "mysql", "mariadb", "sqlite"])
+@pytest.mark.parametrize("server", ["celery", "gunicorn"])
+def test_each_worker_opens_its_own_connection(overlap, server, database):
+    assert overlap(server, SYNC, database) == (False, [1, 2])
+
+
 @pytest.mark.parametrize(
     ("server", "code"),
     [
-        *(pytest.param(server, SYNC, id=server) for server in COMMANDS),
+        pytest.param("uwsgi", SYNC, id="uwsgi"),
+        pytest.param("uwsgi", f"{SYNC}import uwsgidecorators", id="uwsgi with its hook replaced"),
+        pytest.param("uwsgi", SYNC + QUERY, id="uwsgi with an open session"),
         pytest.param("gunicorn", ASYNC, id="async engine"),
-        pytest.param("gunicorn", f"{SYNC}{QUERY}engine.dispose()", id="dispose with an open session"),
+        pytest.param("gunicorn", SYNC + QUERY, id="open session"),
+        pytest.param("gunicorn", f"{SYNC}engine.dispose()", id="dispose"),
     ],
 )
-def test_the_hold_keeps_workers_that_share_a_connection_from_losing_a_message(overlap, server, code):
-    """The second claim fails, because the first one's cursor exists, and its message is retried."""
-    assert overlap(server, code) == (True, {1: 1, 2: 1})
-
-
-@pytest.mark.parametrize(
-    ("server", "code"),
-    [
-        *(pytest.param(server, f"{SYNC}engine.dispose()", id=server) for server in COMMANDS),
-        pytest.param("gunicorn", f"{ASYNC}asyncio.run(engine.dispose())", id="async engine"),
-        pytest.param("gunicorn", f"{SYNC}{QUERY}db.close()\nengine.dispose()", id="closed session"),
-    ],
-)
-def test_after_dispose_each_message_takes_effect_once(overlap, server, code):
-    assert overlap(server, code) == (False, {1: 1, 2: 1})
+def test_each_message_takes_effect_once(overlap, server, code):
+    assert overlap(server, code) == (False, [1, 2])

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests.brokers.own_loop.harness import AFTER_THE_FAILURE, event
-from tests.brokers.own_loop.table_rows import CHECKLIST, SETTINGS, Row, redis_keys, task_workers
+from tests.brokers.own_loop.table_rows import SETTINGS, Row, redis_keys, task_workers
 
 pytest.importorskip("rq")
 
@@ -45,7 +45,6 @@ def die_once(connection, cursor, statement, *others):
 if __name__ == "__main__":
     engine = sessions.kw["bind"]
     sqlalchemy.inspect(engine).has_table("payment")  # as `create_all()` does
-    {after_query}
     sqlalchemy.event.listen(engine, "before_cursor_execute", die_once)
     Worker([queue], connection=queue.connection).work(with_scheduler=True)
 """
@@ -100,11 +99,9 @@ def test_without_the_scheduler_a_retry_does_not_run(own_loop):
         assert workers.payments() == {AFTER_THE_FAILURE: 1}
 
 
-@pytest.mark.parametrize("disposes", [True, False], ids=["dispose", "shared connection"])
-def test_a_worker_that_queries_before_it_forks_loses_no_killed_job(own_loop, disposes):
-    """On a shared connection, the killed job's hold keeps the retry from committing that job's marker."""
-    _, dispose = Row(CHECKLIST, "Celery, RQ").code
-    with rq_workers(own_loop, RETRY, WORKER_THAT_QUERIES.format(after_query=dispose if disposes else "")) as workers:
+def test_a_worker_that_queries_before_it_forks_loses_no_killed_job(own_loop):
+    """On a shared connection, the retry would meet the killed job's open transaction."""
+    with rq_workers(own_loop, RETRY, WORKER_THAT_QUERIES) as workers:
         workers.start()
         workers.broker.publish(event(1))
         wait_for_job(workers, "finished")

@@ -164,13 +164,6 @@ def test_task_can_run_eagerly(engine: Engine, redis: Tasks) -> None:
     assert shop.count_credits(engine, "m") == 1
 
 
-def test_platform_without_fork(engine, redis, monkeypatch):
-    transport = importlib.import_module(f"{package(spec=SPEC).__name__}.transport")
-    monkeypatch.delattr(os, "register_at_fork")
-    importlib.reload(transport).add_tasks(redis.app, sessionmaker(engine))
-    assert "orders.credit" in redis.app.tasks
-
-
 def test_dead_letter_stops_the_chain(engine: Engine, redis: Tasks) -> None:
     with pytest.raises(Ignore):
         take(redis, engine, {"id": "m", "fails": "always"}, Change("failures", "MAX_FAILURES = 5", "MAX_FAILURES = 1"))

@@ -1,7 +1,6 @@
 """Verification, responses and key sources of a webhook without a preset."""
 
 import json
-import os
 
 import pytest
 
@@ -93,23 +92,6 @@ def test_openapi_has_a_tag_distinct_names_and_the_real_status(deploy):
     paths = deploy(REQUESTS_SPEC).mount(include=options).app.openapi()["paths"]
     assert [path["post"]["operationId"] for path in paths.values()] == ["orders-credit", "orders-email"]
     assert set(paths["/credit"]["post"]["responses"]) == {"204", "401", "413", "503"}
-
-
-def test_forked_process_gets_its_own_pool(deploy, framework):
-    engine = deploy(REQUESTS_SPEC, framework).mount().sessions.kw["bind"]
-    pool = engine.pool
-    if not (child := os.fork()):
-        os._exit(engine.pool is pool)
-    assert os.waitpid(child, 0)[1] == 0
-    assert engine.pool is pool
-
-
-def test_platform_without_fork(deploy, monkeypatch):
-    site = deploy(REQUESTS_SPEC)
-    with monkeypatch.context() as patch:
-        patch.delattr(os, "register_at_fork")
-        site.mount()
-    assert site.post({}, ID) == 204
 
 
 def test_former_path_is_served_only_with_verify(deploy):

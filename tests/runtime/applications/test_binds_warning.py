@@ -65,9 +65,8 @@ def test_dramatiq_warns_when_the_worker_starts(api, unbound, caplog):
 
 
 @pytest.mark.parametrize(("client", "lines"), [("fastapi", ""), ("flask", "app: {context: 'not_imported:context'}")])
-def test_building_the_routes_warns(client, lines, unbound, caplog, monkeypatch):
+def test_building_the_routes_warns(client, lines, unbound, caplog):
     pytest.importorskip(client)
-    monkeypatch.setattr("os.register_at_fork", lambda **hooks: None)  # later forks could not import the context
     transport_for(f"broker: {{kind: webhook, client: {client}}}\n{lines}").webhooks(unbound)
     assert_one_warning(caplog)
 

@@ -3,16 +3,6 @@
 import asyncio
 from collections.abc import Awaitable, Callable
 
-from ...definition import InboxDefinition
-from ..sessions import Factory, unscoped
-
-
-def forget_connections(inbox: InboxDefinition, sessions: Factory) -> None:
-    """Keep a forked server process from using its parent's connections."""
-    # A fork hook cannot await, so the application's context is not entered.
-    session = unscoped(sessions)()
-    session.sync_session.get_bind(**inbox.bind).engine.dispose(close=False)
-
 
 async def run_within(seconds: float, function: Callable[[], Awaitable[None]]) -> None:
     """Run `function`, and raise TimeoutError if it takes longer than `seconds`."""

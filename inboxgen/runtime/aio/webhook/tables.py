@@ -62,7 +62,7 @@ async def _read_tables(inbox: InboxDefinition, sessions: Factory, log: Logger) -
             connection = await session.connection(bind_arguments=dict(inbox.bind))
             await _log_missing_table(inbox, connection, log)
         finally:
-            # uWSGI forks without running Python's hooks, so leave nothing in the pool.
+            # A server that forks next would keep it open, and never use it.
             await session.invalidate()
 
 

@@ -5,14 +5,6 @@ from concurrent.futures import Future
 from contextvars import copy_context
 from threading import Thread
 
-from ...definition import InboxDefinition
-from ..sessions import Factory, engine_of
-
-
-def forget_connections(inbox: InboxDefinition, sessions: Factory) -> None:
-    """Keep a forked server process from using its parent's connections."""
-    engine_of(inbox, sessions).dispose(close=False)
-
 
 def run_within(seconds: float, function: Callable[[], None]) -> None:
     """Run `function`, and raise TimeoutError if it takes longer than `seconds`."""
