@@ -255,7 +255,8 @@ class Inbox:
         if driver and driver.cannot_commit(connection.connection.dbapi_connection):
             connection.invalidate()
             raise DisconnectionError(
-                "closed a connection that cannot commit. Do two event loops use it?"
+                "closed a connection that cannot commit. Give each event loop its own "
+                "engine, and end each transaction that you begin on the driver."
             )
 
     def require_transaction(self, connection: sa.Connection) -> None:

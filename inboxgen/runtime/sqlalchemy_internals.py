@@ -237,6 +237,11 @@ def engine_isolation_level(dialect: object) -> object:
     return getattr(dialect, "_on_connect_isolation_level", None)
 
 
+def adapted_transaction(adapter: Any) -> object:
+    """Return the transaction that SQLAlchemy has begun on asyncpg, if any."""
+    return adapter._transaction
+
+
 def require_async_cursor_names() -> None:
     """Check the names that the next function uses."""
     from sqlalchemy.connectors.asyncio import AsyncAdapt_dbapi_cursor

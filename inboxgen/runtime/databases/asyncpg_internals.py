@@ -7,22 +7,26 @@ from functools import cache
 from typing import Any
 
 from ..errors import AtomicityError
+from ..sqlalchemy_internals import adapted_transaction
 
 
-def has_failed_begin(connection: Any) -> bool:
-    """After an interrupted BEGIN, asyncpg turns each transaction into a savepoint."""
+def has_stray_transaction(connection: Any) -> bool:
+    """Find an interrupted BEGIN, or a transaction that other code has left open.
+
+    asyncpg then turns each of SQLAlchemy's transactions into a savepoint.
+    """
     try:
         outermost = connection.driver_connection._top_xact
-        return (
-            outermost is not None
-            and outermost._state is outermost._state.__class__.FAILED
+        return outermost is not None and (
+            outermost._state is outermost._state.__class__.FAILED
+            or outermost is not adapted_transaction(connection)
         )
     except AttributeError as error:
         # asyncpg need not be installed, so this cannot be checked at startup.
         raise AtomicityError(
-            "the installed version of asyncpg lacks a name that the inbox needs to "
-            "verify a commit. Install the version that last worked, or upgrade "
-            "inboxgen and regenerate the package.",
+            "the installed version of asyncpg or SQLAlchemy lacks a name that the "
+            "inbox needs to verify a commit. Install the version that last worked, or "
+            "upgrade inboxgen and regenerate the package.",
             misconfigured=True,
         ) from error
 

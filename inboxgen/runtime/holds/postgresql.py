@@ -15,7 +15,7 @@ from sqlalchemy.util import await_only
 
 from ..databases.asyncpg_internals import (
     extending,
-    has_failed_begin,
+    has_stray_transaction,
     is_extendable,
     is_in_raw_transaction,
 )
@@ -82,7 +82,7 @@ class CursorHold(Hold):
             if (
                 is_asyncpg
                 and not is_lost
-                and has_failed_begin(self.connection.connection)
+                and has_stray_transaction(self.connection.connection)
             ):
                 self.connection.invalidate()  # It would never commit again.
             _explain_rejected_cursor(error)

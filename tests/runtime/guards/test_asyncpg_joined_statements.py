@@ -295,7 +295,7 @@ def test_a_missing_private_name_is_a_misconfiguration(client, name):
         transaction = SimpleNamespace(**attribute("_state", state))
         return SimpleNamespace(driver_connection=SimpleNamespace(**attribute("_top_xact", transaction)))
 
-    assert internals.has_failed_begin(adapter())
+    assert internals.has_stray_transaction(adapter())
     with pytest.raises(client.package.AtomicityError, match="version of asyncpg") as raised:
-        internals.has_failed_begin(adapter(name))
+        internals.has_stray_transaction(adapter(name))
     assert raised.value.misconfigured

@@ -1,4 +1,4 @@
-"""After an interrupted BEGIN, asyncpg commits nothing. These tests fail if it renames the attribute that shows that."""
+"""After an interrupted BEGIN, or in a transaction that was left open, asyncpg commits nothing."""
 
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
@@ -20,6 +20,11 @@ async def cancel_begin(engine):
         with pytest.raises(TimeoutError):
             async with asyncio.timeout(0):
                 await driver.transaction().start()
+
+
+async def leave_transaction_open(engine):
+    async with engine.connect() as connection:
+        await (await connection.get_raw_connection()).driver_connection.transaction().start()
 
 
 async def query_from_another_loop(engine):
@@ -65,7 +70,7 @@ def rows_after_a_retry(package, interrupt, write, table, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("interrupt", [cancel_begin, query_from_another_loop])
+@pytest.mark.parametrize("interrupt", [cancel_begin, leave_transaction_open, query_from_another_loop])
 @pytest.mark.parametrize("runtime", ["none", "copy"])
 @pytest.mark.parametrize("mode", ["managed", "caller"])
 def test_connection_is_replaced_before_the_claim(runtime, mode, interrupt, tmp_path):
@@ -74,7 +79,30 @@ def test_connection_is_replaced_before_the_claim(runtime, mode, interrupt, tmp_p
 
 
 @pytest.mark.slow
-def test_connection_is_replaced_before_a_dead_letter_is_written(tmp_path):
+@pytest.mark.parametrize("interrupt", [cancel_begin, leave_transaction_open])
+def test_connection_is_replaced_before_a_dead_letter_is_written(interrupt, tmp_path):
     """No claim precedes the dead letter of an undecodable message, which is acknowledged next."""
     package = generated(f"{SPEC}dead_letters: {{max_failures: 3}}\n")
-    assert rows_after_a_retry(package, cancel_begin, store_dead_letter, package.models.DeadLetter, tmp_path) == 1
+    assert rows_after_a_retry(package, interrupt, store_dead_letter, package.models.DeadLetter, tmp_path) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("runtime", ["none", "copy"])
+@pytest.mark.parametrize("follows_query", [False, True])
+def test_transaction_that_has_ended_on_the_driver_is_accepted(runtime, follows_query, tmp_path):
+    package = generated(f"{SPEC}runtime: {runtime}\ntransaction: caller\n")
+
+    async def claim(url):
+        engine = create_async_engine(url.set(drivername="postgresql+asyncpg"))
+        async with async_sessionmaker(engine).begin() as session:
+            if follows_query:
+                await session.execute(sa.text("SELECT 1"))
+            driver = (await (await session.connection()).get_raw_connection()).driver_connection
+            async with driver.transaction():
+                await driver.execute("SELECT 1")
+            is_new = await package.claim_credit(session, package.MessageKey(message_id="a"))
+        await engine.dispose()
+        return is_new
+
+    with skip_without_server(), database("postgresql", package, tmp_path) as engine:
+        assert [asyncio.run(claim(engine.url)) for _ in range(2)] == [True, False]
