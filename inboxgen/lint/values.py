@@ -25,12 +25,10 @@ class Value:
         steps: The attribute names and call nodes that lead to it. Nodes distinguish two sessions from one factory.
             The first step is a library's name, or a unique object if the origin is unknown.
         inputs: The values that it was computed from.
-        candidates: The values that it may be, if it depends on a branch.
     """
 
     steps: tuple[object, ...] = field(default_factory=lambda: (object(),))
     inputs: list[Value] = field(default_factory=list)
-    candidates: tuple[Value, ...] = ()
 
     @cached_property
     def name(self) -> str:
@@ -237,17 +235,5 @@ def merge(values: list[Value]) -> Value:
     if any(isinstance(value, Provider) for value in candidates):
         return Provider.of(merge([provided_by(value) for value in candidates]))
     if len({value.name for value in candidates}) == 1 and not candidates[0].name.startswith("?"):
-        return Value(steps=candidates[0].steps, inputs=candidates, candidates=tuple(candidates))
-    return Value(inputs=candidates, candidates=tuple(candidates))
-
-
-def alternatives(value: Value) -> set[Value]:
-    """Return a value, and all those that were merged into it."""
-    found: set[Value] = set()
-    pending = [value]
-    while pending:
-        value = pending.pop()
-        if value not in found:
-            found.add(value)
-            pending += value.candidates
-    return found
+        return Value(steps=candidates[0].steps, inputs=candidates)
+    return Value(inputs=candidates)
