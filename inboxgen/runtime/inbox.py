@@ -14,7 +14,7 @@ from .errors import AtomicityError
 from .forks import INHERITED, is_inherited, watch_forks
 from .holds.engines import watch_engine
 from .holds.hold import Hold, hold_of
-from .sqlalchemy_internals import has_binds
+from .sqlalchemy_internals import binds_of
 
 if TYPE_CHECKING:  # inboxgen compiles these statements without loading the ORM
     from sqlalchemy import orm
@@ -198,7 +198,7 @@ class Inbox:
 
     def check_binds(self, session: "orm.Session") -> None:
         """Raise AtomicityError if the session has `binds` that omit the inbox."""
-        if not has_binds(session):
+        if not binds_of(session):
             return
         try:
             session.get_bind(**self.bind)

@@ -48,10 +48,16 @@ def discard_connections(engine: Engine) -> None:
         engine.dispose(close=False)
 
 
-def has_binds(session: object) -> bool:
-    """Return whether a session has `binds`. This only improves an error message."""
-    # The attribute is private in SQLAlchemy 2.0.
-    return any(vars(session).get(name) for name in ("binds", "_Session__binds"))
+def binds_of(session: object) -> dict[Any, Any]:
+    """Return a session's `binds`. The attribute is private in SQLAlchemy 2.0."""
+    attributes = vars(session)
+    return dict(attributes.get("binds") or attributes.get("_Session__binds") or {})
+
+
+def query_class_of(session: object) -> type[Any]:
+    """Return the `query_cls` that a session was created with."""
+    found: type[Any] = vars(session).get("_query_cls", object)
+    return found
 
 
 def listen_first(dialect: Any, name: str, listener: Callable[..., bool]) -> None:
@@ -76,9 +82,9 @@ class _Preceded:
         return 1 + len(self._rest)
 
 
-def listeners_of(dialect: Any, name: str) -> Iterable[Callable[..., object]]:
-    """Return a dialect's listeners for one event."""
-    listeners: Iterable[Callable[..., object]] = getattr(dialect.dispatch, name)
+def listeners_of(target: Any, name: str) -> Iterable[Callable[..., object]]:
+    """Return a dialect's or a session's listeners for one event."""
+    listeners: Iterable[Callable[..., object]] = getattr(target.dispatch, name)
     return listeners
 
 

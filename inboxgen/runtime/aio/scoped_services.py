@@ -13,6 +13,7 @@ from ..errors import AtomicityError
 from ..inbox import Inbox
 from ..scopes import is_thread_local
 from ..services.child_commits import ChildCommits
+from ..services.request_state import Request
 from ..services.savepoints import SharedSavepoints
 from ..services.scopes import Service
 from ..services.write_log import WriteLog, check_close, watch_close
@@ -54,6 +55,12 @@ class ScopedServiceSessions(ServiceSessions):
         if self._scoped:
             self._savepoints.follow(session.sync_session)
         return super()._join(session, outer, connection)
+
+    def _requests(self, outer: AsyncSession) -> list[Request]:
+        requests = super()._requests(outer)
+        if self._scoped and self._scoped.registry.has() and self._scoped() is not outer:
+            requests.append(Request(self._scoped(), is_scoped=True))
+        return requests
 
     @asynccontextmanager
     async def _redirected(

@@ -17,6 +17,7 @@ from typing import Any
 from sqlalchemy import event
 from sqlalchemy.orm import Session
 
+from .request_info import own_entries
 from .write_log import WriteLog, refuse
 
 OUTER = "inboxgen_outer"  # In a service's `info`, during its block. Users read it.
@@ -77,7 +78,7 @@ def outer_sessions(session: Session) -> Iterator[Session]:
 
 
 def _queues(session: Session) -> dict[object, object]:
-    entries: dict[object, Any] = session.info
+    entries = own_entries(session)
     return {key: one for key, one in entries.items() if type(one) in _QUEUES and one}
 
 

@@ -19,7 +19,7 @@ from sqlalchemy.orm import Session, SessionTransaction, sessionmaker
 
 from inboxgen.runtime.databases.pg8000_internals import pg8000_pid, pg8000_socket
 from inboxgen.runtime.private_names import UnsupportedLibrary
-from inboxgen.runtime.sqlalchemy_internals import discard_connections, has_binds, is_in_with_statement, listen_first
+from inboxgen.runtime.sqlalchemy_internals import discard_connections, binds_of, is_in_with_statement, listen_first
 from tests.support.databases import database
 from tests.support.generated import SYNC, consume, generated
 
@@ -174,8 +174,8 @@ def test_a_release_that_bypasses_the_hold_fails_the_delivery(
 
 
 def test_binds_are_found(engine):
-    assert has_binds(Session(binds={sa.Table("orders", sa.MetaData()): engine}))
-    assert not has_binds(Session(engine))
+    assert binds_of(Session(binds={sa.Table("orders", sa.MetaData()): engine}))
+    assert not binds_of(Session(engine))
 
 
 @pytest.mark.parametrize("has_name", [True, False])

@@ -1,0 +1,259 @@
+"""Raises if a service would run without what the request has put on its own session.
+
+A tenant filter would then be silently off. Copying is no remedy: both sessions would
+send the events that are queued in `info`, and a listener can hold the outer session.
+"""
+
+import re
+from collections.abc import Callable, Generator
+from contextlib import contextmanager
+from typing import Any, NamedTuple, NoReturn
+from uuid import UUID
+
+from sqlalchemy import Connection
+from sqlalchemy.orm import Session
+
+from ..errors import AtomicityError
+from ..sqlalchemy_internals import listeners_of, query_class_of
+from .binds import before_get_bind
+from .idle_listeners import accepting_idle_listeners
+from .request_info import COLLECTIONS, WatchedInfo, is_same, own_entries
+
+_LACKS = (
+    "the service's session lacks {what}, which the request's session has, so the "
+    "service could ignore the tenant or the user. {fix}"
+)
+_QUEUE = (
+    " If {name} is a queue or a cache, give it an empty one instead, or both sessions "
+    "would process its items."
+)
+_PASS_THE_MAKER = (
+    "Pass the factory that created the request's session, as in "
+    "`service_session(session, SessionLocal)`."
+)
+# The names of the keys, attributes and listeners' modules of any inbox in the process.
+_OWN_NAME = re.compile(
+    r"^_?inbox(gen)?[_.]|\._Claims'"
+    r"|\._(core|runtime)\.(aio|callbacks|caller|claims|guards|holds|services|sync)\."
+)
+# The listeners of a transaction's begin and end are not here. They have run, or will
+# run, for the outer transaction, which includes the service's work.
+_EVENTS = (
+    *("do_orm_execute", "loaded_as_persistent", "before_attach", "after_attach"),
+    *("before_flush", "after_flush", "after_flush_postexec", "transient_to_pending"),
+    *("pending_to_persistent", "persistent_to_deleted"),
+)
+_FILTERING_METHODS = {"query", "execute", "scalar", "scalars", "get", "add", "flush"}
+_SQLALCHEMY_ATTRIBUTES = {"bind", "binds", "dispatch", "info"}
+
+
+class Request(NamedTuple):
+    """A sync or async session that the service's own one stands in for."""
+
+    session: Any
+    is_scoped: bool  # Whether only a scoped session refers to it, until the block.
+
+    @property
+    def name(self) -> str:
+        """The variable that has the session in an error's advice."""
+        return "outer" if self.is_scoped else "session"
+
+
+class RequestState:
+    """Compares a service's first session with those of the request.
+
+    A later session of a scoped service would start empty without an inbox too.
+    """
+
+    def __init__(
+        self,
+        service: Any,
+        requests: list[Request],
+        factory: object,
+        refuse: Callable[[str], NoReturn],
+    ) -> None:
+        self._service = service
+        self._session = _sync(service)
+        self._requests = requests
+        self._factory = factory
+        self._is_scoped = hasattr(factory, "session_factory")
+        self._refuse = refuse
+        self._info: WatchedInfo | None = None
+        self._has_compared = False
+
+    @contextmanager
+    def required(self, connection: Connection) -> Generator[None, None, None]:
+        """Raise before a statement of the service, or at its end."""
+        before_get_bind(self._session, self._before_statement)
+        try:
+            with self._watching_info(connection):
+                yield
+            self._require_entries(is_final=True)
+        except AtomicityError:
+            raise
+        except Exception:
+            self._require_entries(is_final=False)  # That may be why the service failed.
+            raise
+        finally:
+            self._info, self._has_compared = None, True
+
+    @contextmanager
+    def _watching_info(self, connection: Connection) -> Generator[None, None, None]:
+        session, original = self._session, self._session.info
+        if not (lacking := self._lacking_entries()):
+            yield
+            return
+        self._info = vars(session)["info"] = WatchedInfo(session, lacking)
+        try:
+            with accepting_idle_listeners(session, self._info, connection):
+                yield
+        finally:  # With injected services, the application still has the original.
+            original.clear()
+            original.update(own_entries(session))
+            vars(session)["info"] = original
+
+    def _before_statement(self, *_args: object, **_options: object) -> None:
+        """Raise if the service lacks anything. Its block may have set it by now."""
+        if not self._has_compared:
+            for request in self._requests:
+                self._require_class(_sync(request.session))
+                self._require_listeners(_sync(request.session))
+                self._require_attributes(request)
+            self._has_compared = True
+        self._require_entries(is_final=False)
+
+    def _lacking_entries(self) -> dict[Any, Any]:
+        own = self._session.info
+        maker = getattr(self._factory, "session_factory", self._factory)
+        # The request may have replaced one of these, as with the tenant "public".
+        defaults: Any = getattr(maker, "kw", {}).get("info") or {}
+        return {
+            key: value
+            for request in self._requests
+            for key, value in _entries_of(request).items()
+            if key not in own or (key in defaults and not is_same(own[key], value))
+            if not _OWN_NAME.search(str(key))
+        }
+
+    def _require_entries(self, *, is_final: bool) -> None:
+        missed = self._info.missed_keys(is_final=is_final) if self._info else []
+        if not missed:
+            return
+        key = missed[0]
+        request = next((one for one in self._requests if key in _entries_of(one)), None)
+        request = request or self._requests[0]
+        entries, name = _entries_of(request), f"info[{_code(key)}]"
+        if self._is_scoped:
+            line = f"db.session.{name} = {request.name}.{name}"
+            fix = _first_line(line, request)
+        else:
+            # The new factory must keep what the present one has taken from the request.
+            given = [
+                other
+                for other, value in own_entries(self._session).items()
+                if other != key and is_same(value, entries.get(other, self))
+                if not _OWN_NAME.search(str(other))
+            ]
+            codes = map(_code, [*given, key])
+            items = ", ".join(f"{code}: session.info[{code}]" for code in codes)
+            fix = f"Pass the factory `lambda: SessionLocal(info={{{items}}})`."
+        self._reject(name, fix, entries.get(key))
+
+    def _require_class(self, outer: Session) -> None:
+        for base in type(outer).__mro__:
+            if not isinstance(self._session, base) and _FILTERING_METHODS & {
+                *vars(base)
+            }:
+                self._reject(f"the class {base.__name__}", _PASS_THE_MAKER)
+        query_class = query_class_of(outer)
+        # Flask-SQLAlchemy's class only adds methods, whose absence raises by itself.
+        is_plain = query_class.__module__.startswith("flask_sqlalchemy.")
+        if not (is_plain or issubclass(query_class_of(self._session), query_class)):
+            self._reject(f"the query class {query_class.__name__}", _PASS_THE_MAKER)
+
+    def _require_listeners(self, outer: Session) -> None:
+        for event in _EVENTS:
+            wanted = _application_listeners(outer, event)
+            # Only the number must match, because a factory can define its own function.
+            own = _application_listeners(self._session, event) if wanted else wanted
+            if len(own) < len(wanted):
+                names = [_name_of(listener) for listener in wanted]
+                present = {_name_of(listener) for listener in own}
+                name = next((name for name in names if name not in present), names[-1])
+                target = self._target(self._session)
+                line = f"sqlalchemy.event.listen({target}, {event!r}, {name})"
+                self._reject(f"the {event} listener {name}", _first_line(line))
+
+    def _require_attributes(self, request: Request) -> None:
+        pairs = [(request.session, self._service)]
+        if self._service is not self._session:
+            pairs.append((_sync(request.session), self._session))
+        for outer, inner in pairs:
+            for name, value in vars(outer).items():
+                if vars(inner).get(name) is None and _is_state(outer, name, value):
+                    path = name if inner is self._service else f"sync_session.{name}"
+                    target = self._target(self._service)
+                    line = f"{target}.{path} = {request.name}.{path}"
+                    self._reject(
+                        f"the attribute {name}", _first_line(line, request), value
+                    )
+
+    def _target(self, session: object) -> str:
+        """Return the expression for the service's session in an error's advice."""
+        name = "db.session()" if self._is_scoped else "inner"
+        return name if session is self._service else f"{name}.sync_session"
+
+    def _reject(self, what: str, fix: str, value: object = None) -> NoReturn:
+        queue = _QUEUE.format(name=what) if isinstance(value, COLLECTIONS) else ""
+        self._refuse(_LACKS.format(what=what, fix=fix) + queue)
+
+
+def _sync(session: Any) -> Session:
+    found: Session = getattr(session, "sync_session", session)
+    return found
+
+
+def _entries_of(request: Request) -> dict[Any, Any]:
+    """Include those that an enclosing service lacks, and has not needed itself."""
+    lacking: dict[Any, Any] = getattr(request.session.info, "lacking", {})
+    return own_entries(request.session) | lacking
+
+
+def _first_line(line: str, request: Request | None = None) -> str:
+    if request and request.is_scoped:
+        return (
+            "Write `outer = db.session()` before the block, and start it with "
+            f"`{line}`."
+        )
+    return f"Start the block with `{line}`."
+
+
+def _is_state(session: object, name: str, value: object) -> bool:
+    """Return whether the application has stored this attribute for its code to read."""
+    if value is None or name in _SQLALCHEMY_ATTRIBUTES:
+        return False
+    if name.startswith("_"):  # Libraries keep their own objects under such names.
+        is_id = isinstance(value, str | int | UUID) and not isinstance(value, bool)
+        return is_id and not _OWN_NAME.search(name)
+    is_replaced_method = callable(value) and hasattr(type(session), name)
+    return not (is_replaced_method or _OWN_NAME.search(name))
+
+
+def _application_listeners(session: Session, event: str) -> list[object]:
+    return [
+        listener
+        for listener in listeners_of(session, event)
+        if not _OWN_NAME.search(getattr(_function_of(listener), "__module__", "") or "")
+    ]
+
+
+def _function_of(listener: object) -> object:
+    return getattr(listener, "func", listener)  # It can be a `partial`.
+
+
+def _name_of(listener: object) -> str:
+    return str(getattr(_function_of(listener), "__name__", listener))
+
+
+def _code(key: object) -> str:
+    return key.__name__ if isinstance(key, type) else repr(key)
