@@ -59,7 +59,7 @@ def with_scoped_line(code):
 (PLAIN,) = examples("standalone.md", "A transaction is already begun")
 (FACTORY,) = examples("tenants.md", "Give each session its tenant")
 (LISTENER,) = examples("tenants.md", "Select the tenant in each transaction")
-SERVICE, OUTER, CONSUME = re.findall(r"\| `(.*?)`", read_page("tenants.md"))
+SERVICE, OUTER, CONSUME = re.findall(r"\| `(.*?)`", section("tenants.md", "Give each session its tenant"))
 ENTRY, SCOPED_LINE = quoted(r"session\.info\[.*?"), quoted(r"db\.session\.info.*?")
 (SKIP_SERVICES,) = re.findall("replace the listener's `(.*?)` with `(.*?)`", read_page("tenants.md"))
 PRINTED_SCOPED_ROUTE, SCOPED_CONSUME = examples("new-code.md", "Handlers that use a scoped session")
@@ -521,14 +521,27 @@ def shops(shop, selection, form, runtime, monkeypatch):
 def paid_after_two_deliveries_for_south(shops, example):
     message = new_id()
     shops.run(lambda: [shops.deliver(example, "south", message) for _ in range(2)])
+    return paid_orders(shops)
+
+
+def paid_orders(shops):
     with shops.shop.observer.connect() as connection:
         return connection.execute(sa.select(Order.shop, Order.payments, Order.paid_by).where(Order.payments > 0)).all()
+
+
+def assert_the_service_raises(shops, example, match):
+    with pytest.raises(Exception, match=match) as error:
+        paid_after_two_deliveries_for_south(shops, example)
+    assert (error.typename, paid_orders(shops)) == ("AtomicityError", [])
 
 
 @cases(ADVISED, ["none"])
 @pytest.mark.parametrize("is_advised", [True, False])
 def test_a_filter_that_reads_info_needs_the_pages_advice(shops, form, is_advised):
     shops.listen("do_orm_execute", lambda state: limit_to_shop(state, state.session.info.get("tenant")))
+    if not is_advised and shops.has_service and "injected" not in form:
+        assert_the_service_raises(shops, UNADVISED[form], r"lacks info\['tenant'\]")
+        return
     paid = paid_after_two_deliveries_for_south(shops, (ADVISED if is_advised else UNADVISED)[form])
     # Injected services work in the request's own session.
     assert paid == [("south" if is_advised or "injected" in form else "north", 1, None)]
@@ -545,6 +558,9 @@ def test_a_factory_can_add_the_user_an_attribute_and_a_listener(shops, form, is_
         return session
 
     shops.factory, shops.prepare = FACTORY.replace("info={", 'info={"user": "ada", '), prepare
+    if not is_advised and shops.has_service:
+        assert_the_service_raises(shops, UNADVISED[form], "lacks the do_orm_execute listener")
+        return
     paid = paid_after_two_deliveries_for_south(shops, (ADVISED if is_advised else UNADVISED)[form])
     assert paid == [("south", 1, "ada") if is_advised else ("north", 1, None)]
 
