@@ -1,0 +1,35 @@
+"""Recognizes the statements that only read, in every SQL dialect."""
+
+import re
+
+# The parts of a statement that can contain any word.
+_NOT_KEYWORDS = re.compile(
+    r"""
+    \b[Ee]'(?:\\.|''|[^'\\])*'             # a string with escapes
+    | '[^']*' | "[^"]*" | `[^`]*`          # a string or a quoted name
+    | (?<!\w)(\$(?!\d)\w*\$).*?\1          # a dollar-quoted string
+    | --[^\n]* | ^\s*\#[^\n]* | /\*.*?\*/  # a comment
+    | %\(\w+\)s                            # a parameter
+    | (\.|\bAS[ ])\w+\b(?!\()              # a qualified column or a label
+    """,
+    re.DOTALL | re.VERBOSE,
+)
+_READ_OR_SAVEPOINT = re.compile(
+    r"[( ]*(SELECT|WITH|VALUES|SHOW|SET LOCAL|SAVEPOINT|RELEASE|ROLLBACK)\b"
+    # These write only if they run another statement, as in SET NOCOUNT ON EXEC pay.
+    r"|(SET|EXPLAIN|PRAGMA) (?!.*(;.|\b(CREATE|EXEC|EXECUTE|REFRESH|STATEMENT)\b))"
+    r"|SAVE TRAN|IF @@TRANCOUNT = 0 BEGIN TRANSACTION$"  # SQL Server's savepoints
+)
+# A WITH or a SELECT can have one. FOR UPDATE and FOR NO KEY UPDATE only lock rows.
+_WRITE_CLAUSE = re.compile(r"\b(INSERT|(?<!FOR )(?<!KEY )UPDATE|DELETE|MERGE|INTO)\b")
+
+
+def may_write(sql: str) -> bool:
+    """Return False only for a statement that changes no row, except by a function."""
+    words = " ".join(_NOT_KEYWORDS.sub(" ", sql).upper().split())
+    return not _READ_OR_SAVEPOINT.match(words) or bool(_WRITE_CLAUSE.search(words))
+
+
+def may_call_function(sql: str) -> bool:
+    """Return whether a statement that looks like a read could write by a function."""
+    return "(" in _NOT_KEYWORDS.sub(" ", sql) and not may_write(sql)
