@@ -184,6 +184,50 @@ def reattach(transaction: Any) -> None:
     transaction.is_active = True
 
 
+def require_connection_names() -> None:
+    """Check the names that the next three functions use."""
+    from sqlalchemy.orm import Session, SessionTransaction
+
+    require = partial(_require, purpose="see the connections of a session")
+    require(SessionTransaction, "_connections", "_connection_for_bind")
+    require(Session.connection.__code__, "_connection_for_bind")
+
+
+def open_connections(session: Any) -> dict[Engine | Connection, tuple[Any, ...]]:
+    """Return each bind's connection, its transaction, and whether to commit that."""
+    root = session.get_transaction()
+    return root._connections if root else {}
+
+
+def after_each_connection(root: Any, callback: Callable[[Connection], None]) -> None:
+    """Report each connection that a session's transaction provides from now on.
+
+    A listener for `after_begin` would cost many times as much to add.
+    """
+    reference = ref(root)
+
+    def connect(*args: object, **options: object) -> object:
+        current: Any = reference()
+        connection = current.__class__._connection_for_bind(current, *args, **options)
+        callback(connection)
+        return connection
+
+    root._connection_for_bind = connect
+
+
+def before_connection_options(session: Any, check: Callable[..., bool]) -> None:
+    """Drop the options of `session.connection()`, unless `check` returns True."""
+    reference = ref(session)
+
+    def connect(bind: object, execution_options: object = None, **rest: object) -> Any:
+        own: Any = reference()
+        if execution_options and not check(own, bind, execution_options):
+            execution_options = None
+        return own.__class__._connection_for_bind(own, bind, execution_options, **rest)
+
+    session._connection_for_bind = connect
+
+
 def require_lost_work_names() -> None:
     """Check the names that the next four functions use."""
     from sqlalchemy import NestedTransaction
@@ -223,19 +267,12 @@ def savepoint_name(transaction: Any) -> str:
 
 
 def require_callback_names() -> None:
-    """Check the names that the next two functions use. Their public forms connect."""
+    """Check the name that the next function uses. Its public form connects."""
     from sqlalchemy.engine.default import DefaultDialect
-    from sqlalchemy.orm import SessionTransaction
 
-    require = partial(_require, purpose="run callbacks only after a commit")
-    require(SessionTransaction, "_connections")
-    require(DefaultDialect(), "_on_connect_isolation_level")
-
-
-def open_connections(session: Any) -> dict[Engine | Connection, tuple[Any, ...]]:
-    """Return each bind's connection, its transaction, and whether to commit that."""
-    root = session.get_transaction()
-    return root._connections if root else {}
+    require_connection_names()
+    purpose = "run callbacks only after a commit"
+    _require(DefaultDialect(), "_on_connect_isolation_level", purpose=purpose)
 
 
 def engine_isolation_level(dialect: object) -> object:

@@ -10,14 +10,13 @@ from typing import Any, Generic, NamedTuple, TypeVar
 
 from sqlalchemy import Connection, Insert, Select, Update
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
-from sqlalchemy.orm import Session
 
 from ..databases import HAS_WRITTEN
 from ..definition import Aliased, Codec, InboxDefinition, Key, Step
-from ..errors import NO_MARKER, AtomicityError, RefusedWithoutMarker
+from ..errors import NO_MARKER, RefusedWithoutMarker
 from ..faults import Fault
 from ..guards.guard import Guard
-from ..guards.other_sessions import OtherSessions
+from ..guards.other_commits import OtherCommits
 from ..markers import expect_none, read_marker, store_result
 from ..outcomes import Report
 from .flavor import IS_ASYNC
@@ -199,15 +198,11 @@ class Marking(Generic[_S, _R]):
         if not guard.hold.is_taken:  # the consumer needs no marker
             await connection.run_sync(self._take_hold, guard)
         forbid_restart()
-        author = (self.consumer, self.key)
-        others = OtherSessions(
-            self.inbox, guard.session, author, is_async=IS_ASYNC, consumer=self.consumer
-        )
+        others = OtherCommits(guard, self.consumer, self.key, is_async=IS_ASYNC)
         with others:
             result = await handler(session, message)
-        if violation := others.violation():
-            await session.run_sync(self._roll_back, others)
-            raise AtomicityError(violation)
+        if others.have_uncommitted_writes():
+            await session.run_sync(others.reject)
         if self.codec is None:
             expect_none(self.inbox, result)
         guard.check()
@@ -219,9 +214,6 @@ class Marking(Generic[_S, _R]):
 
     def _take_hold(self, _connection: Connection, guard: Guard) -> None:
         guard.hold.take()
-
-    def _roll_back(self, _session: Session, others: OtherSessions) -> None:
-        others.roll_back()
 
     async def _explain(self, conflict: Exception) -> Report[_R] | Exception:
         """Return the outcome of a rejected claim, or an error if it has no marker."""

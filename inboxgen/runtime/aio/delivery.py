@@ -6,7 +6,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 
 from ..claims.delivery import Delivery
 from ..inbox import Inbox, Key
-from .api import API_NEEDS, as_context
+from .api import API_NEEDS, IS_ASYNC, as_context
 from .current_session import reject_missing_scopes
 
 
@@ -25,8 +25,14 @@ async def consume(
         # Leaving this block commits, or rolls back after an exception.
         async with as_context(session), session.begin():
             is_new = await session.run_sync(delivery.claim, consumer, key)
-            if is_new and (result := await handle(session)) is not None:
-                raise TypeError(f"the handler must return None, got {result!r}")
+            if is_new:
+                others = delivery.other_sessions(consumer, key, is_async=IS_ASYNC)
+                with others:
+                    result = await handle(session)
+                if others.have_uncommitted_writes():
+                    await session.run_sync(others.reject)
+                if result is not None:
+                    raise TypeError(f"the handler must return None, got {result!r}")
             delivery.allow_commit()
     finally:
         delivery.close()

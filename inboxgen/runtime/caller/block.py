@@ -11,12 +11,14 @@ from sqlalchemy import exc
 from sqlalchemy.orm import Session, SessionTransaction
 
 from ..claims.claim import connection_of, insert_marker
+from ..claims.connections import watch_connections
 from ..claims.event_loop import claim_without_freezing
 from ..claims.zope_sessions import mark_changed_for_zope
 from ..definition import Key
 from ..errors import AtomicityError
 from ..faults import Fault
 from ..holds.hold import hold_of
+from ..holds.watch import ENDED
 from ..sqlalchemy_internals import force_commit_attempt
 from ..translated_errors import is_database_error, raise_hidden_violation
 from .claim import Deduplicator
@@ -91,6 +93,7 @@ class Block:
         self._is_new = insert_marker(
             self._inbox, session, hold, self._consumer, self._key
         )
+        watch_connections(session, hold, has_marker=self._is_new)
         self._guard.errors.clear()  # A duplicate's claim can fail.
         return self._is_new
 
@@ -103,6 +106,8 @@ class Block:
                     raise explained
                 raise_hidden_violation(error)
                 return
+            if self._hold.mistake not in ("", ENDED):  # The savepoint can undo it.
+                self._guard.violation = self._guard.violation or self._hold.mistake
             try:
                 if self._is_intact() and not self._guard.violation:
                     self._session.flush()

@@ -70,8 +70,6 @@ class Guard:
         if connection.dialect not in _watched_dialects:
             event.listen(connection.dialect, "handle_error", _record_error)
             _watched_dialects.add(connection.dialect)
-        self._register(session.info)
-        self._register(connection.info)
         _open_guards.add(ref(self, _open_guards.discard))
 
     def close(self) -> None:
@@ -143,12 +141,6 @@ class Guard:
             self.has_rolled_back = True
             self.undone_error = self.original_error()
             del self.errors[self._errors_before_savepoint.get(savepoint.name, 0) :]
-
-    def _register(self, info: dict[Any, Any]) -> None:
-        """Let a delivery in the block set `violation`. See guards/other_sessions.py."""
-        guards = info.setdefault(__name__, WeakSet[Guard]())
-        guards.add(self)
-        self._listeners.callback(guards.discard, self)
 
     def _listen(self, target: object, name: str, listener: Callable[..., None]) -> None:
         if not event.contains(target, name, listener):

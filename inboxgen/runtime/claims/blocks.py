@@ -9,6 +9,7 @@ from ..errors import AtomicityError
 from ..holds.hold import Hold
 from ..holds.watch import ENDED
 from ..sqlalchemy_internals import intercept_end, is_in_with_statement
+from .connections import watch_connections
 
 _WATCHER = "inboxgen_watcher"  # An attribute that all inboxes of a process share.
 SKIPPED_COMMIT = (
@@ -26,6 +27,7 @@ def watch_session(root: SessionTransaction, hold: Hold, *, has_marker: bool) -> 
         intercept_end(root, watcher)
     if hold not in watcher.holds:
         watcher.holds.append(hold)
+    watch_connections(root.session, hold, has_marker=has_marker)
     if has_marker and is_in_with_statement(root):
         watcher.has_marker = hold.knows_end_of_work = True
         hold.session_transactions.add(root)

@@ -4,6 +4,7 @@ from sqlalchemy import Connection
 from sqlalchemy.orm import Session, SessionTransaction
 
 from ..errors import AtomicityError
+from ..guards.other_sessions import OtherSessions
 from ..holds.hold import Hold
 from ..holds.watch import ENDED
 from ..inbox import Inbox, Key
@@ -51,6 +52,12 @@ class Delivery:
         assert self._root is not None
         watch_session(self._root, hold, has_marker=self._is_new)
         return self._is_new
+
+    def other_sessions(self, *message: object, is_async: bool) -> OtherSessions:
+        """Return what watches the handler of the claimed message."""
+        assert self._hold  # The claim has set it.
+        own = (self._session, self._hold)
+        return OtherSessions(self._inbox, own, message, is_async=is_async)
 
     def allow_commit(self) -> None:
         """Let the block commit, now that the handler has returned."""

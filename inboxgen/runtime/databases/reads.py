@@ -18,6 +18,7 @@ _READ_OR_SAVEPOINT = re.compile(
     r"[( ]*(SELECT|WITH|VALUES|SHOW|SET LOCAL|SAVEPOINT|RELEASE|ROLLBACK)\b"
     # These write only if they run another statement, as in SET NOCOUNT ON EXEC pay.
     r"|(SET|EXPLAIN|PRAGMA) (?!.*(;.|\b(CREATE|EXEC|EXECUTE|REFRESH|STATEMENT)\b))"
+    r"|BEGIN( DEFERRED| IMMEDIATE| EXCLUSIVE)?$"
     r"|SAVE TRAN|IF @@TRANCOUNT = 0 BEGIN TRANSACTION$"  # SQL Server's savepoints
 )
 # A WITH or a SELECT can have one. FOR UPDATE and FOR NO KEY UPDATE only lock rows.

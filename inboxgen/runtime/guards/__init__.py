@@ -1,7 +1,6 @@
 """Prevent a marker and its effect from being committed separately.
 
-The runtime adds modules here that register listeners in the whole process. Importing
-this one does not.
+Some modules here register listeners in the whole process. Importing this one does not.
 """
 
 

@@ -2,7 +2,7 @@
 
 The marker would commit without them, so the message would be lost. Only writes by the
 handler's own thread or task count. A session that the handler has committed, rolled
-back or closed has none left. A commit is only logged, because it can be deliberate.
+back or closed has none left.
 
 If the writes wait in an enclosing delivery, that one fails too. It would otherwise
 commit them without their marker, and the redelivery would repeat them.
@@ -13,31 +13,28 @@ import re
 from contextlib import suppress
 from contextvars import ContextVar
 from threading import get_ident
-from typing import Any, Self
+from typing import Any, NoReturn, Self
 from weakref import WeakKeyDictionary, ref
 
-from sqlalchemy import Connection, Transaction, event
+from sqlalchemy import Connection, Engine, Transaction, event
 from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin
 from sqlalchemy.orm.attributes import instance_state
 
 from ..databases import cached_by_sql
-from ..definition import InboxDefinition
-from .call_stack import is_in_called_inbox
+from ..errors import AtomicityError
+from ..holds.hold import Hold, hold_of
+from ..inbox import Inbox
+from ..sqlalchemy_internals import open_connections
 
-UNCOMMITTED_WRITES = (
+_UNCOMMITTED_WRITES = (
     "the handler left uncommitted writes in another session or connection, which do "
-    "not commit with the marker. Write through the handler's `session`, or name your "
-    "scoped session in `app.sessions` in the spec and deliver with it."
+    "not commit with the marker. Write through the handler's `session`. If the other "
+    "one is your scoped session, {}. For a write that may be repeated, commit it "
+    "before the handler returns."
 )
-NESTED_WRITES = (
+_NESTED_WRITES = (
     "the handler of a nested delivery wrote through the outer delivery's session, "
     "which does not commit with its marker. Write through each handler's own `session`."
-)
-_COMMITTED_WRITES = (
-    "the handler committed writes in another session or connection. They do not roll "
-    "back with the marker, so a retry repeats them. Unless that is intended, write "
-    "through the handler's `session` or service_session(session, SessionLocal). "
-    "`inboxgen lint` can help to find the code. This is logged once for each consumer."
 )
 
 _COMMENT_OR_QUOTED = re.compile(r"""--[^\n]*|/\*.*?\*/|'[^']*'|"[^"]*["]""", re.DOTALL)
@@ -68,29 +65,27 @@ class OtherSessions:
     """A context manager that watches every session except the delivery's own.
 
     An async handler owns only its task. A sync handler owns its whole thread, including
-    any event loop that it starts. `consumer` is empty if no marker commits with the
-    effect, which may then be committed in any session.
+    any event loop that it starts. `own` is None for an external effect.
     """
+
+    advice = "pass it to consume_*"
 
     def __init__(
         self,
-        inbox: InboxDefinition,
-        own: Session | None,
+        inbox: Inbox,
+        own: tuple[Session, Hold] | None,
         *messages: object,
         is_async: bool,
-        consumer: str = "",
     ) -> None:
         self.inbox = inbox
-        self.own = own
-        self.consumer = consumer
+        self.own, self.hold = own or (None, None)
         # The consumer and key of each message that the handler is processing.
         self.messages: set[object] = set(messages)
         self.is_async = is_async
         self.place = _current_place()
         self.earlier_changes: dict[Session, _Changes] = {}
         self.begun_by_handler: list[Session] = []
-        # The transactions with writes, and whether to warn when each one commits.
-        self.written: dict[Transaction, bool] = {}
+        self.written: set[Transaction] = set()
         self.flushed: set[SessionTransaction] = set()
         # A query can autoflush changes that were made before the handler ran.
         self.flush_of_earlier_changes: SessionTransaction | None = None
@@ -108,8 +103,7 @@ class OtherSessions:
         if not self.have_uncommitted_writes():
             return
         if self.own is not None:  # an external effect never commits with its marker
-            for guard in self._enclosing_guards_with_writes():
-                guard.violation = NESTED_WRITES
+            self._fail_enclosing_deliveries()
         for session in self.earlier_changes:
             transaction = session.get_transaction()
             if transaction and (
@@ -132,36 +126,27 @@ class OtherSessions:
             return True
         return bool(self.written) and any(item.is_active for item in self.written)
 
-    def violation(self) -> str | None:
-        """Return why the handler's writes must fail its delivery, if they must."""
-        if not self.have_uncommitted_writes():
-            return None
-        if self._enclosing_guards_with_writes():
-            return NESTED_WRITES
-        return UNCOMMITTED_WRITES
+    def note_write(self, connection: Connection, transaction: Transaction) -> None:
+        """Record the handler's write on another connection, unless it autocommits."""
+        if not _autocommits(self.inbox, connection):
+            self.written.add(transaction)
 
-    def roll_back(self) -> None:
-        """Undo the transactions that the handler began. A retry would repeat them."""
+    def reject(self, _own: Session) -> NoReturn:
+        """Undo the transactions that the handler began, which a retry would repeat."""
         for session in self.begun_by_handler:
             session.rollback()
+        raise AtomicityError(_UNCOMMITTED_WRITES.format(self.advice))
 
-    def may_warn(self) -> bool:
-        """Return whether a commit in another session still needs a warning."""
-        return bool(self.consumer) and self.consumer not in self.inbox.warned_consumers
-
-    def warn_of_commit(self) -> None:
-        """Log the consumer's first commit in another session."""
-        if self.may_warn():
-            self.inbox.warned_consumers.add(self.consumer)
-            consumer = self.inbox.name_in_spec(self.consumer)
-            self.inbox.log.warning("%s: %s", consumer, _COMMITTED_WRITES)
-
-    def _enclosing_guards_with_writes(self) -> list[Any]:
-        """Return the guards, of any inbox, whose transactions have those writes."""
-        sessions = filter(self._has_writes, self.earlier_changes)
-        infos = [session.info for session in sessions]
-        infos += [item.connection.info for item in self.written if item.is_valid]
-        return [guard for info in infos for guard in _open_guards_in(info)]
+    def _fail_enclosing_deliveries(self) -> None:
+        """Mark each other hold, of any inbox, whose transaction has those writes."""
+        connections = [item.connection for item in self.written if item.is_active]
+        for session in filter(self._has_writes, self.earlier_changes):
+            connections += [entry[0] for entry in open_connections(session).values()]
+        for connection in connections:
+            is_open = not (connection.closed or connection.invalidated)
+            hold = hold_of(connection) if is_open else None
+            if hold and hold is not self.hold:
+                hold.mistake = hold.mistake or _NESTED_WRITES
 
     def _has_writes(self, session: Session) -> bool:
         """Return whether this attempt or an earlier one left changes in `session`."""
@@ -193,26 +178,6 @@ def current_watch() -> OtherSessions | None:
     return watch if watch and watch.owns(_current_place()) else None
 
 
-def is_nested_in(session: Session) -> bool:
-    """Return whether a delivery's `session` is older than the running handler's own."""
-    watch = current_watch()
-    if watch is None or session is watch.own:
-        return False
-    return session not in watch.begun_by_handler
-
-
-def _open_guards_in(info: dict[Any, Any]) -> list[Any]:
-    """Return the guards in the `info` of a session or a connection."""
-    guards: list[Any] = []
-    # The key is the name of the guard's module, in a copied or the installed runtime.
-    for key, value in info.items():
-        if str(key).endswith(".guards.guard"):
-            guards.append(value)
-        elif str(key).endswith(".caller.guard"):  # one for each open block
-            guards.extend(value)
-    return [guard for guard in guards if guard.connection.in_transaction()]
-
-
 def _authors_of_changes(session: Session) -> set[object]:
     """Return the messages whose handlers left writes in the open transaction."""
     transaction = session.get_transaction()
@@ -234,35 +199,24 @@ def _unflushed_changes(session: Session) -> _Changes:
     return changes
 
 
-def note_statement(connection: Connection, sql: str) -> None:
-    """Record a statement on another connection, if it is a write by a handler."""
-    watch = current_watch()
-    if watch is None:
+def _before_statement(_cursor: object, sql: str, *arguments: Any) -> None:
+    """Look for a handler's first write in a transaction on another connection."""
+    reference = _watch.get()
+    watch, context = reference and reference(), arguments[-1]
+    if not (watch and context):
+        return
+    connection: Connection = context.root_connection
+    if watch.hold and connection is watch.hold.connection:
         return
     transaction = connection.get_transaction()
     flush = watch.flush_of_earlier_changes
-    if (
-        transaction is None
-        or transaction in watch.written
-        or (flush and flush.is_active)
-    ):
+    if not transaction or transaction in watch.written or (flush and flush.is_active):
         return
-    if not _is_write(sql):
+    if not (_is_write(sql) and watch.owns(_current_place())):
         return
-    # The first write decides. If it is a claim, its marker deduplicates the others.
-    needs_warning = watch.may_warn() and not is_in_called_inbox(watch)
-    if not _autocommits(watch.inbox, connection):
-        watch.written[transaction] = needs_warning
-    elif needs_warning:
-        watch.warn_of_commit()
-
-
-def note_commit(connection: Connection, *_twophase: object) -> None:
-    """Warn if a handler is committing its writes on another connection."""
-    watch = current_watch()
-    transaction = connection.get_transaction()
-    if watch and transaction and watch.written.get(transaction):
-        watch.warn_of_commit()
+    # With StaticPool, another Connection can be in the marker's transaction.
+    if watch.hold is None or hold_of(connection) is not watch.hold:
+        watch.note_write(connection, transaction)
 
 
 @cached_by_sql
@@ -270,7 +224,7 @@ def _is_write(sql: str) -> bool:
     return bool(_WRITE.match(_COMMENT_OR_QUOTED.sub(" ", sql)))
 
 
-def _autocommits(inbox: InboxDefinition, connection: Connection) -> bool:
+def _autocommits(inbox: Inbox, connection: Connection) -> bool:
     """Return whether a connection to any database commits each statement."""
     dialect: Any = connection.dialect
     dbapi_connection = connection.connection.dbapi_connection
@@ -319,3 +273,7 @@ def _before_attach(session: Session, instance: object) -> None:
 
 event.listen(Session, "after_transaction_create", _after_transaction_create)
 event.listen(Session, "before_attach", _before_attach)
+# With `before_cursor_execute`, SQLAlchemy would look for each of its connection events
+# at every statement of the process, which costs several times as much.
+for _name in ("do_execute", "do_executemany", "do_execute_no_params"):
+    event.listen(Engine, _name, _before_statement)

@@ -7,7 +7,7 @@ from sqlalchemy.orm import Session, scoped_session
 
 from ..claims.delivery import Delivery
 from ..inbox import Inbox, Key
-from .api import API_NEEDS, as_context
+from .api import API_NEEDS, IS_ASYNC, as_context
 from .current_session import reject_missing_scopes
 
 
@@ -26,8 +26,14 @@ def consume(
         # Leaving this block commits, or rolls back after an exception.
         with as_context(session), session.begin():
             is_new = delivery.claim(session, consumer, key)
-            if is_new and (result := handle(session)) is not None:
-                raise TypeError(f"the handler must return None, got {result!r}")
+            if is_new:
+                others = delivery.other_sessions(consumer, key, is_async=IS_ASYNC)
+                with others:
+                    result = handle(session)
+                if others.have_uncommitted_writes():
+                    others.reject(session)
+                if result is not None:
+                    raise TypeError(f"the handler must return None, got {result!r}")
             delivery.allow_commit()
     finally:
         delivery.close()

@@ -226,8 +226,9 @@ NO_DELETE = Change(CHECKED_HOLD, "self._delete_survivors(markers)", "pass")
 # What a delivery adds.
 NO_COMPARISON = Change(GUARD, "if not (is_same and self.hold.is_taken):", "if False:")
 NO_BEGIN = Change(LISTENERS, '"after_begin", _after_begin', '"after_begin", lambda *_: None')
-NO_OTHER_SESSIONS = Change(CONSUME, "if violation := others.violation():", "if False:")
-NO_COMMITTED_CHECK = Change(LISTENERS, " and not guard.committed", "")
+NO_OTHER_SESSIONS = Change(CONSUME, "if others.have_uncommitted_writes():", "if False:")
+NO_COMMITTED_CHECK = Change(LISTENERS, " or guard.committed", "")
+NO_SECOND_ENGINE = Change("_core/claims/connections", "if has_marker and may_write(sql)", "if False")
 NO_SHARING = (
     Change(LISTENERS, "guard.hold.intercept(connection)", "pass"),
     Change("_core/holds/engines", "hold.intercept(context.root_connection)", "pass"),
@@ -315,7 +316,7 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
         REFUSED,
     ),
     "two phases": ("postgresql", (NO_TWO_PHASE_CHECK,), two_phases, REFUSED),
-    "two engines": ("postgresql", (NO_BEGIN, NO_OTHER_SESSIONS), two_engines, REFUSED),
+    "two engines": ("postgresql", (NO_SECOND_ENGINE, NO_OTHER_SESSIONS), two_engines, REFUSED),
     "stale replica": ("postgresql", (NO_BIND,), replica, DeliveryResult("DUPLICATE", 1, 1)),
     "read-back after a foreign index": (
         "postgresql",

@@ -26,6 +26,7 @@ from tests.support.generated import SYNC, consume, generated
 HOLD = "inboxgen.runtime.sqlalchemy_internals"
 CALLER = "inboxgen.runtime.caller.lost_work"
 CALLBACKS = "inboxgen.runtime.callbacks.pending"
+CONNECTIONS = "inboxgen.runtime.claims.connections"
 SQL_SERVER = "inboxgen.runtime.databases.mssql_row_counts"
 REQUIRED = [
     (HOLD, sa.Connection, "_transaction"),
@@ -39,6 +40,8 @@ REQUIRED = [
     (CALLER, SessionTransaction, "_transaction_is_active"),
     (CALLER, SessionTransaction, "_transaction_is_closed"),
     (CALLBACKS, SessionTransaction, "_connections"),
+    (CONNECTIONS, SessionTransaction, "_connections"),
+    (CONNECTIONS, SessionTransaction, "_connection_for_bind"),
     (SQL_SERVER, AsyncAdapt_dbapi_cursor, "_cursor"),
     (SQL_SERVER, AsyncAdapt_dbapi_cursor, "_rows"),
 ]

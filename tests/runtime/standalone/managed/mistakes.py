@@ -33,7 +33,6 @@ SERVERS = ("postgresql", *MYSQL_DIALECTS)
 REJECTED = rolled_back()
 APPLIED = DeliveryResult("PROCESSED", credits=1, markers=1)
 WITHOUT_MARKER = DeliveryResult("AtomicityError", credits=1, markers=0)  # A redelivery repeats the credit.
-WITHOUT_CREDIT = DeliveryResult("PROCESSED", credits=0, markers=1)
 
 
 @dataclass(frozen=True)
@@ -178,6 +177,11 @@ def with_a_second_database(counter):
         return bound_to_two(counter, other)
 
 
+def setting_options(session, message):
+    session.connection(execution_options={"isolation_level": "READ UNCOMMITTED"})
+    apply(session, message)
+
+
 def with_wal_and_attach(counter):
     file = Path(counter.engine.url.database).with_name("other.db")
     return counter.deliver(sessions=with_attached_file(counter, file, main="WAL", other="DELETE"))
@@ -259,7 +263,6 @@ ESCAPES = "cannot reject a commit by a stored procedure"
 CONTINUES = "The guards keep later SQLAlchemy statements from being committed without the marker"
 HELD = "rejects every commit"
 # Quotations from "Fewer guards".
-ELSEWHERE = "A handler's writes in another session or database"
 REDIRECTS = "A statement that changes the connection's schema or role"
 
 ENDINGS = {
@@ -347,10 +350,11 @@ def ruled_out_by_the_hold():
 
 
 def around_the_handler():
-    yield from on(ENGINES, "second database", with_a_second_database, "uses a second connection", ELSEWHERE)
+    yield from on(ENGINES, "second database", with_a_second_database, "writes through a second engine")
+    yield from on(ENGINES, "late options", by(setting_options), "passes `session.connection()` options")
     leaves, commits = (partial(writing_in_another_session, commits=commits) for commits in (False, True))
     described = "uncommitted writes in another session"
-    yield from on(SERVERS, "other session", leaves, described, ELSEWHERE, standalone_result=WITHOUT_CREDIT)
+    yield from on(SERVERS, "other session", leaves, described)
     yield from on(SERVERS, "other session commits", commits, "committed in another session", result=APPLIED)
     yield from on(ENGINES, "AUTOCOMMIT", in_autocommit_mode, "`AUTOCOMMIT` mode")
     yield Mistake("ATTACH", "sqlite", with_wal_and_attach, "in WAL mode", alters_database=True)

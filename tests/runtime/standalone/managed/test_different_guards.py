@@ -8,7 +8,6 @@ from sqlalchemy.orm import Session
 
 from tests.runtime.guards import caught_errors, handlers, statements
 from tests.runtime.guards.delivery import PROCESSED, Counter, apply, rolled_back
-from tests.runtime.guards.session_factories import bound_to_two, other_database
 
 ENDINGS = {
     "sqlite": [*statements.STANDARD, *statements.SQLITE],
@@ -54,12 +53,6 @@ def test_nothing_commits_after_a_violation(counter, end):
     assert counter.deliver(persist) == rolled_back()
     assert counter.deliver(handlers.roll_back_and_apply) == rolled_back("InvalidRequestError")
     counter.assert_intact()
-
-
-def test_a_second_database_in_the_session_is_not_detected(counter_on, tmp_path):
-    counter = counter_on("sqlite")
-    with other_database(tmp_path, counter) as other:
-        assert bound_to_two(counter, other) == PROCESSED
 
 
 def test_a_factory_of_context_managers_is_rejected(counter_on):

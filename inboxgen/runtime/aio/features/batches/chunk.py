@@ -5,7 +5,6 @@ from typing import Generic, TypeVar
 
 from sqlalchemy import Connection
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
-from sqlalchemy.orm import Session
 
 from ....definition import Codec
 from ....errors import AtomicityError, RefusedWithoutMarker
@@ -13,7 +12,7 @@ from ....faults import Fault
 from ....features.batches import PROCESSED
 from ....features.batches.progress import Outcomes, Progress
 from ....features.batches.statements import STILL_OPEN, BatchStatements
-from ....guards.other_sessions import OtherSessions, current_watch
+from ....guards.other_sessions import current_watch
 from ....holds.hold import hold_of
 from ....text import describe
 from ...flavor import core_connection
@@ -113,9 +112,13 @@ class Chunk(Generic[_M]):
             self.progress.fail(indexes, error)
             raise error
         others = current_watch()
-        if others and (violation := others.violation()):
-            error = AtomicityError(violation)
-            await session.run_sync(self._reject_other_writes, others, indexes, error)
+        if others and others.have_uncommitted_writes():
+            try:
+                await session.run_sync(others.reject)
+            except AtomicityError as error:
+                if len(indexes) == 1 or others.have_uncommitted_writes():
+                    self.progress.fail(indexes, error)  # smaller chunks would fail too
+                raise
 
     async def _claim_others(self, connection: AsyncConnection) -> None:
         """Insert the markers after the first, and raise unless all are new."""
@@ -147,15 +150,3 @@ class Chunk(Generic[_M]):
             return False
         driver = self.inbox.drivers[connection.dialect.driver]
         return driver.has_left_transaction(core_connection(connection))
-
-    def _reject_other_writes(
-        self,
-        _session: Session,
-        others: OtherSessions,
-        indexes: list[int],
-        error: AtomicityError,
-    ) -> None:
-        others.roll_back()
-        if len(indexes) == 1 or others.have_uncommitted_writes():
-            self.progress.fail(indexes, error)  # smaller chunks would fail likewise
-        raise error
