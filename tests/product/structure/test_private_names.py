@@ -25,9 +25,9 @@ NOT_OF_A_LIBRARY = {
 LIBRARIES = {
     "SQLAlchemy": (
         "sqlalchemy_internals.py",
-        """_ConnectionFairy _ConnectionRecord _Session__binds _checkout _connections _cursor _dbapi_connection
-        _invalidate _on_connect_isolation_level _query_cls _revalidate_connection _rollback_exception _rows _savepoint
-        _state _trans_subject _transaction _transaction_is_active _transaction_is_closed""",
+        """_ConnectionFairy _ConnectionRecord _Session__binds _checkout _connection_for_bind _connections _cursor
+        _dbapi_connection _invalidate _on_connect_isolation_level _query_cls _revalidate_connection _rollback_exception
+        _rows _savepoint _state _trans_subject _transaction _transaction_is_active _transaction_is_closed""",
     ),
     "psycopg": ("databases/psycopg_internals.py", "_autocommit _fetch_gen"),
     "asyncpg": ("databases/asyncpg_internals.py", "_state _top_xact _transport"),

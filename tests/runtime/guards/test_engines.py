@@ -67,14 +67,13 @@ def test_duplicate_is_found_despite_a_stale_replica(counter: Counter, tmp_path: 
         assert counter.deliver(sessions=sessions) == DUPLICATE
 
 
-def test_handler_that_reads_from_a_replica_is_rejected(counter: Counter, tmp_path: Path) -> None:
+def test_handler_that_reads_from_a_replica_is_accepted(counter: Counter, tmp_path: Path) -> None:
     def handle(session: Session, message: str) -> None:
         apply(session, message)
         session.execute(select(shop.orders))
 
     with other_database(tmp_path, counter) as replica:
-        assert counter.deliver(handle, sessions=with_replica(counter, replica)) == rolled_back()
-    counter.assert_intact()
+        assert counter.deliver(handle, sessions=with_replica(counter, replica)) == PROCESSED
 
 
 def failing_elsewhere(counter: Counter) -> DeliveryResult:
