@@ -5,7 +5,7 @@ A `claim_*` call has no block, so `flow` orders the calls, `paths` follows them 
 `batches` checks a `claim_*_batch` block in the same way, with what `batch_items` finds out about its items.
 `begin_block` needs no path: it checks the calls that follow a claim in `with session.begin():`, and only warns.
 `caught_errors` finds the `except` clauses that only the paths can decide, and the rollbacks that repair a failure.
-`awaits`, `connection_options`, `early_ends`, `keys`, `responses`, `scope_changes` and `updates` find likely
+`awaits`, `early_ends`, `keys`, `responses`, `scope_changes` and `updates` find likely
 mistakes, which are warnings.
 `unresolved` lists the calls that the tracer could not follow, and `limit` stops a check that takes too long.
 """
