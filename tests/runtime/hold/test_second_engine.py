@@ -131,9 +131,9 @@ def test_a_write_outside_the_work_is_allowed(app, customers, when):
 @pytest.mark.parametrize("runtime", ["copy"])
 def test_the_rule_ends_with_a_deduplicate_block(app, customers):
     with app.begin() as db:
-        with pytest.raises(app.caller.AtomicityError, match="second engine"):
-            with app.caller.deduplicate_credit(db, app.key()):
-                catch_the_error(db)
+        rejected = pytest.raises(app.caller.AtomicityError, match="second engine")
+        with rejected, app.caller.deduplicate_credit(db, app.key()):
+            catch_the_error(db)
         with app.caller.deduplicate_credit(db, app.key("2")):
             write(db)
         insert(db)
