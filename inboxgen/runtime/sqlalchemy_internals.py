@@ -88,6 +88,16 @@ def listeners_of(target: Any, name: str) -> Iterable[Callable[..., object]]:
     return listeners
 
 
+def unwrap_listener(listener: Any) -> object:
+    """Return what was registered, if SQLAlchemy has wrapped it, as for `once=True`."""
+    is_wrapper = str(getattr(listener, "__module__", "")).startswith("sqlalchemy.")
+    code = getattr(listener, "__code__", None)
+    names: tuple[str, ...] = code.co_freevars if is_wrapper and code else ()
+    if "fn" not in names:
+        return listener
+    return unwrap_listener(listener.__closure__[names.index("fn")].cell_contents)
+
+
 def listen_at_any_time(session: Any, name: str, listener: Callable[..., None]) -> None:
     """Add a session's listener once, even while that event's listeners are running."""
     collection = getattr(session.dispatch, name)

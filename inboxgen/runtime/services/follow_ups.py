@@ -6,17 +6,16 @@ cleared its queue, or the next commit replaced it, and its objects are detached.
 the listener knows its work, so it must hand that to the outer session itself.
 """
 
-import re
 import sys
 from collections import deque
 from collections.abc import Iterator
 from copy import copy
 from functools import partial
-from typing import Any
 
 from sqlalchemy import event
 from sqlalchemy.orm import Session
 
+from .listeners import application_listeners, function_of, is_managed_by_zope, module_of
 from .request_info import own_entries
 from .write_log import WriteLog, refuse
 
@@ -35,9 +34,10 @@ _LEFT_OVER = (
     "them out with `inner.info.pop({key!r}, [])`, and add them to the outer session's "
     "if they are events to send."
 )
-# The modules in which an inbox of any release defines listeners.
-_OWN_MODULE = re.compile(
-    r"inboxgen\.|.*\._(core|runtime)\.(callbacks|claims|guards|services)\."
+_ZOPE = (
+    "the service's session is registered with zope.sqlalchemy, whose commit and abort "
+    "would end the message's whole transaction. Pass service_session a sessionmaker "
+    "that is not registered, and have the service commit its session."
 )
 _QUEUES = (list, set, deque)
 
@@ -51,6 +51,8 @@ class FollowUps:
 
     def watch(self, session: Session, outer: Session, log: WriteLog) -> None:
         """Add a session that has joined the transaction."""
+        if is_managed_by_zope(session):
+            refuse(log, _ZOPE)
         session.info[OUTER] = outer
         queues = {key: copy(queue) for key, queue in _queues(session).items()}
         self._watched[session] = outer, queues
@@ -83,18 +85,16 @@ def _queues(session: Session) -> dict[object, object]:
 
 
 def _reject_listeners(log: WriteLog, session: Session, *_: object) -> None:
-    dispatch: Any = session.dispatch
-    for listener in dispatch.after_commit if OUTER in session.info else ():
-        if not _may_run_early(listener):
-            name = getattr(listener, "__qualname__", repr(listener))
-            module = getattr(listener, "__module__", None)
+    if OUTER not in session.info:
+        return
+    for listener in application_listeners(session, "after_commit"):
+        function, module = function_of(listener), module_of(listener)
+        if not (getattr(function, _MARK, False) or _has_no_receiver(module)):
+            name = getattr(function, "__qualname__", type(function).__qualname__)
             refuse(log, _EARLY_LISTENER.format(name=f"{module}.{name}"))
 
 
-def _may_run_early(listener: object) -> bool:
-    module = getattr(listener, "__module__", None) or ""
-    # This listener only sends a signal.
+def _has_no_receiver(module: str) -> bool:
+    """Recognize Flask-SQLAlchemy's listener, while nothing receives its signal."""
     is_flasks = module == "flask_sqlalchemy.track_modifications"
-    if is_flasks and not sys.modules[module].models_committed.receivers:
-        return True
-    return bool(getattr(listener, _MARK, False) or _OWN_MODULE.match(module))
+    return is_flasks and not sys.modules[module].models_committed.receivers

@@ -14,9 +14,10 @@ from sqlalchemy import Connection
 from sqlalchemy.orm import Session
 
 from ..errors import AtomicityError
-from ..sqlalchemy_internals import listeners_of, query_class_of
+from ..sqlalchemy_internals import query_class_of
 from .binds import before_get_bind
 from .idle_listeners import accepting_idle_listeners
+from .listeners import application_listeners, function_of
 from .request_info import COLLECTIONS, WatchedInfo, is_same, own_entries
 
 _LACKS = (
@@ -31,7 +32,7 @@ _PASS_THE_MAKER = (
     "Pass the factory that created the request's session, as in "
     "`service_session(session, SessionLocal)`."
 )
-# The names of the keys, attributes and listeners' modules of any inbox in the process.
+# The names of the keys and attributes of any inbox in the process.
 _OWN_NAME = re.compile(
     r"^_?inbox(gen)?[_.]|\._Claims'"
     r"|\._(core|runtime)\.(aio|callbacks|caller|claims|guards|holds|services|sync)\."
@@ -173,9 +174,9 @@ class RequestState:
 
     def _require_listeners(self, outer: Session) -> None:
         for event in _EVENTS:
-            wanted = _application_listeners(outer, event)
+            wanted = application_listeners(outer, event)
             # Only the number must match, because a factory can define its own function.
-            own = _application_listeners(self._session, event) if wanted else wanted
+            own = application_listeners(self._session, event) if wanted else wanted
             if len(own) < len(wanted):
                 names = [_name_of(listener) for listener in wanted]
                 present = {_name_of(listener) for listener in own}
@@ -239,20 +240,8 @@ def _is_state(session: object, name: str, value: object) -> bool:
     return not (is_replaced_method or _OWN_NAME.search(name))
 
 
-def _application_listeners(session: Session, event: str) -> list[object]:
-    return [
-        listener
-        for listener in listeners_of(session, event)
-        if not _OWN_NAME.search(getattr(_function_of(listener), "__module__", "") or "")
-    ]
-
-
-def _function_of(listener: object) -> object:
-    return getattr(listener, "func", listener)  # It can be a `partial`.
-
-
 def _name_of(listener: object) -> str:
-    return str(getattr(_function_of(listener), "__name__", listener))
+    return str(getattr(function_of(listener), "__name__", listener))
 
 
 def _code(key: object) -> str:

@@ -11,7 +11,7 @@ acknowledged. The model follows the documented limits: for example, a thread wit
 search has no batches or external handlers. It switches threads only between actions, so it cannot find a race inside
 one call.
 
-The slow tier runs 500 seeds. For a long run, give a range:
+The slow tier runs 500 seeds. For a long run, give a range. Expect about 30 seeds a second:
 
     INBOXGEN_TEST_SCOPES_SEEDS=0-4999 .venv/bin/pytest -s tests/product/scopes
 
@@ -28,6 +28,7 @@ from tests.product.scopes.programs import random_scenario
 from tests.product.scopes.shrinking import shrink
 
 DEFAULT_SEEDS = "0-499"
+PROGRESS_INTERVAL = 250  # Without any output, a long run looks like a hang.
 MIN_ACKNOWLEDGED_SHARE = 0.8
 # In a shorter run, such as that of one failing seed, the share is a matter of chance.
 MIN_SEEDS_FOR_SHARE = 100
@@ -42,6 +43,8 @@ def test_no_scenario_loses_or_leaks_anything(run_scenario):
     refusals = Counter()
     acknowledged = 0
     for seed in seeds:
+        if seed % PROGRESS_INTERVAL == 0:
+            print(f"seed {seed}", flush=True)
         result = run_scenario(random_scenario(seed))
         for violation in sorted(result.violations):
             seeds_by_violation[violation].append(seed)

@@ -114,7 +114,7 @@ def test_a_commit_listener_never_runs_before_the_real_commit(app, mode, is_added
         sent.append("receipt")
 
     def add_listener(session, *_):
-        sa.event.listen(session, "after_commit", send)
+        sa.event.listen(session, "after_commit", send, once=True)
 
     def handle(session):
         with service(mode, session) as inner:

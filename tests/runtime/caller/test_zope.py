@@ -64,3 +64,17 @@ def test_claim_without_orm_writes_is_committed(app, manager, scoped):
         with manager:
             assert app.claim(scoped) is expected
         assert app.committed() == {"credit"}
+
+
+def test_a_service_needs_a_factory_that_is_not_registered(app, manager, scoped):
+    with pytest.raises(app.package.AtomicityError, match="a sessionmaker that is not registered"), manager:
+        assert app.claim(scoped)
+        with app.package.service_session(scoped):
+            pytest.fail("the service ran")
+    assert app.committed() == set()
+    with manager:
+        assert app.claim(scoped)
+        with app.package.service_session(scoped, sessionmaker()) as inner:
+            app.add(inner, "effect")
+            inner.commit()
+    assert app.committed() == {"credit", "effect"}

@@ -32,8 +32,8 @@ async def deliver_with_a_retry(app, handler):
 route = {"is_route": True, "dialects": SQLITE}
 
 
-@expect("a", "b", case=("sends", False), **route)
-@expect("a", "b", case=("hands_over", True), **route)
+@expect("a", "b", "c", "nested", case=("sends", False), **route)
+@expect("a", "b", "c", "nested", case=("hands_over", True), **route)
 async def commit_listener(app, case):
     sent = []
 
@@ -54,9 +54,17 @@ async def commit_listener(app, case):
                 app.add(a, name)
                 queue(a, name)
                 await end()
+        async with app.get_db(session) as c:
+            app.add(c, "c")
+            queue(c, "c")
+            async with app.get_db(c) as nested:
+                app.add(nested, "nested")
+                queue(nested, "nested")
+        async with app.get_db(session):
+            pass  # Its listener looks for events, which only the outer session has.
 
     await deliver_with_a_retry(app, handler)
-    assert sent == ["a", "b"], sent
+    assert sent == ["a", "b", "c", "nested"], sent
 
 
 @expect("a", case=("left", False), **route)
