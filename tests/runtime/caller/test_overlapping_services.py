@@ -7,7 +7,7 @@ import sqlalchemy as sa
 from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
-from inboxgen.runtime.services.write_log import _may_write
+from inboxgen.runtime.databases.reads import may_write
 from tests.runtime.caller.application import Entry, Rejected, Setting
 from tests.runtime.caller.conftest import on
 from tests.runtime.caller.modes import Managed
@@ -264,7 +264,7 @@ def test_within_a_service_the_commit_of_a_select_counts(app, mode, fails):
 
 
 @pytest.mark.parametrize(
-    ("sql", "may_write"),
+    ("sql", "expected"),
     [
         ("(SELECT 1) UNION (SELECT 2)", False),
         ("SELECT * FROM t FOR\nNO KEY UPDATE", False),
@@ -289,8 +289,8 @@ def test_within_a_service_the_commit_of_a_select_counts(app, mode, fails):
         ("selected_procedure 1", True),
     ],
 )
-def test_what_may_write(sql, may_write):
-    assert _may_write(sql) is may_write
+def test_what_may_write(sql, expected):
+    assert may_write(sql) is expected
 
 
 @on("postgresql")
