@@ -6,6 +6,7 @@ from typing import NamedTuple
 from uuid import UUID
 
 from ..definition import Key
+from ..tables.key_checks import accepting_placeholders
 from .results import UsageError
 
 
@@ -90,9 +91,10 @@ class KeyArguments:
         if self._key_class is None:
             return {field.column: value for field, value in given.items()}
         try:
-            key = self._key_class(
-                **{field.name: value for field, value in given.items()}
-            )
+            with accepting_placeholders():
+                key = self._key_class(
+                    **{field.name: value for field, value in given.items()}
+                )
         except ValueError as error:
             raise UsageError(str(error)) from None
         columns = key.columns()

@@ -50,7 +50,7 @@ class MismatchLetter(Failure):
 
 
 class AmbiguousLetter(Failure):
-    """A dead letter whose key has lost a field, so DUPLICATE proves nothing."""
+    """A dead letter whose key other messages can share, so DUPLICATE proves nothing."""
 
 
 class Change(NamedTuple):

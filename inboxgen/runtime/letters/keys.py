@@ -7,6 +7,7 @@ from hashlib import sha256
 from typing import Any, Generic, TypeVar
 
 from ..definition import Key
+from ..tables.key_checks import accepting_placeholders
 from .letter import Row
 
 _K = TypeVar("_K", bound=Key)
@@ -45,15 +46,18 @@ class StoredKeys(Generic[_K]):
 
         Returns None if the row has no key, or one that does not fit the current spec.
         """
-        stored = row["key_columns"] or row["message_key"]
-        if not stored:
-            return None
-        parts: Parts = json.loads(stored)
-        parts = {self.renamed.get(name, name): value for name, value in parts.items()}
-        try:
-            return self.from_json(self._complete(parts, row))
-        except (AttributeError, KeyError, TypeError, ValueError):
-            return None
+        with accepting_placeholders():
+            return self._read(row)
+
+    def has_placeholder(self, row: Row) -> bool:
+        """Detect an id such as "None", under which an earlier release stored rows."""
+        with accepting_placeholders() as placeholders:
+            self._read(row)
+        return bool(placeholders)
+
+    def is_ambiguous(self, row: Row) -> bool:
+        """Return whether a dead letter's key can match another message's marker."""
+        return bool(self.removed_fields(row)) or self.has_placeholder(row)
 
     def removed_fields(self, row: Row) -> list[str]:
         """Return the fields of a dead letter's key that the spec no longer has.
@@ -72,6 +76,17 @@ class StoredKeys(Generic[_K]):
             return []
         present = {self.renamed.get(name, name) for name in json.loads(stored)}
         return [name for name in self.backfills if name not in present]
+
+    def _read(self, row: Row) -> _K | None:
+        stored = row["key_columns"] or row["message_key"]
+        if not stored:
+            return None
+        parts: Parts = json.loads(stored)
+        parts = {self.renamed.get(name, name): value for name, value in parts.items()}
+        try:
+            return self.from_json(self._complete(parts, row))
+        except (AttributeError, KeyError, TypeError, ValueError):
+            return None
 
     def _complete(self, parts: Parts, row: Row) -> Parts:
         """Add what the key lacked when the row was stored."""

@@ -1,7 +1,27 @@
 """Rejects the values of a key that would make different messages look the same."""
 
+from collections.abc import Generator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from dataclasses import dataclass
 from uuid import UUID
+
+# What Python, Java, JavaScript, Go and .NET write for an id that is missing.
+_NIL = UUID(int=0)
+_TEXTS = {"None", "null", "undefined", "[object Object]", str(_NIL), _NIL.hex}
+_BYTES = {text.encode() for text in _TEXTS} | {_NIL.bytes}
+_accepted = ContextVar[list[object] | None]("accepted_placeholders", default=None)
+
+
+@contextmanager
+def accepting_placeholders() -> Generator[list[object], None, None]:
+    """Let a command build a key that is already stored. Yield the placeholders seen."""
+    placeholders: list[object] = []
+    token = _accepted.set(placeholders)
+    try:
+        yield placeholders
+    finally:
+        _accepted.reset(token)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -22,6 +42,21 @@ class KeyChecks:
                 f"{name} must be of type {expected.__name__}, not {value!r} "
                 f"({type(value).__name__})"
             )
+
+    def only_id(self, name: str, value: str | bytes) -> None:
+        """Check a key's only field. One of several can rightly have such a value."""
+        if isinstance(value, bytes):  # A binary id can look like a space.
+            is_placeholder = value in _BYTES
+        else:
+            is_placeholder = value in _TEXTS or value.isspace()
+        if not is_placeholder:
+            return
+        if (accepted := _accepted.get()) is None:
+            raise ValueError(
+                f"{name} is {value!r}, a placeholder that all messages without an id "
+                "would share. Give each message a unique id."
+            )
+        accepted.append(value)
 
     def uuid(self, name: str, value: object) -> None:
         """Check a UUID."""

@@ -211,3 +211,11 @@ def test_get_reaches_only_on_get(deploy, framework, caplog):
 def test_on_get_must_be_a_function(deploy):
     with pytest.raises(TypeError, match="on_get must be a function"):
         deploy(REQUESTS_SPEC).mount(on_get="token")
+
+
+def test_placeholder_is_answered_and_stored_like_a_missing_id(deploy, framework):
+    site = deploy(REQUESTS_SPEC, framework).mount()
+    without_id = site.post({"amount": 0})
+    assert [site.post({"amount": amount}, {"message-id": "undefined"}) for amount in (1, 2)] == [without_id] * 2
+    assert (site.received, site.rows("inbox")) == ([], [])
+    assert [(letter["state"], letter["message_key"]) for letter in site.letters()] == [("dead", None)] * 3

@@ -80,6 +80,12 @@ def test_cutover_includes_a_late_commit(engine, request, call):
     assert [number for number in range(1, 6) if is_new(package, url, "credit", message_id=uuid(number))] == [5]
 
 
+def test_stored_placeholder_is_copied(sqlite_url, call):
+    package = prepare(sqlite_url, [row(1, event_id="None")], SPEC + "key: {message_id: string(40)}\n")
+    assert call(package, sqlite_url, "seed").code == 0
+    assert count(sqlite_url, "inbox", "message_id = 'None'") == 1
+
+
 def test_failed_run_can_be_resumed(sqlite_url, call):
     package = prepare(sqlite_url, [row(number) for number in range(7)])
     execute(sqlite_url, "CREATE TRIGGER stop AFTER INSERT ON inbox WHEN NEW.id = 6 BEGIN SELECT RAISE(FAIL, 'no'); END")

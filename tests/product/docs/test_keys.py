@@ -36,13 +36,15 @@ def test_each_consumer_claims_the_key_once(setting, expression):
     assert claimed == [True, True, False, False]
 
 
-@pytest.mark.parametrize("event", [{}, {"id": None}], ids=["missing", "null"])
-def test_only_str_turns_an_absent_id_into_a_key(event):
-    unsafe, safe = re.findall(r"`([^`]*event[.\[][^`]*)`", whole_section("keys.md", "Choose a key"))
-    package = generated(SPEC + "key: {message_id: string(255)}")
-    assert package.MessageKey(message_id=eval(unsafe, {"event": event})) == package.MessageKey(message_id="None")
-    with pytest.raises((KeyError, TypeError, ValueError), match="id"):
-        package.MessageKey(message_id=eval(safe, {"event": event}))
+def test_the_listed_placeholders_are_rejected_only_as_the_whole_key():
+    (sentence,) = re.findall(r"`MessageKey` rejects .*", whole_section("keys.md", "Choose a key"))
+    placeholders = re.findall(r'`"(.+?)"`', sentence)
+    assert len(placeholders) == 4
+    one, two = (generated(f"{SPEC}key: {{{other}message_id: string(255)}}") for other in ("", "tenant: bigint, "))
+    for text in placeholders:
+        assert two.MessageKey(tenant=1, message_id=text).message_id == text
+        with pytest.raises(ValueError, match="a placeholder"):
+            one.MessageKey(message_id=text)
 
 
 def test_a_derived_uuid_keeps_the_old_markers_and_accepts_other_ids():

@@ -28,6 +28,7 @@ from ...commands.letters.replays import (
     ATTEMPTED_SINCE,
     INCOMPARABLE,
     OUTCOME_RESULTS,
+    SHARED_PLACEHOLDER,
     UNVERIFIED,
     ReplayOptions,
     ReplayResult,
@@ -50,6 +51,7 @@ from ...letters.letter import Letter, Row, broke_atomicity
 from ...letters.splitting import split_letter
 from ...letters.status import MISMATCH
 from ...letters.store import DeadLetters
+from ...tables.key_checks import accepting_placeholders
 from ...text import describe, error_text, printable
 from ..letters.past_failures import PastFailures
 from ..letters.writes import write_with_retries
@@ -110,7 +112,10 @@ class Replayer(Generic[_S, _K]):
             return rejection._replace(was_rejected=True)
         if status.may_repeat_former_key:
             report.warn_of_former_key(letter_id)
-        return await _Replay(self, sessions, row, status, options, report).run()
+        # The consumer may copy the stored key, to add the values of extra columns.
+        has_placeholder = self.letters.keys.has_placeholder(row)
+        with accepting_placeholders() if has_placeholder else nullcontext():
+            return await _Replay(self, sessions, row, status, options, report).run()
 
 
 class _Replay(Generic[_S, _K]):
@@ -229,6 +234,8 @@ class _Replay(Generic[_S, _K]):
         except Undecodable as error:
             await self._store_error(error)
             await self._reject_waiting(error)
+            if await self._has_marked_placeholder(item):
+                return SHARED_PLACEHOLDER
             advice = "Publish it again with a valid key, then drop it."
             if self._replayer.has_transport:
                 advice = (
@@ -252,6 +259,20 @@ class _Replay(Generic[_S, _K]):
         if outcome == "parked" and self._options.not_done_at:
             return ATTEMPTED_SINCE
         return OUTCOME_RESULTS[outcome]
+
+    async def _has_marked_placeholder(self, item: Item) -> bool:
+        """Return whether an earlier release may have applied it under a placeholder."""
+        try:
+            with accepting_placeholders():
+                key = self._decoder.key_of_sample(item)
+        except Undecodable:
+            return False
+        find = partial(
+            self._replayer.messages.find,
+            key=key.columns(),
+            consumer=self._status.consumer,
+        )
+        return any(status.marker for status in await self._in_transaction(find))
 
     async def _marked_key(self, key: _K, item: Item) -> _K:
         marked_key = self._replayer.marked_key
@@ -313,6 +334,8 @@ class _Replay(Generic[_S, _K]):
         if broke_atomicity(self._row):
             return UNVERIFIED  # The marker was committed after the state was read.
         was_accepted = self._status.state is State.MISMATCH
+        if not was_accepted and self._letters.keys.has_placeholder(self._row):
+            return SHARED_PLACEHOLDER
         if not was_accepted and self._letters.keys.removed_fields(self._row):
             return ambiguous(self._row["id"])
         if self._letters.fingerprints:

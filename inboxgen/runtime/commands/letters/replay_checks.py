@@ -12,6 +12,7 @@ from .replays import (
     FORMER_KEY,
     INCOMPARABLE,
     OUTCOME_RESULTS,
+    SHARED_PLACEHOLDER,
     UNACCEPTABLE_MISMATCH,
     UNVERIFIED,
     ReplayOptions,
@@ -56,7 +57,7 @@ def check_replayable(
     if status.state is State.UNVERIFIED:
         return _explain_unverified(letter, status)
     if status.state is State.MISMATCH and not letter.compares_content:
-        return UNACCEPTABLE_MISMATCH
+        return SHARED_PLACEHOLDER if letter.has_placeholder else UNACCEPTABLE_MISMATCH
     if status.state is State.MISMATCH and not options.accept_payload:
         return OUTCOME_RESULTS["mismatch"]
     if status.may_repeat_former_key and options.all and not options.ignore_former_key:
@@ -112,6 +113,8 @@ def explain_undecodable(letter_id: int, reason: str, status: Status) -> ReplayRe
 
 
 def _explain_unverified(letter: LetterRow, status: Status) -> ReplayResult:
+    if letter.has_placeholder:
+        return SHARED_PLACEHOLDER
     if letter.removed_fields:
         return ambiguous(letter.id)
     if letter.lacks_fingerprint:

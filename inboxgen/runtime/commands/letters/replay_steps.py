@@ -77,7 +77,7 @@ def note_replay(connection: sa.Connection, letters: DeadLetters[_K], row: Row) -
         return MismatchLetter(*failure)
     if fingerprints and key and fingerprints.differs_from_marker(connection, row, key):
         return MismatchLetter(*failure)
-    return AmbiguousLetter(*failure) if letters.keys.removed_fields(row) else failure
+    return AmbiguousLetter(*failure) if letters.keys.is_ambiguous(row) else failure
 
 
 def replace_error(

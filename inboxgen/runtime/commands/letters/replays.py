@@ -65,6 +65,11 @@ UNVERIFIED = ReplayResult(
     "it has a marker, but the effect may be missing. "
     "Check the effect, then drop this dead letter."
 )
+SHARED_PLACEHOLDER = ReplayResult(
+    "its id is a placeholder with a marker, which may be its own or another message's. "
+    "Check its effect, and apply it by hand if it is missing. "
+    "Then drop this dead letter."
+)
 INCOMPARABLE = ReplayResult(
     "its key was processed, but the marker has no comparable fingerprint. "
     "If this content was not applied, publish it with a new id. Then drop it.",

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 from ...databases import KeyParameter
 from ...definition import InboxDefinition, Key
 from ...queries import ago
+from ...tables.key_checks import accepting_placeholders
 from .source import Position, Source
 from .values import to_string, to_time
 
@@ -112,7 +113,8 @@ class Seeder:
     def _key_values(self, values: Sequence[object]) -> Collection[object]:
         if any(value is None or value == "" for value in values):
             raise ValueError("the key is NULL or empty")
-        return self.to_key(values).columns().values()
+        with accepting_placeholders():  # The old table has stored it.
+            return self.to_key(values).columns().values()
 
     def _find_stored(
         self, connection: sa.Connection, keys: list[_MarkerKey]
