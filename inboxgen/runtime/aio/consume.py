@@ -6,11 +6,13 @@ A unique key lets only one delivery of a message succeed with its claim.
 """
 
 from collections.abc import Awaitable, Callable
-from typing import Any, Generic, NamedTuple, TypeVar
+from functools import partial
+from typing import Any, Generic, NamedTuple, TypeVar, cast
 
-from sqlalchemy import Connection, Insert, Select, Update
+from sqlalchemy import Connection, Insert, Select, Update, exc
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 
+from ..claims.claim import insert_marker
 from ..databases import HAS_WRITTEN
 from ..definition import Aliased, Codec, InboxDefinition, Key, Step
 from ..errors import NO_MARKER, RefusedWithoutMarker
@@ -21,7 +23,9 @@ from ..markers import expect_none, read_marker, store_result
 from ..outcomes import Report
 from .flavor import IS_ASYNC
 from .restart import forbid_restart, run_restartable
+from .sessions import as_scoped, ensure_context, given_session, own_scope
 from .transactions import (
+    TEST_SOURCES,
     Transaction,
     check_isolation_level,
     commit,
@@ -35,6 +39,8 @@ _S = TypeVar("_S", bound=AsyncSession)
 
 # The errors that a claim can get when another delivery with the same key came first.
 _CONFLICTS = {Fault.UNIQUE_OURS, Fault.UNIQUE_OTHER, Fault.RETRY, Fault.LOCK_WAIT}
+# The text of a TimeoutError, which `classify` calls TRANSIENT.
+_RACED = "a purge or another copy changed the message's marker. Deliver it again."
 
 
 class _Conflict(NamedTuple):
@@ -56,7 +62,7 @@ class Marking(Generic[_S, _R]):
     def __init__(
         self,
         inbox: InboxDefinition,
-        sessions: Callable[[], _S],
+        sessions: _S | Callable[[], _S],
         consumer: str,
         key: Key,
         fingerprint: str | None = None,
@@ -71,16 +77,28 @@ class Marking(Generic[_S, _R]):
         self._values = inbox.values(consumer, key)
 
     async def consume(
-        self,
-        message: _M,
-        handler: Callable[[_S, _M], Awaitable[_R]],
-        step: Step | None = None,
+        self, message: _M, handler: Callable[[_S, _M], Awaitable[_R]]
     ) -> Report[_R]:
         """Run `handler` unless the consumer has already processed the message.
 
         Raises AtomicityError, RefusedWithoutMarker, or the error of the handler, a
         flush or the commit, each after a rollback. Do not acknowledge in that case.
         """
+        sessions = self.sessions
+        if not (isinstance(sessions, AsyncSession) or as_scoped(sessions)):
+            return await self.consume_anew(message, handler)
+        async with ensure_context(self.inbox, sessions), own_scope(sessions):
+            if session := self._open_session():
+                return await self._continue(session, message, handler)
+            return await self.consume_anew(message, handler)
+
+    async def consume_anew(
+        self,
+        message: _M,
+        handler: Callable[[_S, _M], Awaitable[_R]],
+        step: Step | None = None,
+    ) -> Report[_R]:
+        """Like consume(), for a session without a transaction. It may need several."""
         attempt = await run_restartable(
             self.inbox, self.sessions, self._attempt, message, handler, step
         )
@@ -92,7 +110,7 @@ class Marking(Generic[_S, _R]):
                 # The consumer had an external effect. If its claim was released, that
                 # effect did not happen, and this transaction can take its place.
                 step = self.inbox.leases.complete_released(self.inbox)
-                return await self.consume(message, handler, step)
+                return await self.consume_anew(message, handler, step)
             return attempt
         if self.inbox.classifier.diagnose(attempt) is Fault.RETRY:
             raise attempt
@@ -108,6 +126,50 @@ class Marking(Generic[_S, _R]):
         return await run_restartable(
             self.inbox, self.sessions, self._find, before_claim
         )
+
+    async def has_open_transaction(self) -> bool:
+        """Return whether consume() will continue the application's transaction."""
+        sessions = self.sessions
+        if not (isinstance(sessions, AsyncSession) or as_scoped(sessions)):
+            return False
+        async with ensure_context(self.inbox, sessions), own_scope(sessions):
+            return self._open_session() is not None
+
+    def _open_session(self) -> _S | None:
+        if self.inbox in TEST_SOURCES:
+            return None  # a test's delivery always gets a savepoint of its own
+        session = cast("_S", given_session(self.sessions))
+        return session if session.in_transaction() else None
+
+    async def _continue(
+        self, session: _S, message: _M, handler: Callable[[_S, _M], Awaitable[_R]]
+    ) -> Report[_R]:
+        """Deliver in the application's open transaction, and commit it or raise.
+
+        A restart, or a lookup in a second transaction, would lose its earlier work.
+        """
+        async with transaction(self.inbox, session) as begun:
+            _, connection, guard = begun
+            if not self.consumer or await session.run_sync(self._insert, guard):
+                return await self._process(begun, message, handler)
+            lookup = guard.backend.find_in_transaction
+            marker = (await connection.execute(lookup, self._values)).mappings().first()
+            if marker is None:
+                raise exc.TimeoutError(_RACED)
+            report = read_marker(self.inbox, marker, self.fingerprint, self.codec)
+            await commit(session, guard)
+            return report
+
+    def _insert(self, session: Session, guard: Guard) -> bool:
+        """Claim like `claim_*`, which leaves the transaction intact for a duplicate."""
+        inbox = self.inbox
+        columns = {inbox.fingerprint: self.fingerprint} if inbox.fingerprint else None
+        insert = partial(insert_marker, inbox, session, guard.hold, self.consumer)
+        guard.has_claimed = is_new = insert(self.key, columns)
+        if is_new and isinstance(self.key, Aliased):
+            if not insert(self.key.alias, columns):
+                raise exc.TimeoutError(_RACED)
+        return is_new
 
     async def _find(self, before_claim: bool) -> Report[_R] | None:
         async with transaction(self.inbox, self.sessions) as begun:
@@ -197,6 +259,8 @@ class Marking(Generic[_S, _R]):
         session, connection, guard = begun
         if not guard.hold.is_taken:  # the consumer needs no marker
             await connection.run_sync(self._take_hold, guard)
+        if guard.given:
+            await session.run_sync(guard.given.reload)
         forbid_restart()
         others = OtherCommits(guard, self.consumer, self.key, is_async=IS_ASYNC)
         with others:

@@ -1,6 +1,7 @@
 """One delivery without the runtime: claim, run the handler, and commit both."""
 
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncGenerator, Awaitable, Callable
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
 
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 
@@ -12,18 +13,24 @@ from .current_session import reject_missing_scopes
 
 async def consume(
     inbox: Inbox,
-    sessions: Callable[[], AsyncSession],
+    sessions: AsyncSession | Callable[[], AsyncSession],
     consumer: str,
     key: Key,
     handle: Callable[[AsyncSession], Awaitable[object]],
 ) -> bool:
     """Call `handle` in the marker's transaction. Return False for a duplicate."""
     inbox.check_key(key)
-    session = _new_session(inbox, sessions)
-    delivery = Delivery(inbox, session.sync_session)
+    session, is_given = _session_of(inbox, sessions)
+    delivery = Delivery(inbox, session.sync_session, is_given=is_given)
+    closing: AbstractAsyncContextManager[object]
+    block: AbstractAsyncContextManager[object]
+    if is_given:
+        closing, block = nullcontext(), _continuing(session, delivery)
+    else:
+        closing, block = as_context(session), session.begin()
     try:
         # Leaving this block commits, or rolls back after an exception.
-        async with as_context(session), session.begin():
+        async with closing, block:
             is_new = await session.run_sync(delivery.claim, consumer, key)
             if is_new:
                 others = delivery.other_sessions(consumer, key, is_async=IS_ASYNC)
@@ -36,18 +43,34 @@ async def consume(
             delivery.allow_commit()
     finally:
         delivery.close()
-    if is_new:
-        delivery.confirm_commit()
+    delivery.confirm_commit()
     return is_new
 
 
-def _new_session(inbox: Inbox, sessions: object) -> AsyncSession:
-    if issubclass(sessions.__class__, async_scoped_session):
+@asynccontextmanager
+async def _continuing(
+    session: AsyncSession, delivery: Delivery
+) -> AsyncGenerator[None, None]:
+    """Act like `session.begin()`, which rejects a session that is in a transaction."""
+    await session.run_sync(delivery.enter)
+    try:
+        yield
+    except BaseException as error:
+        await session.run_sync(delivery.exit, error)
+        raise
+    await session.run_sync(delivery.exit, None)
+
+
+def _session_of(inbox: Inbox, sessions: object) -> tuple[AsyncSession, bool]:
+    """Return the session, and whether it is the application's own."""
+    if isinstance(sessions, AsyncSession):
+        return sessions, True
+    if is_scoped := issubclass(sessions.__class__, async_scoped_session):
         reject_missing_scopes(inbox)
     session = sessions() if callable(sessions) else None
     if not isinstance(session, AsyncSession):
         raise TypeError(
-            f"{API_NEEDS} async_sessionmaker, got {sessions!r}. A function that "
-            "returns a session works too."
+            f"{API_NEEDS} async_sessionmaker, got {sessions!r}. A session, or a "
+            "function that returns a new one, works too."
         )
-    return session
+    return session, is_scoped

@@ -11,6 +11,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar, TypeVarTuple
 
 from sqlalchemy.exc import SQLAlchemyError
+from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
 from ..classifier import is_disconnect
@@ -50,13 +51,13 @@ def forbid_restart() -> None:
 
 async def run_restartable(
     inbox: InboxDefinition,
-    sessions: Factory,
+    sessions: AsyncSession | Factory,
     run: Callable[[*_Arguments], Awaitable[_T]],
     *arguments: *_Arguments,
 ) -> _T:
     """Call `run`, which opens its own session, and again if a restart is allowed."""
     first = _first.get()
-    if first and not first.has_begun:
+    if first and not first.has_begun and not isinstance(sessions, AsyncSession):
         first.has_begun = True
         try:
             return await run(*arguments)

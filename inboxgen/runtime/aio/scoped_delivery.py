@@ -12,7 +12,7 @@ from .scopes import redirected
 
 async def consume(
     inbox: Inbox,
-    sessions: Callable[[], AsyncSession],
+    sessions: AsyncSession | Callable[[], AsyncSession],
     consumer: str,
     key: Key,
     handle: Callable[[AsyncSession], Awaitable[object]],

@@ -29,7 +29,12 @@ def connection_of(inbox: Inbox, session: Session) -> Connection:
 
 
 def insert_marker(
-    inbox: Inbox, session: Session, hold: Hold, consumer: str, key: Key
+    inbox: Inbox,
+    session: Session,
+    hold: Hold,
+    consumer: str,
+    key: Key,
+    columns: Mapping[str, object] | None = None,
 ) -> bool:
     """Insert the marker and return True, or return False for a duplicate.
 
@@ -44,10 +49,10 @@ def insert_marker(
     send_pending_savepoint(inbox, session, connection)
     if is_known:
         return False
-    row = marker
+    row = {**marker, **columns} if columns else marker
     if inbox.extra:
         [extra] = inbox.extra.values(connection, [key])
-        row = marker | extra
+        row = row | extra
     for _ in range(_ATTEMPTS):
         if _try_insert(inbox, hold, backend, row):
             return True

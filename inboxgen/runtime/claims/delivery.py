@@ -1,6 +1,5 @@
 """The steps of a standalone `consume_*`, which begins and commits by itself."""
 
-from sqlalchemy import Connection
 from sqlalchemy.orm import Session, SessionTransaction
 
 from ..errors import AtomicityError
@@ -10,40 +9,57 @@ from ..holds.watch import ENDED
 from ..inbox import Inbox, Key
 from .blocks import SKIPPED_COMMIT, watch_session
 from .claim import connection_of, insert_marker
+from .given_session import GivenSession, is_in_foreign_transaction
 from .simulated import SIMULATED_OPTION, SimulatedCommit
 
 
 class Delivery:
-    """One message in a new session's `begin()` block."""
+    """One message in a `with` statement on a session's transaction."""
 
-    def __init__(self, inbox: Inbox, session: Session) -> None:
-        """Raise unless the session can run a transaction of its own."""
+    def __init__(self, inbox: Inbox, session: Session, *, is_given: bool) -> None:
+        """Raise unless the delivery may commit. `is_given` is false for a factory's."""
+        self._given = given = GivenSession(inbox, session) if is_given else None
         self._inbox = inbox
         self._session = session
         self._hold: Hold | None = None
         self._root: SessionTransaction | None = None
         self._simulated: SimulatedCommit | None = None
         self._is_new = False
-        if session.in_transaction():
+        if not given and session.in_transaction():
             raise _misconfigured(
-                "the session is already in a transaction. Commit or roll back first."
+                "the factory's session is already in a transaction. To use the "
+                "request's own session, pass the session itself."
             )
         if session.twophase:
             raise _misconfigured("twophase=True is not supported")
         bind = inbox.bind_of(session)
-        self._is_simulated = bind.get_execution_options().get(SIMULATED_OPTION)
+        self._is_simulated = bool(bind.get_execution_options().get(SIMULATED_OPTION))
         if self._is_simulated:
-            session.join_transaction_mode = "create_savepoint"
-        elif isinstance(bind, Connection) and bind.in_transaction():
+            if not given:
+                session.join_transaction_mode = "create_savepoint"
+        elif is_in_foreign_transaction(session, bind):
             raise _misconfigured(
                 "the session is already in a transaction. Commit or roll back its "
                 "connection first. Under a test's rollback fixture, use "
                 f"testing.simulate_commits{inbox.needs('simulate_commits')}."
             )
 
+    def enter(self, session: Session) -> None:
+        """Begin the `with` statement on a given session, which may be in a transaction."""
+        assert self._given
+        self._root = self._given.begin(session, self._is_simulated).__enter__()
+
+    def exit(self, _session: Session, error: BaseException | None) -> None:
+        """End that statement, which commits unless there is an error."""
+        assert self._root
+        self._root.__exit__(error and type(error), error, error and error.__traceback__)
+
     def claim(self, session: Session, consumer: str, key: Key) -> bool:
         """Return whether the message is new. If it is, its transaction is now held."""
-        connection = connection_of(self._inbox, session)
+        given = self._given
+        connection = (
+            given.connect(session) if given else connection_of(self._inbox, session)
+        )
         if self._is_simulated:
             self._simulated = SimulatedCommit(self._inbox, session, connection)
         self._hold = hold = self._inbox.hold(connection)
@@ -51,6 +67,8 @@ class Delivery:
         self._root = session.get_transaction()
         assert self._root is not None
         watch_session(self._root, hold, has_marker=self._is_new)
+        if given and self._is_new:
+            given.reload(session)
         return self._is_new
 
     def other_sessions(self, *message: object, is_async: bool) -> OtherSessions:
@@ -72,8 +90,10 @@ class Delivery:
     def confirm_commit(self) -> None:
         """Raise if the session's transaction has ended without a COMMIT."""
         result = self._simulated or self._hold
-        if not (result and result.is_committed):
+        if (self._is_new or self._given) and not (result and result.is_committed):
             raise AtomicityError(SKIPPED_COMMIT)
+        if self._given:
+            self._given.note_commit()
 
     def close(self) -> None:
         """Stop watching a test's transaction."""

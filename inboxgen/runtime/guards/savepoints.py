@@ -5,6 +5,7 @@ from typing import Any
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session
 
+from ..claims.given_session import GivenSession
 from ..claims.simulated import SimulatedCommit
 from ..definition import InboxDefinition
 from .guard import GUARD_KEY, Guard
@@ -26,11 +27,16 @@ class SavepointGuard(Guard):
 
     can_nest = True  # its commit only releases the savepoint
 
-    def __init__(self, session: Session, inbox: InboxDefinition) -> None:
-        connection = session.connection()
+    def __init__(
+        self,
+        session: Session,
+        inbox: InboxDefinition,
+        given: GivenSession | None = None,
+    ) -> None:
+        connection = given.connect(session) if given else session.connection()
         self._commit = SimulatedCommit(inbox, session, connection)
         try:
-            super().__init__(inbox, session, connection)
+            super().__init__(inbox, session, connection, given)
         except BaseException:
             self._commit.close()
             raise

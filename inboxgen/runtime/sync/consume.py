@@ -7,11 +7,13 @@ A unique key lets only one delivery of a message succeed with its claim.
 """
 
 from collections.abc import Callable
-from typing import Any, Generic, NamedTuple, TypeVar
+from functools import partial
+from typing import Any, Generic, NamedTuple, TypeVar, cast
 
-from sqlalchemy import Connection, Insert, Select, Update
+from sqlalchemy import Connection, Insert, Select, Update, exc
 from sqlalchemy.orm import Session
 
+from ..claims.claim import insert_marker
 from ..databases import HAS_WRITTEN
 from ..definition import Aliased, Codec, InboxDefinition, Key, Step
 from ..errors import NO_MARKER, RefusedWithoutMarker
@@ -22,7 +24,9 @@ from ..markers import expect_none, read_marker, store_result
 from ..outcomes import Report
 from .flavor import IS_ASYNC
 from .restart import forbid_restart, run_restartable
+from .sessions import as_scoped, ensure_context, given_session, own_scope
 from .transactions import (
+    TEST_SOURCES,
     Transaction,
     check_isolation_level,
     commit,
@@ -36,6 +40,8 @@ _S = TypeVar("_S", bound=Session)
 
 # The errors that a claim can get when another delivery with the same key came first.
 _CONFLICTS = {Fault.UNIQUE_OURS, Fault.UNIQUE_OTHER, Fault.RETRY, Fault.LOCK_WAIT}
+# The text of a TimeoutError, which `classify` calls TRANSIENT.
+_RACED = "a purge or another copy changed the message's marker. Deliver it again."
 
 
 class _Conflict(NamedTuple):
@@ -57,7 +63,7 @@ class Marking(Generic[_S, _R]):
     def __init__(
         self,
         inbox: InboxDefinition,
-        sessions: Callable[[], _S],
+        sessions: _S | Callable[[], _S],
         consumer: str,
         key: Key,
         fingerprint: str | None = None,
@@ -71,17 +77,27 @@ class Marking(Generic[_S, _R]):
         self.codec = codec
         self._values = inbox.values(consumer, key)
 
-    def consume(
-        self,
-        message: _M,
-        handler: Callable[[_S, _M], _R],
-        step: Step | None = None,
-    ) -> Report[_R]:
+    def consume(self, message: _M, handler: Callable[[_S, _M], _R]) -> Report[_R]:
         """Run `handler` unless the consumer has already processed the message.
 
         Raises AtomicityError, RefusedWithoutMarker, or the error of the handler, a
         flush or the commit, each after a rollback. Do not acknowledge in that case.
         """
+        sessions = self.sessions
+        if not (isinstance(sessions, Session) or as_scoped(sessions)):
+            return self.consume_anew(message, handler)
+        with ensure_context(self.inbox, sessions), own_scope(sessions):
+            if session := self._open_session():
+                return self._continue(session, message, handler)
+            return self.consume_anew(message, handler)
+
+    def consume_anew(
+        self,
+        message: _M,
+        handler: Callable[[_S, _M], _R],
+        step: Step | None = None,
+    ) -> Report[_R]:
+        """Like consume(), for a session without a transaction. It may need several."""
         attempt = run_restartable(
             self.inbox, self.sessions, self._attempt, message, handler, step
         )
@@ -93,7 +109,7 @@ class Marking(Generic[_S, _R]):
                 # The consumer had an external effect. If its claim was released, that
                 # effect did not happen, and this transaction can take its place.
                 step = self.inbox.leases.complete_released(self.inbox)
-                return self.consume(message, handler, step)
+                return self.consume_anew(message, handler, step)
             return attempt
         if self.inbox.classifier.diagnose(attempt) is Fault.RETRY:
             raise attempt
@@ -107,6 +123,50 @@ class Marking(Generic[_S, _R]):
         `before_claim` is for `fast_path`, where no claim has waited for other writers.
         """
         return run_restartable(self.inbox, self.sessions, self._find, before_claim)
+
+    def has_open_transaction(self) -> bool:
+        """Return whether consume() will continue the application's transaction."""
+        sessions = self.sessions
+        if not (isinstance(sessions, Session) or as_scoped(sessions)):
+            return False
+        with ensure_context(self.inbox, sessions), own_scope(sessions):
+            return self._open_session() is not None
+
+    def _open_session(self) -> _S | None:
+        if self.inbox in TEST_SOURCES:
+            return None  # a test's delivery always gets a savepoint of its own
+        session = cast("_S", given_session(self.sessions))
+        return session if session.in_transaction() else None
+
+    def _continue(
+        self, session: _S, message: _M, handler: Callable[[_S, _M], _R]
+    ) -> Report[_R]:
+        """Deliver in the application's open transaction, and commit it or raise.
+
+        A restart, or a lookup in a second transaction, would lose its earlier work.
+        """
+        with transaction(self.inbox, session) as begun:
+            _, connection, guard = begun
+            if not self.consumer or self._insert(session, guard):
+                return self._process(begun, message, handler)
+            lookup = guard.backend.find_in_transaction
+            marker = connection.execute(lookup, self._values).mappings().first()
+            if marker is None:
+                raise exc.TimeoutError(_RACED)
+            report = read_marker(self.inbox, marker, self.fingerprint, self.codec)
+            commit(session, guard)
+            return report
+
+    def _insert(self, session: Session, guard: Guard) -> bool:
+        """Claim like `claim_*`, which leaves the transaction intact for a duplicate."""
+        inbox = self.inbox
+        columns = {inbox.fingerprint: self.fingerprint} if inbox.fingerprint else None
+        insert = partial(insert_marker, inbox, session, guard.hold, self.consumer)
+        guard.has_claimed = is_new = insert(self.key, columns)
+        if is_new and isinstance(self.key, Aliased):
+            if not insert(self.key.alias, columns):
+                raise exc.TimeoutError(_RACED)
+        return is_new
 
     def _find(self, before_claim: bool) -> Report[_R] | None:
         with transaction(self.inbox, self.sessions) as begun:
@@ -194,6 +254,8 @@ class Marking(Generic[_S, _R]):
         session, connection, guard = begun
         if not guard.hold.is_taken:  # the consumer needs no marker
             self._take_hold(connection, guard)
+        if guard.given:
+            guard.given.reload(session)
         forbid_restart()
         others = OtherCommits(guard, self.consumer, self.key, is_async=IS_ASYNC)
         with others:

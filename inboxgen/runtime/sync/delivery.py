@@ -1,7 +1,8 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
 """One delivery without the runtime: claim, run the handler, and commit both."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Generator
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 
 from sqlalchemy.orm import Session, scoped_session
 
@@ -13,18 +14,24 @@ from .current_session import reject_missing_scopes
 
 def consume(
     inbox: Inbox,
-    sessions: Callable[[], Session],
+    sessions: Session | Callable[[], Session],
     consumer: str,
     key: Key,
     handle: Callable[[Session], object],
 ) -> bool:
     """Call `handle` in the marker's transaction. Return False for a duplicate."""
     inbox.check_key(key)
-    session = _new_session(inbox, sessions)
-    delivery = Delivery(inbox, session)
+    session, is_given = _session_of(inbox, sessions)
+    delivery = Delivery(inbox, session, is_given=is_given)
+    closing: AbstractContextManager[object]
+    block: AbstractContextManager[object]
+    if is_given:
+        closing, block = nullcontext(), _continuing(session, delivery)
+    else:
+        closing, block = as_context(session), session.begin()
     try:
         # Leaving this block commits, or rolls back after an exception.
-        with as_context(session), session.begin():
+        with closing, block:
             is_new = delivery.claim(session, consumer, key)
             if is_new:
                 others = delivery.other_sessions(consumer, key, is_async=IS_ASYNC)
@@ -37,18 +44,32 @@ def consume(
             delivery.allow_commit()
     finally:
         delivery.close()
-    if is_new:
-        delivery.confirm_commit()
+    delivery.confirm_commit()
     return is_new
 
 
-def _new_session(inbox: Inbox, sessions: object) -> Session:
-    if issubclass(sessions.__class__, scoped_session):
+@contextmanager
+def _continuing(session: Session, delivery: Delivery) -> Generator[None, None, None]:
+    """Act like `session.begin()`, which rejects a session that is in a transaction."""
+    delivery.enter(session)
+    try:
+        yield
+    except BaseException as error:
+        delivery.exit(session, error)
+        raise
+    delivery.exit(session, None)
+
+
+def _session_of(inbox: Inbox, sessions: object) -> tuple[Session, bool]:
+    """Return the session, and whether it is the application's own."""
+    if isinstance(sessions, Session):
+        return sessions, True
+    if is_scoped := issubclass(sessions.__class__, scoped_session):
         reject_missing_scopes(inbox)
     session = sessions() if callable(sessions) else None
     if not isinstance(session, Session):
         raise TypeError(
-            f"{API_NEEDS} sessionmaker, got {sessions!r}. A function that "
-            "returns a session works too."
+            f"{API_NEEDS} sessionmaker, got {sessions!r}. A session, or a "
+            "function that returns a new one, works too."
         )
-    return session
+    return session, is_scoped

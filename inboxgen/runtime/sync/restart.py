@@ -51,13 +51,13 @@ def forbid_restart() -> None:
 
 def run_restartable(
     inbox: InboxDefinition,
-    sessions: Factory,
+    sessions: Session | Factory,
     run: Callable[[*_Arguments], _T],
     *arguments: *_Arguments,
 ) -> _T:
     """Call `run`, which opens its own session, and again if a restart is allowed."""
     first = _first.get()
-    if first and not first.has_begun:
+    if first and not first.has_begun and not isinstance(sessions, Session):
         first.has_begun = True
         try:
             return run(*arguments)

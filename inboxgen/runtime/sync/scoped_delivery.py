@@ -13,7 +13,7 @@ from .scopes import redirected
 
 def consume(
     inbox: Inbox,
-    sessions: Callable[[], Session],
+    sessions: Session | Callable[[], Session],
     consumer: str,
     key: Key,
     handle: Callable[[Session], object],

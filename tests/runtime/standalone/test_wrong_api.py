@@ -1,11 +1,13 @@
 """A session that does not fit the spec's `api` is rejected with an error that names that setting."""
 
 import asyncio
+import inspect
+import pickle
 from contextlib import asynccontextmanager, contextmanager
 
 import pytest
 from sqlalchemy.ext.asyncio import async_sessionmaker
-from sqlalchemy.orm import sessionmaker
+from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from tests.support.generated import generated
 
@@ -40,6 +42,28 @@ def assert_names_api(api, function, *arguments):
 def test_consume(runtime, api, sessions):
     package = generated(f"{SPEC}runtime: {runtime}\napi: {api}\n")
     assert_names_api(api, package.consume_credit, sessions, package.MessageKey(message_id="a"), {})
+
+
+@pytest.mark.parametrize("runtime", ["none", "copy"])
+@pytest.mark.parametrize("sessions", [sessionmaker(), scoped_session(sessionmaker()), Session()], ids=lambda given: type(given).__name__)
+def test_sync_code_cannot_call_an_async_consume(runtime, sessions):
+    package = generated(f"{SPEC}runtime: {runtime}\napi: async\n")
+    with pytest.raises(TypeError, match="For sync code, write `api: sync`"):
+        package.consume_credit(sessions=sessions, key=package.MessageKey(message_id="a"), message={})
+
+
+def test_sync_code_cannot_call_an_async_batch():
+    package = generated(SPEC.replace("[credit]", "{credit: {batch: true}}") + "runtime: copy\napi: async\n")
+    with pytest.raises(TypeError, match="For sync code, write `api: sync`"):
+        package.consume_credit_batch(sessionmaker(), [])
+
+
+@pytest.mark.parametrize("runtime", ["none", "copy"])
+def test_an_async_consume_still_looks_like_a_coroutine_function(runtime):
+    consume = generated(f"{SPEC}runtime: {runtime}\napi: async\n").consume_credit
+    assert inspect.iscoroutinefunction(consume)
+    assert list(inspect.signature(consume).parameters) == ["sessions", "key", "message"]
+    assert pickle.loads(pickle.dumps(consume)) is consume
 
 
 @pytest.mark.parametrize("runtime", ["none", "copy"])

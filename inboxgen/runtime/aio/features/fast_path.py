@@ -14,6 +14,8 @@ _R = TypeVar("_R")
 
 async def find_early(marking: Marking[Any, _R]) -> Report[_R] | None:
     """Return the outcome, or None to go on to the claim, which decides every race."""
+    if await marking.has_open_transaction():
+        return None  # the lookup needs a transaction of its own
     try:
         existing = await marking.find(before_claim=True)
     except DBAPIError as error:

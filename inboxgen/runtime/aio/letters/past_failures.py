@@ -13,7 +13,7 @@ from ...letters.status import ATOMICITY_ERRORS, MISMATCH, STATE_ERRORS
 from ...letters.store import DeadLetters
 from ...outcomes import Report
 from ..maintenance import in_transaction
-from ..sessions import Factory, unscoped
+from ..sessions import Factory, require_factory, unscoped
 from .writes import write_with_retries
 
 _K = TypeVar("_K", bound=Key)
@@ -32,13 +32,14 @@ class PastFailures(Generic[_K]):
     def __init__(
         self,
         letters: DeadLetters[_K],
-        sessions: Factory,
+        sessions: AsyncSession | Factory,
         consumer: str,
         noted: Noted | None,
         content: tuple[_K, str] | None = None,
     ) -> None:
         self._letters = letters
-        self._sessions = sessions
+        if noted is not None:  # otherwise, there is no row to work on
+            self._sessions = require_factory(sessions, "a delivery with `noted`")
         self._noted = noted
         self._content = content
         self._accepted_as: str | None = None

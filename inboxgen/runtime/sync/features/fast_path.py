@@ -15,6 +15,8 @@ _R = TypeVar("_R")
 
 def find_early(marking: Marking[Any, _R]) -> Report[_R] | None:
     """Return the outcome, or None to go on to the claim, which decides every race."""
+    if marking.has_open_transaction():
+        return None  # the lookup needs a transaction of its own
     try:
         existing = marking.find(before_claim=True)
     except DBAPIError as error:

@@ -39,7 +39,9 @@ async def complete(
     last_reason = None
     while True:
         try:
-            report = await marking.consume(result if codec else None, completion, step)
+            report = await marking.consume_anew(
+                result if codec else None, completion, step
+            )
         except Exception as error:
             if not _is_database_error(inbox, error) or not lease.remaining():
                 raise

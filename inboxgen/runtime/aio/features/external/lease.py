@@ -17,7 +17,7 @@ from ....features.external.policies import idempotency_key_of, policy_of
 from ....outcomes import Report
 from ...consume import Marking
 from ...restart import run_restartable
-from ...sessions import Factory, as_scoped, unscoped
+from ...sessions import Factory, as_scoped, require_factory, unscoped
 from ...transactions import transaction
 
 
@@ -43,7 +43,7 @@ class Lease:
         self.policy = policy
         self.scoped = as_scoped(sessions)
         # The handler may leave a scoped session in a transaction of its own.
-        self.sessions = unscoped(sessions)
+        self.sessions = unscoped(require_factory(sessions, "`effect: external`"))
         self.consumer = consumer
         self.key = key
         self.fingerprint = fingerprint
@@ -86,7 +86,9 @@ class Lease:
         is_new_claim = statement is self.effects.statements.claim
         # Read the clock first, so that this deadline is never after the database's.
         started = time.monotonic()
-        report = await self.marking().consume(is_new_claim, self._after_write, step)
+        report = await self.marking().consume_anew(
+            is_new_claim, self._after_write, step
+        )
         if report.status == "processed":
             self._deadline = started + (seconds or 0)
         return report

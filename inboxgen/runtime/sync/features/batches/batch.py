@@ -17,6 +17,7 @@ from ....markers import read_marker
 from ....outcomes import Report
 from ....text import describe
 from ...consume import Marking
+from ...sessions import require_factory
 from ...transactions import check_isolation_level, transaction, wait_for_standby
 from .chunk import Chunk, Handling
 
@@ -46,7 +47,7 @@ class Batch(Generic[_S, _M, _R]):
         self.progress = Progress(consumer, deliveries, groups)
         self._inbox = statements.inbox
         self._statements = statements
-        self._sessions = sessions
+        self._sessions = require_factory(sessions, "a batch")
         self._handling = handling
         self._fingerprint = fingerprint
         self._fast_path = fast_path
@@ -81,7 +82,7 @@ class Batch(Generic[_S, _M, _R]):
         )
         try:
             # This claims the first key, and passes the handling on as its message.
-            report = marking.consume(self._handling, chunk.process)
+            report = marking.consume_anew(self._handling, chunk.process)
         except Exception as error:
             return self._recover(error, chunk)
         if report.status == "processed":

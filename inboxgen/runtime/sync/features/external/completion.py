@@ -40,7 +40,7 @@ def complete(
     last_reason = None
     while True:
         try:
-            report = marking.consume(result if codec else None, completion, step)
+            report = marking.consume_anew(result if codec else None, completion, step)
         except Exception as error:
             if not _is_database_error(inbox, error) or not lease.remaining():
                 raise

@@ -1,0 +1,172 @@
+"""Runs a delivery in the application's own session, which stays open.
+
+The delivery continues the transaction that the session's earlier use has begun, because
+that may have selected a tenant. The invariant: if `consume_*` returns, that transaction
+has committed, also for a duplicate. A later delivery in the session raises if it would
+run without a setting, or a rolled-back write, of that transaction.
+"""
+
+from contextlib import suppress
+from typing import Any
+
+from sqlalchemy import Connection, Engine
+from sqlalchemy.exc import InvalidRequestError
+from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin
+from sqlalchemy.orm.attributes import instance_state
+
+from ..errors import AtomicityError
+from ..holds.hold import hold_of
+from ..inbox import Inbox
+from ..sqlalchemy_internals import open_connections, require_connection_names
+from .claim import connection_of
+from .earlier_work import LOCK, WRITE, earlier_work
+
+require_connection_names()
+
+# Attributes that all inboxes of a process share. One marks a transaction that a
+# delivery has continued. The other is on the identity map, which close() replaces.
+_IS_CONTINUED = "inboxgen_is_continued"
+_ENDED_WORK = "inboxgen_ended_work"
+
+_NOT_OURS_TO_END = (
+    "the session is already in a transaction that consume_* must not commit: that of "
+    "begin(), begin_nested(), a claim or another delivery. Call consume_* outside it. "
+    "If a dependency opens the session with `SessionLocal.begin()`, write "
+    "`SessionLocal()` there, and commit after its `yield`."
+)
+_LOST_WRITES = (
+    "an earlier consume_* failed, and rolled back the writes that this session had "
+    "made before it. Repeat them before you retry, or commit them before the first "
+    "call."
+)
+_LOST_SETTINGS = (
+    "an earlier consume_* ended the transaction in which this session ran `{}`, so "
+    "this call could use another tenant's data. Run that again before each call, or in "
+    "an after_begin listener. If this call must do without it, close() the session "
+    "first."
+)
+
+
+def is_ours_to_end(session: Session) -> bool:
+    """Return False if other code will end the session's transaction."""
+    root = session.get_transaction()
+    if root is None:
+        return True
+    return not (
+        root.origin is not SessionTransactionOrigin.AUTOBEGIN
+        or session.in_nested_transaction()
+        or _IS_CONTINUED in vars(root)
+        or any(map(_has_claim, _connections(session)))
+    )
+
+
+def is_in_foreign_transaction(session: Session, bind: Engine | Connection) -> bool:
+    """Return whether `bind` has a transaction that the session would not commit."""
+    if not (isinstance(bind, Connection) and bind.in_transaction()):
+        return False
+    _, transaction, commits, *_ = open_connections(session).get(bind, [None] * 3)
+    return not (commits and transaction is bind.get_transaction())
+
+
+class GivenSession:
+    """One transaction of a delivery. The methods are in the order of their calls."""
+
+    def __init__(self, inbox: Inbox, session: Session) -> None:
+        """Raise, without touching the session, if the delivery must not commit it."""
+        if not is_ours_to_end(session):
+            raise AtomicityError(_NOT_OURS_TO_END, misconfigured=True)
+        self._inbox = inbox
+        self._session = session
+        self._ended: set[str] = vars(session.identity_map).setdefault(
+            _ENDED_WORK, set()
+        )
+        self._is_simulated = self._has_old_snapshot = False
+
+    def begin(self, session: Session, is_simulated: bool) -> SessionTransaction:
+        """Return the delivery's transaction, which is the open one if there is one."""
+        self._is_simulated = is_simulated
+        if is_simulated and session.in_transaction():
+            session.commit()  # The delivery needs a savepoint of its own.
+        root = session.get_transaction() or session.begin()
+        vars(root)[_IS_CONTINUED] = True
+        return root
+
+    def connect(self, session: Session) -> Connection:
+        """Prepare the connection for the claim, and flush the earlier changes."""
+        needed = set(self._ended)
+        was_connected = bool(_connections(session))
+        self._ended |= self._earlier_work() - {LOCK}
+        mode = session.join_transaction_mode
+        if self._is_simulated:
+            session.join_transaction_mode = "create_savepoint"
+        try:
+            connection = connection_of(self._inbox, session)
+        finally:
+            session.join_transaction_mode = mode
+        if needed:
+            self._reject_missing(needed - self._earlier_work())
+        if was_connected and _keeps_snapshot(connection):
+            self._renew_snapshot(connection)
+        session.flush()
+        return connection
+
+    def reload(self, session: Session) -> None:
+        """Keep the handler from computing with values from before the claim."""
+        # Async code cannot read an expired attribute, and nor can code that has turned
+        # off expire_on_commit to use its objects after close().
+        is_async = self._inbox.bind_of(session).dialect.is_async
+        if session.expire_on_commit and not (is_async or self._has_old_snapshot):
+            session.expire_all()
+            return
+        for instance in list(session.identity_map.values()):
+            state: Any = instance_state(instance)
+            if loaded := [item.key for item in state.attrs if item.key in state.dict]:
+                # If its row is gone, it stays expired, so using it raises.
+                with suppress(InvalidRequestError):
+                    # A locking read returns the newest row, whatever the snapshot has.
+                    session.refresh(instance, loaded, self._has_old_snapshot or None)
+
+    def note_commit(self) -> None:
+        """Record that the earlier writes are stored."""
+        self._ended.discard(WRITE)
+
+    def _earlier_work(self) -> set[str]:
+        session = self._session
+        work = set[str]().union(*map(earlier_work, _connections(session)))
+        if session.new or session.dirty or session.deleted:
+            work.add(WRITE)
+        return work
+
+    def _reject_missing(self, missing: set[str]) -> None:
+        if settings := sorted(missing - {WRITE}):
+            reason = _LOST_SETTINGS.format("` and `".join(settings))
+            raise AtomicityError(reason, misconfigured=True)
+        if missing:
+            self._ended.discard(WRITE)  # It is no longer silent.
+            raise AtomicityError(_LOST_WRITES, misconfigured=True)
+
+    def _renew_snapshot(self, connection: Connection) -> None:
+        """End a transaction that has only read. MySQL's settings outlast that."""
+        if earlier_work(connection) & {WRITE, LOCK, "SET TRANSACTION"}:
+            self._has_old_snapshot = True
+        else:
+            connection.exec_driver_sql("COMMIT")
+
+
+def _connections(session: Session) -> set[Connection]:
+    return {entry[0] for entry in open_connections(session).values()}
+
+
+def _has_claim(connection: Connection) -> bool:
+    return not (connection.closed or connection.invalidated) and bool(
+        hold_of(connection)
+    )
+
+
+def _keeps_snapshot(connection: Connection) -> bool:
+    """Return whether a write based on an old snapshot would succeed without an error."""
+    if connection.dialect.name not in ("mysql", "mariadb"):
+        return False
+    level = connection.get_execution_options().get("isolation_level")
+    level = level or connection.default_isolation_level
+    return str(level).upper().replace("_", " ") == "REPEATABLE READ"
