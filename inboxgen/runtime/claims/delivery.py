@@ -45,7 +45,7 @@ class Delivery:
             )
 
     def enter(self, session: Session) -> None:
-        """Begin the `with` statement on a given session, which may be in a transaction."""
+        """Begin the `with` statement on a given session's transaction."""
         assert self._given
         self._root = self._given.begin(session, self._is_simulated).__enter__()
 

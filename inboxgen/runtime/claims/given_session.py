@@ -23,9 +23,9 @@ from .earlier_work import LOCK, WRITE, earlier_work
 
 require_connection_names()
 
-# Attributes that all inboxes of a process share. One marks a transaction that a
-# delivery has continued. The other is on the identity map, which close() replaces.
-_IS_CONTINUED = "inboxgen_is_continued"
+# Attributes that all inboxes of a process share. One marks a transaction that
+# belongs to a delivery. The other is on the identity map, which close() replaces.
+_IS_RESERVED = "inboxgen_is_reserved"
 _ENDED_WORK = "inboxgen_ended_work"
 
 _NOT_OURS_TO_END = (
@@ -55,9 +55,14 @@ def is_ours_to_end(session: Session) -> bool:
     return not (
         root.origin is not SessionTransactionOrigin.AUTOBEGIN
         or session.in_nested_transaction()
-        or _IS_CONTINUED in vars(root)
+        or _IS_RESERVED in vars(root)
         or any(map(_has_claim, _connections(session)))
     )
+
+
+def reserve(transaction: SessionTransaction) -> None:
+    """Keep later deliveries from continuing a transaction."""
+    vars(transaction)[_IS_RESERVED] = True
 
 
 def is_in_foreign_transaction(session: Session, bind: Engine | Connection) -> bool:
@@ -88,7 +93,7 @@ class GivenSession:
         if is_simulated and session.in_transaction():
             session.commit()  # The delivery needs a savepoint of its own.
         root = session.get_transaction() or session.begin()
-        vars(root)[_IS_CONTINUED] = True
+        reserve(root)
         return root
 
     def connect(self, session: Session) -> Connection:
@@ -164,7 +169,7 @@ def _has_claim(connection: Connection) -> bool:
 
 
 def _keeps_snapshot(connection: Connection) -> bool:
-    """Return whether a write based on an old snapshot would succeed without an error."""
+    """Return whether a write that is based on an old snapshot would succeed."""
     if connection.dialect.name not in ("mysql", "mariadb"):
         return False
     level = connection.get_execution_options().get("isolation_level")

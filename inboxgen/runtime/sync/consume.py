@@ -162,10 +162,10 @@ class Marking(Generic[_S, _R]):
         inbox = self.inbox
         columns = {inbox.fingerprint: self.fingerprint} if inbox.fingerprint else None
         insert = partial(insert_marker, inbox, session, guard.hold, self.consumer)
-        guard.has_claimed = is_new = insert(self.key, columns)
-        if is_new and isinstance(self.key, Aliased):
-            if not insert(self.key.alias, columns):
-                raise exc.TimeoutError(_RACED)
+        key = self.key
+        guard.has_claimed = is_new = insert(key, columns)
+        if is_new and isinstance(key, Aliased) and not insert(key.alias, columns):
+            raise exc.TimeoutError(_RACED)
         return is_new
 
     def _find(self, before_claim: bool) -> Report[_R] | None:

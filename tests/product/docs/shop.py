@@ -8,6 +8,10 @@ from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
 SessionLocal = sessionmaker(create_engine("sqlite:///shop.db"))
+
+def get_db():
+    with SessionLocal() as session:
+        yield session
 """
 MODELS = """
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column

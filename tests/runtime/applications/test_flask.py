@@ -207,3 +207,12 @@ def test_a_factory_takes_only_literals(tmp_path, call):
     answer = repository(tmp_path, {}).new(NAMED_APPLICATION.replace(":app", f":create_app{call}"))
     assert answer.code == 2
     assert "whose arguments are Python literals" in answer.output
+
+
+def test_the_requests_own_session_brings_its_context(shop):
+    with flask_shop.app.app_context():
+        db.session.add(post := Post(title="request"))
+        assert shop.deliver(db.session()) == "PROCESSED"
+        assert post in db.session
+    titles, markers = shop.committed()
+    assert (sorted(titles), markers) == (["hello", "request"], 1)

@@ -26,11 +26,9 @@ def test_autocommit_is_rejected(counter: Counter, way: str) -> None:
     engine.dispose()
 
 
-def test_engine_or_session_instead_of_a_sessionmaker_is_rejected(counter: Counter) -> None:
-    with Session(counter.engine) as session:
-        for given in (counter.engine, session):
-            with pytest.raises(TypeError, match=rf"`api: sync` needs a sessionmaker, got .*{type(given).__name__}"):
-                consume(counter.package, given, "credit", counter.key, counter.message, apply)
+def test_an_engine_instead_of_a_sessionmaker_is_rejected(counter: Counter) -> None:
+    with pytest.raises(TypeError, match=r"`api: sync` needs a sessionmaker, got .*Engine"):
+        consume(counter.package, counter.engine, "credit", counter.key, counter.message, apply)
 
 
 @pytest.mark.parametrize("on", ["mariadb", "mysql"])

@@ -89,6 +89,7 @@ def test_a_connection_lost_at_the_final_check_is_transient_async(counter_on):
 def test_a_rejected_scoped_session_keeps_its_work(counter):
     sessions = scoped_session(sessionmaker(counter.engine))
     own = f"caller {counter.message}"
+    sessions.begin()
     apply(sessions, own)
     result = counter.deliver(sessions=sessions)
     sessions.commit()
@@ -103,6 +104,7 @@ def test_a_rejected_scoped_session_keeps_its_work_async(async_deliverer):
 
     async def run():
         sessions = async_scoped_session(async_sessionmaker(async_engine(async_deliverer)), asyncio.current_task)
+        await sessions.begin()
         await sessions.execute(shop.credit(own))
         with pytest.raises(counter.package.AtomicityError):
             await consume(counter, sessions)

@@ -6,7 +6,8 @@ silently without the writes or the settings of a transaction that an earlier cal
 
 import asyncio
 import random
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext
+from importlib import import_module
 
 import pytest
 import sqlalchemy as sa
@@ -157,9 +158,10 @@ def test_a_lock_timeout_raises_and_stores_nothing(app, rival, balances):
 
 
 @on("psycopg", "pymysql")
+@pytest.mark.parametrize("runtime", ["copy"])
 def test_a_lost_connection_raises_although_a_restart_is_allowed(app, balances):
-    restart = getattr(getattr(app.managed._core, "sync", None), "restart", None)
-    with request(app, "scoped") as route, restart.allowing_restart() if restart else suppress():
+    restart = import_module(f"{app.managed.__name__}._core.sync.restart")
+    with request(app, "scoped") as route, restart.allowing_restart():
         add_raw(route.db)
         app.tables.kill(route.db.connection())
         with pytest.raises(sa.exc.DBAPIError):
@@ -343,7 +345,8 @@ def test_a_session_on_a_connection_must_be_the_one_that_commits_it(app, is_ours)
         if not is_ours:
             awaited(connection.exec_driver_sql("SELECT 1"))
         write(route.db, "r")
-        with suppress() if is_ours else pytest.raises(app.managed.AtomicityError, match="already in a transaction"):
+        rejected = pytest.raises(app.managed.AtomicityError, match="already in a transaction")
+        with nullcontext() if is_ours else rejected:
             route.consume()
     assert app.stored() == (Stored("ar", 1) if is_ours else NOTHING)
 
@@ -352,7 +355,7 @@ def test_a_session_on_a_connection_must_be_the_one_that_commits_it(app, is_ours)
 @each_form
 @pytest.mark.parametrize("mode", ["create_savepoint", "conditional_savepoint"])
 def test_under_a_rollback_fixture(app, balances, form, mode):
-    testing = __import__(f"{app.managed.__name__}.testing", fromlist=["testing"])
+    testing = import_module(f"{app.managed.__name__}.testing")
     with connected(app) as connection:
         with (
             app.entered(testing.simulate_commits(connection)),

@@ -53,7 +53,7 @@ def test_sync_code_cannot_call_an_async_consume(runtime, sessions):
 
 
 def test_sync_code_cannot_call_an_async_batch():
-    package = generated(SPEC.replace("[credit]", "{credit: {batch: true}}") + "runtime: copy\napi: async\n")
+    package = generated(SPEC.replace("[credit]", "{credit: {batch: each}}") + "runtime: copy\napi: async\n")
     with pytest.raises(TypeError, match="For sync code, write `api: sync`"):
         package.consume_credit_batch(sessionmaker(), [])
 

@@ -135,10 +135,9 @@ def test_a_flask_route(app, mode):
 
 @sync_only
 @pytest.mark.parametrize("runtime", ["none"])
-def test_the_error_for_a_session_that_has_read_says_how_to_continue(app, mode):
+def test_the_error_for_a_factorys_session_that_has_read_says_how_to_continue(app, mode):
     scoped = scoped_session(sessionmaker(app.observer))
     entries(app, scoped)
-    with pytest.raises(mode.package.AtomicityError, match="Commit or roll back first"):
-        deliver(mode, scoped)
-    scoped.rollback()
+    with pytest.raises(mode.package.AtomicityError, match="pass the session itself"):
+        deliver(mode, lambda: scoped())
     assert deliver(mode, scoped) == "PROCESSED"
