@@ -62,7 +62,12 @@ def with_scoped_line(code):
 SERVICE, OUTER, CONSUME = re.findall(r"\| `(.*?)`", section("tenants.md", "Give each session its tenant"))
 ENTRY, SCOPED_LINE = quoted(r"session\.info\[.*?"), quoted(r"db\.session\.info.*?")
 (SKIP_SERVICES,) = re.findall("replace the listener's `(.*?)` with `(.*?)`", read_page("tenants.md"))
-PRINTED_SCOPED_ROUTE, SCOPED_CONSUME = examples("new-code.md", "Handlers that use a scoped session")
+# A route that commits before the call, as programs for 0.22 had to.
+SCOPED_CONSUME = """\
+db.session.info["tenant"] = g.user.tenant
+db.session.commit()
+consume_credit(db.session, MessageKey(event_id=event["id"]), event)
+"""
 
 
 class Example(NamedTuple):
@@ -107,13 +112,11 @@ PRINTED = {
     "plain": RECIPE,
     "injected": PRINTED_INJECTED_ROUTE.partition("-> None:\n")[2],
     "flask": PRINTED_FLASK_ROUTE.partition("request.get_json()\n")[2],
-    "flask consume": PRINTED_SCOPED_ROUTE.partition("request.get_json()\n")[2],
 }
 ERRORS = {
     "plain": "A transaction is already begun",
     "injected": "factory must return a new (Async)?Session",
     "flask": "A transaction is already begun",
-    "flask consume": "already in a transaction",
 }
 SELECTIONS = {
     "SET": lambda connection, tenant: connection.exec_driver_sql(f"SET search_path = {tenant}"),

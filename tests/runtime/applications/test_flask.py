@@ -210,9 +210,10 @@ def test_a_factory_takes_only_literals(tmp_path, call):
 
 
 def test_the_requests_own_session_brings_its_context(shop):
+    shop.package = generated(NAMED_APPLICATION)
+    shop.handle(publish)
     with flask_shop.app.app_context():
         db.session.add(post := Post(title="request"))
         assert shop.deliver(db.session()) == "PROCESSED"
         assert post in db.session
-    titles, markers = shop.committed()
-    assert (sorted(titles), markers) == (["hello", "request"], 1)
+    assert shop.committed() == (["hello", "request"], 1)

@@ -14,16 +14,16 @@ inbox: orders
 runtime: copy
 dialects: [sqlite]
 key: {message_id: string(100)}
-broker: {kind: none}
+broker: {kind: rabbitmq, client: pika, lock_duration: 5m}
 dead_letters: true
 messages: {Paid: {amount: int}}
 consumers:
   fast: {handles: Paid, fast_path: true}
-  compared: {handles: Paid, fingerprint: true}
-  answered: {handles: Paid, result: {number: int}}
+  compared: {handles: Paid, fingerprint: all}
+  answered: {handles: Paid, result: Paid}
   natural: {handles: Paid, effect: natural}
   ledger: {handles: Paid, batch: each}
-  card: {handles: Paid, effect: external, on_unknown: park}
+  card: {handles: Paid, effect: external, lease: 1m}
 """
 
 
@@ -43,7 +43,7 @@ class Shop:
 
     def answer(self, *_):
         self.calls.append(None)
-        return self.inbox.AnsweredResult(number=len(self.calls))
+        return self.inbox.Paid(amount=len(self.calls))
 
     def route(self, consumer, customer, amount=1):
         """Add a customer, and then deliver the message in the same session."""
@@ -72,7 +72,7 @@ def test_a_copy_commits_the_routes_write(shop, consumer, second):
 
 
 def test_a_duplicate_gets_the_stored_result(shop):
-    assert [shop.route("answered", customer).result.number for customer in (1, 2)] == [1, 1]
+    assert [shop.route("answered", customer).result.amount for customer in (1, 2)] == [1, 1]
 
 
 def test_a_mismatch_raises_after_the_routes_write_is_committed(shop):

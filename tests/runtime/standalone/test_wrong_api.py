@@ -45,7 +45,9 @@ def test_consume(runtime, api, sessions):
 
 
 @pytest.mark.parametrize("runtime", ["none", "copy"])
-@pytest.mark.parametrize("sessions", [sessionmaker(), scoped_session(sessionmaker()), Session()], ids=lambda given: type(given).__name__)
+@pytest.mark.parametrize(
+    "sessions", [sessionmaker(), scoped_session(sessionmaker()), Session()], ids=lambda given: type(given).__name__
+)
 def test_sync_code_cannot_call_an_async_consume(runtime, sessions):
     package = generated(f"{SPEC}runtime: {runtime}\napi: async\n")
     with pytest.raises(TypeError, match="For sync code, write `api: sync`"):

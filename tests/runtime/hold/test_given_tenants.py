@@ -1,0 +1,31 @@
+"""With the request's own session, a handler has the request's tenant, however that was selected."""
+
+import pytest
+import sqlalchemy as sa
+
+from tests.runtime.hold.application import CONSUME
+from tests.runtime.hold.tenant_ways import WAYS, Shop, pay
+
+# These end with the transaction, or with the session's use of the connection.
+LOST_AT_COMMIT = (
+    "filter_by_set_config",
+    "map_on_connection",
+    "set_search_path",
+    "set_local_search_path",
+    "database_function",
+    "use_database",
+)
+
+
+@pytest.mark.parametrize(("driver", "way"), [("pymysql" if way == "use_database" else "psycopg", way) for way in WAYS])
+def test_a_call_has_the_tenant_and_a_second_one_has_it_or_raises(app, url, way):
+    with Shop(url, app.managed.Marker) as shop, WAYS[way](shop) as db:
+        db.execute(sa.select(1))  # as in authentication
+        app.deliver(CONSUME, pay, "1", db)
+        assert shop.paid() == ["north"]
+        if way in LOST_AT_COMMIT:
+            with pytest.raises(app.managed.AtomicityError, match="could use another tenant's data"):
+                app.deliver(CONSUME, pay, "2", db)
+        else:
+            app.deliver(CONSUME, pay, "2", db)
+        assert shop.paid() == ["north"] * (1 if way in LOST_AT_COMMIT else 2)
