@@ -101,8 +101,8 @@ def _place(engine: sa.Engine) -> tuple[object, ...]:
     return engine.url.host, engine.url.port, engine.url.database, schemas
 
 
-def _tables(mapper: Any, clause: Any) -> list[sa.TableClause]:
+def _tables(mapper: Any, clause: Any) -> list[Any]:
     source = clause if mapper is None else sa.inspect(mapper).local_table
-    parts: list[object] = [*visitors.iterate(source)]
-    tables = [part for part in parts if isinstance(part, sa.TableClause)]
+    parts: list[Any] = [*visitors.iterate(source)]
+    tables = [part for part in parts if issubclass(part.__class__, sa.TableClause)]
     return tables or [sa.table("")]

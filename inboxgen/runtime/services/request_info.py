@@ -100,9 +100,7 @@ class WatchedInfo(dict[Any, Any]):
             return
         wanted = self.lacking[key]
         # A commit or rollback listener sends no statement, and drains its own queue.
-        is_drain = not self._session.is_active and isinstance(
-            wanted, list | set | deque
-        )
+        is_drain = not self._session.is_active and _is_queue(wanted)
         if not (is_drain or is_same(super().get(key, default), wanted)):
             self.missed.append(key)
 
@@ -117,6 +115,10 @@ def is_same(first: object, second: object) -> bool:
     return first is second or (
         type(first) is type(second) and (first == second) is True
     )
+
+
+def _is_queue(value: object) -> bool:
+    return isinstance(value, list | set | deque)
 
 
 def _is_collection(value: object) -> bool:

@@ -186,12 +186,13 @@ class RequestState:
                 self._reject(f"the {event} listener {name}", _first_line(line))
 
     def _require_attributes(self, request: Request) -> None:
-        pairs = [(request.session, self._service)]
+        pairs: list[tuple[object, object]] = [(request.session, self._service)]
         if self._service is not self._session:
             pairs.append((_sync(request.session), self._session))
         for outer, inner in pairs:
+            own = vars(inner)
             for name, value in vars(outer).items():
-                if vars(inner).get(name) is None and _is_state(outer, name, value):
+                if own.get(name) is None and _is_state(outer, name, value):
                     path = name if inner is self._service else f"sync_session.{name}"
                     target = self._target(self._service)
                     line = f"{target}.{path} = {request.name}.{path}"
