@@ -34,6 +34,10 @@ _LEFT_OVER = (
     "them out with `inner.info.pop({key!r}, [])`, and add them to the outer session's "
     "if they are events to send."
 )
+_NO_LISTENER = (
+    "a service's listener has handed events to the outer session, which has no "
+    "after_commit listener to send them. Create that session with the same factory."
+)
 _ZOPE = (
     "the service's session is registered with zope.sqlalchemy, whose commit and abort "
     "would end the message's whole transaction. Pass service_session a sessionmaker "
@@ -48,20 +52,24 @@ class FollowUps:
     def __init__(self) -> None:
         # For each session, its outer one, and the queues that its factory has given it.
         self._watched: dict[Session, tuple[Session, dict[object, object]]] = {}
+        # Those of an outer session without a listener, before a service's commit.
+        self._outer_queues: dict[object, object] | None = None
+        self._has_unsent_events = False
 
     def watch(self, session: Session, outer: Session, log: WriteLog) -> None:
         """Add a session that has joined the transaction."""
         if is_managed_by_zope(session):
             refuse(log, _ZOPE)
         session.info[OUTER] = outer
-        queues = {key: copy(queue) for key, queue in _queues(session).items()}
-        self._watched[session] = outer, queues
+        self._watched[session] = outer, _queues(session)
         # The commit's own flush can register a listener too.
         for name in ("before_commit", "after_flush_postexec"):
-            event.listen(session, name, partial(_reject_listeners, log))
+            event.listen(session, name, partial(self._check_listeners, log))
 
     def reject_leftovers(self, log: WriteLog) -> None:
         """Raise if the service has queued something that no listener has taken."""
+        if self._has_unsent_events:
+            refuse(log, _NO_LISTENER)
         for session, (outer, initial) in self._watched.items():
             for key, queue in _queues(session).items():
                 if queue not in (initial.get(key), _queues(outer).get(key)):
@@ -72,6 +80,21 @@ class FollowUps:
         for session in self._watched:
             session.info.pop(OUTER, None)
 
+    def _check_listeners(self, log: WriteLog, session: Session, *_: object) -> None:
+        outer = session.info.get(OUTER)
+        listeners = application_listeners(session, "after_commit") if outer else []
+        for listener in listeners:
+            _require_mark(log, listener)
+        self._outer_queues = None
+        if outer and listeners and not application_listeners(outer, "after_commit"):
+            self._outer_queues = _queues(outer)
+            event.listen(session, "after_commit", self._after_listeners)
+
+    def _after_listeners(self, session: Session) -> None:
+        outer = session.info.get(OUTER)
+        if outer and self._outer_queues not in (None, _queues(outer)):
+            self._has_unsent_events = True
+
 
 def outer_sessions(session: Session) -> Iterator[Session]:
     """Yield the sessions that enclose a running service's, the outermost last."""
@@ -80,18 +103,18 @@ def outer_sessions(session: Session) -> Iterator[Session]:
 
 
 def _queues(session: Session) -> dict[object, object]:
+    """Copy each entry of `info` that can be a queue, unless it is empty."""
     entries = own_entries(session)
-    return {key: one for key, one in entries.items() if type(one) in _QUEUES and one}
+    return {
+        key: copy(one) for key, one in entries.items() if type(one) in _QUEUES and one
+    }
 
 
-def _reject_listeners(log: WriteLog, session: Session, *_: object) -> None:
-    if OUTER not in session.info:
-        return
-    for listener in application_listeners(session, "after_commit"):
-        function, module = function_of(listener), module_of(listener)
-        if not (getattr(function, _MARK, False) or _has_no_receiver(module)):
-            name = getattr(function, "__qualname__", type(function).__qualname__)
-            refuse(log, _EARLY_LISTENER.format(name=f"{module}.{name}"))
+def _require_mark(log: WriteLog, listener: object) -> None:
+    function, module = function_of(listener), module_of(listener)
+    if not (getattr(function, _MARK, False) or _has_no_receiver(module)):
+        name = getattr(function, "__qualname__", type(function).__qualname__)
+        refuse(log, _EARLY_LISTENER.format(name=f"{module}.{name}"))
 
 
 def _has_no_receiver(module: str) -> bool:

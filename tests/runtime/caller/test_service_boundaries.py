@@ -170,3 +170,32 @@ def test_a_list_from_the_factory_or_the_outer_session_is_not_a_queue(app, mode):
 
     assert mode.deliver(handle)
     assert app.committed() == {"credit", "effect"}
+
+
+def test_events_are_handed_only_to_an_outer_session_that_has_a_listener(app, mode):
+    sent = []
+
+    def send_events(session):
+        if session.in_nested_transaction():
+            return  # A deduplicate block has ended.
+        events = session.info.pop("events", [])
+        if outer := session.info.get("inboxgen_outer"):
+            outer.info.setdefault("events", []).extend(events)
+        else:
+            sent.extend(events)
+
+    send_events.allowed_in_services = True
+
+    def handle(session):
+        with service(mode, session) as inner:
+            sa.event.listen(inner, "after_commit", send_events)
+            app.add(inner, "effect")
+            inner.info["events"] = ["paid"]
+
+    def handle_with_listener(session):
+        sa.event.listen(session, "after_commit", send_events)
+        handle(session)
+
+    assert_fails(mode, handle, "has no after_commit listener")
+    assert mode.deliver(handle_with_listener)
+    assert sent == ["paid"]
