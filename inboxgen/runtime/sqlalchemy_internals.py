@@ -132,6 +132,11 @@ def _invalidate(pooled: Any, hold: Any, *args: object, **options: object) -> Non
     pooled().__class__.invalidate(pooled(), *args, **options)
 
 
+def retire(pooled: Any) -> None:
+    """Let a connection's user finish, and have the pool replace it afterwards."""
+    pooled.__class__.invalidate(pooled, soft=True)  # The hold must go on.
+
+
 def is_in_with_statement(transaction: Any) -> bool:
     """Return whether the end of a `with` statement will end a session's transaction."""
     return getattr(transaction, "_trans_subject", None) is not None

@@ -13,6 +13,7 @@ from sqlalchemy import Connection, Executable, exc
 from ..databases import Driver
 from ..databases.savepoints import SavepointStatement, parse_savepoint
 from ..errors import AtomicityError
+from ..sqlalchemy_internals import retire
 from .savepoints import Savepoints
 
 if TYPE_CHECKING:
@@ -93,6 +94,8 @@ class Watch:
             is_claim = context.execution_options.get(COUNTED)
             if is_claim:
                 self._row_count = self._send_claim(send, cursor, sql, context)
+            elif self._may_redirect(sql, context):
+                self._send_redirecting(send, cursor, sql, context)
             else:
                 row_count = self._send(send, cursor, sql, context)
                 self._row_count = self._row_count if is_claim is None else row_count
@@ -177,6 +180,24 @@ class Watch:
             self.failure = ""
 
     # What those methods share.
+
+    def _may_redirect(self, sql: str, context: Any) -> bool:
+        """Return whether a statement selects a schema or role for the connection."""
+        is_lasting = self.database.lasting_command(sql) is not None
+        return is_lasting or self.database.is_lasting_call(sql, context.parameters)
+
+    def _send_redirecting(
+        self, send: Send, cursor: Any, sql: str, context: Any
+    ) -> None:
+        """Keep the pool from giving a later claim a connection with another inbox.
+
+        Raising would break a caller that selects its tenant in each transaction.
+        """
+        connection, table = self.connection, self.inbox.table
+        claimed_in = self.database.locate(connection, table)
+        self._send(send, cursor, sql, context)
+        if self.database.locate(connection, table) != claimed_in:
+            retire(connection.connection)
 
     def _check_driver(self) -> None:
         """Also notice a commit or rollback that has bypassed SQLAlchemy."""
