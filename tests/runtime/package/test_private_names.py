@@ -19,7 +19,7 @@ from sqlalchemy.orm import Session, SessionTransaction, sessionmaker
 
 from inboxgen.runtime.databases.pg8000_internals import pg8000_pid, pg8000_socket
 from inboxgen.runtime.private_names import UnsupportedLibrary
-from inboxgen.runtime.sqlalchemy_internals import discard_connections, binds_of, is_in_with_statement, listen_first
+from inboxgen.runtime.sqlalchemy_internals import binds_of, discard_connections, is_in_with_statement, listen_first
 from tests.support.databases import database
 from tests.support.generated import SYNC, consume, generated
 
