@@ -291,6 +291,8 @@ def in_sql():
     for database, redirections in statements.REDIRECTING_STATEMENTS.items():
         for sql in redirections:
             described = "changes the connection's schema or role" if "ROLE" in sql else "reject `USE`"
+            if "set_config" in sql:
+                described = "Elsewhere they are allowed after a claim"
             yield Mistake(sql, database, by(sending_raw(sql)), described, REDIRECTS)
 
 
