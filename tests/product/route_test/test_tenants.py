@@ -421,6 +421,13 @@ def assert_applied_once_for_each_tenant(application, example):
         assert application.stored(message) == [DONE, expected, NOTHING]
 
 
+@pytest.mark.reduced_matrix("*psycopg*")
+@cases(["consume", "consume service"], with_rejected=True)
+def test_the_requests_own_session_needs_no_factory_or_listener(application, form):
+    (route,) = examples("tenants.md", "In a route, pass the request's session")
+    application.run(lambda: assert_applied_once_for_each_tenant(application, UNADVISED[form]._replace(route=route)))
+
+
 # The page no longer advises this or the listener's own entry, but programs that followed it must keep working.
 @cases(HANDLER_SERVICES, LASTING, ["copy"], with_rejected=True)
 def test_a_handlers_service_without_the_entry_shares_the_handlers_selection(application, form):
