@@ -20,6 +20,7 @@ consumers: {credit: {batch: whole}}
 """
 MODULE = """
 from sqlalchemy import text
+from sqlalchemy.orm import Session
 from orders_inbox import MessageKey, claim_credit, claim_credit_batch, service_session
 
 def pay(session, name, amount):
@@ -75,7 +76,7 @@ BLOCKS = {
     "L112 in a service": """
         with session.begin(), claim_credit_batch(session, pairs(records)) as new:
             for name, amount in new:
-                with service_session(session) as inner:
+                with service_session(session, Session) as inner:
                     try:
                         pay(inner, name, amount)
                         inner.commit()
