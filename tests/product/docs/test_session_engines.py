@@ -21,7 +21,6 @@ SPEC = "inbox: orders\ndialects: [postgresql]\nkey: {message_id: string(100)}\nc
 SERIALIZABLE = {"isolation_level": "SERIALIZABLE"}
 NORTH = {"schema_translate_map": {None: "north"}}
 CALLER_FORMS = ["none-claim", "copy-claim", "copy-deduplicate"]
-UNGUARDED_FORMS = ["none-consume", *CALLER_FORMS]
 
 
 class Base(DeclarativeBase):
@@ -128,7 +127,7 @@ def observer():
         engine.dispose()
 
 
-@pytest.fixture(params=["copy-consume", *UNGUARDED_FORMS])
+@pytest.fixture(params=["copy-consume", "none-consume", *CALLER_FORMS])
 def form(request):
     return request.param
 
@@ -147,28 +146,27 @@ def app(request, observer, form):
         app.runner.run(resolved(app.engine.dispose()))
 
 
-def test_options_after_the_claim_are_ignored_with_only_a_warning(app):
+def test_options_after_the_claim_raise(app):
     def handle(session):
         session.connection(execution_options=SERIALIZABLE | NORTH)
         app.pay_during_another_payment(session)
 
-    with pytest.warns(sa.exc.SAWarning, match="Connection is already established"):
+    with pytest.raises(app.package.AtomicityError, match="options"):
         app.deliver(app.sessionmaker(app.engine), handle)
-    assert app.stored() == (10, 1)
-    assert app.stored("north") == (0, 0)
+    assert app.stored() == app.stored("north") == (0, 0)
 
 
 @pytest.mark.parametrize("form", ["copy-consume"])
-def test_options_are_ignored_in_a_handler_without_a_marker_too(app):
+def test_options_raise_in_a_handler_without_a_marker_too(app):
     def handle(session):
         session.connection(execution_options=NORTH)
         pay(session)
 
     spec = SPEC.replace("[credit]", "{credit: {effect: natural}, email: {}}")
     app.package = generated(spec + ("api: async\n" if app.is_async else ""))
-    with pytest.warns(sa.exc.SAWarning, match="Connection is already established"):
+    with pytest.raises(app.package.AtomicityError, match="options"):
         app.deliver(app.sessionmaker(app.engine), handle)
-    assert app.stored() == (10, 0)
+    assert app.stored() == app.stored("north") == (0, 0)
 
 
 def test_the_engines_isolation_level_prevents_a_lost_update(app):
@@ -255,25 +253,13 @@ def test_options_before_the_claim_apply(app):
     assert app.stored("north") == (10, 1)
 
 
-@pytest.mark.parametrize("form", ["copy-consume"])
-def test_the_runtimes_consume_rejects_a_second_engine(app):
-    def read(session):
-        session.get_one(Account, 1)
-
-    def write(session):
-        session.execute(sa.update(Account).values(paid=10))
-
-    for handler in (read, write):
-        with pytest.raises(app.package.AtomicityError):
-            app.deliver(app.sessionmaker(app.engine, binds={Base: app.engine.execution_options()}), handler)
-    assert app.stored() == (0, 0)
-
-
-@pytest.mark.parametrize("form", UNGUARDED_FORMS)
-def test_elsewhere_a_second_engine_commits_separately(app):
+def test_a_second_engine_can_read_but_not_write(app):
     sessions = app.sessionmaker(app.engine, binds={Base: app.engine.execution_options()})
-    assert app.pay_and_count_markers(sessions) == 0
-    assert app.stored() == (10, 1)
+    with pytest.raises(app.package.AtomicityError, match="second engine"):
+        app.deliver(sessions, pay)
+    assert app.stored() == (0, 0)
+    app.deliver(sessions, lambda session: session.get_one(Account, 1) and None)
+    assert app.stored() == (0, 1)
 
 
 def test_a_marker_that_is_bound_to_the_same_engine_shares_the_transaction(app):
