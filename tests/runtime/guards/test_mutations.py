@@ -234,7 +234,7 @@ NO_SHARING = (
     Change("_core/holds/engines", "hold.intercept(context.root_connection)", "pass"),
 )
 NO_OTHER = Change(GUARD, "if first is not self and active_guard(connection):", "if False:")
-NO_NESTING = Change(TRANSACTIONS, "if not isinstance(owner, Engine) and owner.in_transaction():", "if False:")
+NO_NESTING = Change(TRANSACTIONS, "if is_open or is_in_foreign_transaction(session, bind):", "if False:")
 NO_TWO_PHASE_CHECK = Change(TRANSACTIONS, "if session.twophase:", "if False:")
 NO_BEGIN_AGAIN = Change(TRANSACTIONS, "    session.begin()\n", "")
 NO_READ_BACK = Change(CONSUME, "self.find() or conflict", 'Report("duplicate")')
