@@ -12,6 +12,7 @@ from sqlalchemy import Connection, Engine, RootTransaction, event
 
 from ..databases import COMMENTS, cached_by_sql
 from ..databases.reads import may_write
+from ..holds.engines import BEFORE_HOLD
 
 WRITE, LOCK = "write", "lock"
 # An attribute of Engine. All inboxes of a process share it, and one listener.
@@ -59,6 +60,7 @@ def _note(_cursor: object, sql: str, *arguments: Any) -> None:
 def _listen_once() -> WeakKeyDictionary[RootTransaction, frozenset[str]]:
     if not hasattr(Engine, _SHARED):
         setattr(Engine, _SHARED, WeakKeyDictionary())
+        setattr(Engine, BEFORE_HOLD, _note)
         for name in ("do_execute", "do_executemany", "do_execute_no_params"):
             event.listen(Engine, name, _note)
     work: WeakKeyDictionary[RootTransaction, frozenset[str]] = getattr(Engine, _SHARED)

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from threading import Lock
 from typing import Any
 
-from sqlalchemy import Connection, event
+from sqlalchemy import Connection, Engine, event
 
 from ..sqlalchemy_internals import listen_first, listeners_of
 from .hold import HOLD, hold_of
@@ -16,6 +16,8 @@ from .hold import HOLD, hold_of
 # Keys in a dialect's attributes, which the other copies of this module see too.
 _IS_WATCHED = "inboxgen_is_watched"
 _LOCK = "inboxgen_lock"
+# An attribute of Engine: a listener that needs no statement of a held transaction.
+BEFORE_HOLD = "inboxgen_before_hold"
 
 
 def watch_engine(connection: Connection) -> None:
@@ -32,6 +34,8 @@ def watch_engine(connection: Connection) -> None:
 
 
 def _listener(name: str) -> Callable[..., bool]:
+    before_hold = getattr(Engine, BEFORE_HOLD, None)
+
     def execute(cursor: Any, statement: str, *arguments: Any) -> bool:
         """Return True if the statement has been sent."""
         context = arguments[-1]
@@ -42,7 +46,8 @@ def _listener(name: str) -> Callable[..., bool]:
         def send(sql: str) -> None:
             # As in SQLAlchemy, the first listener that returns True has sent it.
             for other in listeners_of(context.dialect, name):
-                if other is not execute and other(cursor, sql, *arguments):
+                is_skipped = other is execute or other is before_hold
+                if not is_skipped and other(cursor, sql, *arguments):
                     return
             getattr(context.dialect, name)(cursor, sql, *arguments)
 

@@ -236,7 +236,8 @@ NO_SHARING = (
 NO_OTHER = Change(GUARD, "if first is not self and active_guard(connection):", "if False:")
 NO_NESTING = Change(TRANSACTIONS, "if is_open or is_in_foreign_transaction(session, bind):", "if False:")
 NO_TWO_PHASE_CHECK = Change(TRANSACTIONS, "if session.twophase:", "if False:")
-NO_BEGIN_AGAIN = Change(TRANSACTIONS, "    session.begin()\n", "")
+NO_OWNER_CHECK = Change("_core/claims/given_session", "if not is_ours_to_end(session):", "if False:")
+NO_NEW_SNAPSHOT = Change("_core/claims/given_session", "if was_connected and", "if False and")
 NO_READ_BACK = Change(CONSUME, "self.find() or conflict", 'Report("duplicate")')
 NO_TRANSACTION_ID = Change(POSTGRESQL, "sa.func.txid_current_if_assigned().is_not(None)", "sa.false()")
 NO_ONLY = Change(POSTGRESQL, '.with_hint(table, "ONLY")', "")
@@ -311,7 +312,7 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
     "session with work of before": ("sqlite", (NO_NESTING,), earlier_work, REFUSED),
     "session of another delivery": (
         "mariadb",
-        (NO_NESTING, NO_BEGIN_AGAIN, NO_OTHER, NO_EARLY_COMMIT),
+        (NO_OWNER_CHECK, NO_NEW_SNAPSHOT, NO_OTHER, NO_EARLY_COMMIT),
         nested,
         REFUSED,
     ),
