@@ -106,6 +106,15 @@ def test_earlier_writes_are_committed(app, balances, earlier_write, outcome):
     assert (app.stored(), balances()) == (Stored("a", 1), [0, 7])
 
 
+@on(*SQLITE)
+def test_a_pending_change_survives_the_reload(app, balances):
+    with request(app, autoflush=False) as route:
+        account = route.db.get(Account, 1)
+        account.balance = 7
+        route.consume()
+    assert balances() == [7]
+
+
 @on(SQL_SERVER_DRIVERS[0])
 def test_earlier_writes_are_committed_for_a_duplicate_on_sql_server(app):
     for _ in range(2):
@@ -310,16 +319,16 @@ def test_a_handler_cannot_deliver_in_its_own_session(app, is_continued):
 
 
 @on("aiosqlite", "asyncpg")
-def test_the_second_of_two_concurrent_calls_raises(app):
+def test_the_second_of_two_concurrent_calls_raises(app, balances):
     async def both():
         calls = [app.delivery(CONSUME, write, message, route.given) for message in "12"]
         return await asyncio.gather(*calls, return_exceptions=True)
 
     with request(app) as route:
-        write(route.db, "r")
+        add_pending(route.db)  # The first call awaits its flush, before it has claimed anything.
         first, second = awaited(both())
     assert (first.outcome.name, type(second)) == ("PROCESSED", app.managed.AtomicityError)
-    assert app.stored() == Stored("ar", 1)
+    assert (app.stored(), balances()) == (Stored("a", 1), [0, 7])
 
 
 @on("psycopg", *SQLITE)
