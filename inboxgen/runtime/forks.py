@@ -46,6 +46,12 @@ def is_inherited(connection: Connection) -> bool:
     return watcher is not None and bool(watcher.is_inherited(connection))
 
 
+def has_inherited_sqlite() -> bool:
+    """Return whether a connection to a SQLite file was open during a fork."""
+    watcher = getattr(Pool, _WATCHER, None)
+    return watcher is not None and bool(watcher.has_inherited_sqlite)
+
+
 class _Inherited:
     """Takes the place of an inherited connection that a session still has."""
 
@@ -62,6 +68,7 @@ class _Watcher:
     """The entries of all pools, and the process that has opened their connections."""
 
     def __init__(self) -> None:
+        self.has_inherited_sqlite = False
         self._process = os.getpid()
         self._entries: WeakSet[Any] = WeakSet()
         self._borrowers: list[Any] = []  # The pooled connections in use at the fork.
@@ -125,6 +132,7 @@ class _Watcher:
     def _leave(self, entry: Any) -> None:
         if entry.dbapi_connection is None:
             return
+        self.has_inherited_sqlite |= _comes_from("sqlite", entry.dbapi_connection)
         _keep_forever(entry.dbapi_connection)
         entry.dbapi_connection = None  # Its next checkout connects.
         if (pooled := borrower_of(entry)) is not None:
@@ -138,14 +146,18 @@ class _Watcher:
 
 def _is_private_database(dbapi_connection: Any) -> bool:
     """Recognize SQLite in memory. A fork copies it, and a new connection lacks it."""
-    classes = dbapi_connection.__class__.__mro__
-    if not any("sqlite3" in item.__module__ for item in classes):
+    if not _comes_from("sqlite3", dbapi_connection):
         return False  # That includes aiosqlite, whose thread does not survive a fork.
     try:
         _, _, file = dbapi_connection.execute("PRAGMA database_list").fetchall()[0]
     except Exception:  # It belongs to another thread, as in the pool for `:memory:`.
         return True
     return not file
+
+
+def _comes_from(driver: str, dbapi_connection: object) -> bool:
+    classes = dbapi_connection.__class__.__mro__
+    return any(driver in item.__module__ for item in classes)
 
 
 def _keep_forever(dbapi_connection: object) -> None:

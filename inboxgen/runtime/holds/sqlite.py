@@ -14,6 +14,7 @@ from sqlalchemy.util import await_only
 from ..databases import COMMENTS, cached_by_sql
 from ..databases.savepoints import SavepointStatement, parse_savepoint
 from ..errors import AtomicityError
+from ..forks import has_inherited_sqlite
 from .hold import HOLD, Hold
 from .watch import Send
 
@@ -31,10 +32,11 @@ class SQLiteHold(Hold):
     _unfinished: Any = None  # The driver's cursor.
 
     def keep(self, inbox: object, statement: object, row: object) -> None:
-        """Also check the attached databases, now that the claim has its lock."""
+        """Also check the journal modes, now that the claim has its lock."""
         if not self.is_taken:
             self.take()
             self._check_attached_databases()
+            self._check_fork()
 
     def before_invalidation(self) -> None:
         """Drop the cursor, with which SQLite would keep its lock after close()."""
@@ -115,6 +117,19 @@ class SQLiteHold(Hold):
                     "files separately. Use a single file or a rollback journal."
                 )
                 raise AtomicityError(self.mistake, misconfigured=True)
+
+    def _check_fork(self) -> None:
+        """Raise if SQLite counts on a file lock that only the parent process has.
+
+        The parent could then delete the WAL, although it has this process's commits.
+        """
+        if has_inherited_sqlite() and self._rows("PRAGMA journal_mode")[0][0] == "wal":
+            self.mistake = (
+                "a SQLite connection was open when this process was forked, which can "
+                "lose its commits with journal_mode=WAL. After the last query at "
+                "import, close your sessions, and call engine.dispose()."
+            )
+            raise AtomicityError(self.mistake, misconfigured=True)
 
     def _finish(self) -> None:
         if self._unfinished is not None:

@@ -142,6 +142,36 @@ def test_child_keeps_its_copy_of_a_database_in_memory(runtime, options):
     engine.dispose()
 
 
+@pytest.mark.parametrize("journal_mode", ["wal", "delete"])
+@pytest.mark.parametrize("follows_advice", [False, True])
+def test_child_refuses_a_wal_file_that_was_open_during_the_fork(tmp_path, runtime, journal_mode, follows_advice):
+    """Its own process has no other SQLite connection, which would count too."""
+    program = f"""
+import os, sqlalchemy as sa, sqlalchemy.orm
+import {package(runtime, "managed").__name__} as inbox
+engine = sa.create_engine("sqlite:///shop.db")
+with engine.begin() as connection:
+    connection.exec_driver_sql("PRAGMA journal_mode = {journal_mode}")
+    inbox.Marker.metadata.create_all(connection)
+if {follows_advice}:
+    engine.dispose()
+if not os.fork():
+    message = dict(work=lambda session: None)
+    try:
+        inbox.consume_credit(sa.orm.sessionmaker(engine), inbox.MessageKey(message_id="m"), message)
+    except inbox.AtomicityError as error:
+        print(error, flush=True)
+    os._exit(0)
+os.wait()
+print(engine.connect().scalar(sa.select(sa.func.count()).select_from(inbox.Marker)))
+"""
+    output = subprocess.check_output([sys.executable, "-c", program], env=environment(), text=True, cwd=tmp_path)
+    *errors, markers = output.splitlines()
+    is_refused = journal_mode == "wal" and not follows_advice
+    assert (len(errors), int(markers)) == ((1, 0) if is_refused else (0, 1))
+    assert all("call engine.dispose()" in error for error in errors)
+
+
 def test_platform_without_fork():
     program = f"""
 import os, random, sqlalchemy.orm
