@@ -41,9 +41,13 @@ __all__ = [
 
 
 def consume_credit(
-    sessions: Callable[[], Session], key: MessageKey, message: OrderPaid
+    sessions: Session | Callable[[], Session], key: MessageKey, message: OrderPaid
 ) -> Handled:
     """Run the credit handler and commit, unless the message is a duplicate.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns. If it raises, ask for a redelivery.
     """

@@ -27,7 +27,7 @@ def _raise_unless_finished(outcome: Outcome) -> None:
 
 
 def attempt_credit(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
     noted: Noted | None = None,
@@ -43,12 +43,16 @@ def attempt_credit(
 
 
 def consume_credit(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
     noted: Noted | None = None,
 ) -> Handled:
     """Run the credit handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.
@@ -60,7 +64,7 @@ def consume_credit(
 
 
 def attempt_email(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: Mapping[str, object],
     noted: Noted | None = None,
@@ -76,12 +80,16 @@ def attempt_email(
 
 
 def consume_email(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: Mapping[str, object],
     noted: Noted | None = None,
 ) -> Handled:
     """Run the email handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.

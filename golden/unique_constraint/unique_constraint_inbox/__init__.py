@@ -40,9 +40,15 @@ __all__ = [
 
 
 def consume_credit(
-    sessions: Callable[[], Session], key: MessageKey, message: Mapping[str, object]
+    sessions: Session | Callable[[], Session],
+    key: MessageKey,
+    message: Mapping[str, object],
 ) -> Handled:
     """Run the credit handler and commit, unless the message is a duplicate.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns. If it raises, ask for a redelivery.
     """
@@ -60,9 +66,15 @@ def consume_credit(
 
 
 def consume_email(
-    sessions: Callable[[], Session], key: MessageKey, message: Mapping[str, object]
+    sessions: Session | Callable[[], Session],
+    key: MessageKey,
+    message: Mapping[str, object],
 ) -> Handled:
     """Run the email handler and commit, unless the message is a duplicate.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns. If it raises, ask for a redelivery.
     """

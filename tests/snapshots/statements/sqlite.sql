@@ -6,6 +6,11 @@
 INSERT INTO "<INBOX>_outbox" ("id", "aggregatetype", "aggregateid", "type", "payload", "headers", "created_at")
 VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, strftime('%Y-%m-%d %H:%M:%f000', 'now'));
 
+-- Used by: batch_claim, batch_claim_async
+-- Begin a chunk of a batch, which has up to 128 messages. A batch of one or two messages is claimed as above,
+-- and so is every batch on MySQL (but not MariaDB) at REPEATABLE READ or SERIALIZABLE.
+SAVEPOINT inboxgen_chunk;
+
 -- Used by: dead_letters
 -- Claim a message for an external effect, with a lease given in seconds.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at", "fingerprint", "state", "token",
@@ -188,6 +193,15 @@ INSERT INTO "inbox" ("<INBOX>_id", "consumer", "received_at", "processed_at")
 VALUES (:<INBOX>_id, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
 ON CONFLICT ("<INBOX>_id", "consumer") DO NOTHING;
 
+-- Used by: batch_claim, batch_claim_async
+-- Claim the chunk (two messages shown). The rows are sorted by key, because batches in different orders would deadlock.
+--   Every row inserted: the messages are new.
+--   Fewer rows: the next statements decide. On SQLite, the chunk is undone first.
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
+VALUES (:message_id_0, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now')),
+    (:message_id_1, :consumer, strftime('%Y-%m-%d %H:%M:%f000', 'now'), strftime('%Y-%m-%d %H:%M:%f000', 'now'))
+ON CONFLICT ("message_id", "consumer") DO NOTHING;
+
 -- Used by: app_flask, app_sessions, batch, outbox
 -- Claim the rest of a batch (two messages shown). Rolled back unless all are new.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
@@ -266,6 +280,14 @@ WHERE "inbox"."consumer" = :consumer AND "inbox"."source" IN (:source_0, :source
 --   telemetry, three_consumers, webhook
 -- Hold the transaction after its first new marker. A rollback removes this savepoint.
 SAVEPOINT inboxgen_hold;
+
+-- Used by: batch_claim, batch_claim_async
+-- If a row was skipped, read each message's marker. The queries of a chunk are joined with UNION ALL.
+--   A row: the message is a duplicate, unless the row has the time of the chunk's first new marker, and no lower id.
+--   No row: the chunk is undone. On SQLite, where it is already undone, these messages are claimed together again.
+SELECT "inbox"."id", "inbox"."received_at" AS "received_at", "inbox"."message_id"
+FROM "inbox"
+WHERE "inbox"."message_id" = :message_id_0 AND "inbox"."consumer" = :consumer;
 
 -- Used by: app_async, celery, changes/add_options/2, dramatiq, fields, nats, outbox, redis, reference, sqs, webhook
 -- If there is none, look for a row that an earlier release identified by the key alone.
@@ -959,6 +981,11 @@ WHERE "inbox"."id" = :claim AND "inbox"."claim_idempotency_key" IS NULL) AS free
 UPDATE "inbox" SET "processed_at"=strftime('%Y-%m-%d %H:%M:%f000', 'now'), "state"='done', "token"=NULL
     WHERE "inbox"."message_id" = :message_id AND "inbox"."consumer" = :consumer AND "inbox"."token" IS NOT NULL
     AND coalesce("inbox"."state", '') = 'in progress' AND "inbox"."leased_until" IS NULL;
+
+-- Used by: batch_claim, batch_claim_async
+-- Undo a chunk whose result is not explained by new markers and duplicates. Its messages, and all later ones,
+-- are then claimed one at a time, as above.
+ROLLBACK TO SAVEPOINT inboxgen_chunk;
 
 -- Used by: app_async, celery, changes/add_options/2, dramatiq, fields, nats, outbox, redis, reference, sqs, webhook
 -- Update the failure count and the last error.

@@ -6,6 +6,7 @@ from sqlalchemy import exc
 from . import messages
 from ._core.aio.consume import Marking
 from ._core.aio.letters.past_failures import PastFailures
+from ._core.claims.sync_callers import rejects_sync_sessions
 from ._core.letters.failure import Noted
 from .dead_letters import LETTERS
 from .key import MessageKey
@@ -25,7 +26,7 @@ def _raise_unless_finished(outcome: Outcome) -> None:
 
 @CONTEXT.for_delivery("credit")
 async def attempt_credit(
-    sessions: Sessions,
+    sessions: AppSession | Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
     noted: Noted | None = None,
@@ -40,13 +41,18 @@ async def attempt_credit(
     return as_handled(await past.delete_if_done(report))
 
 
+@rejects_sync_sessions
 async def consume_credit(
-    sessions: Sessions,
+    sessions: AppSession | Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
     noted: Noted | None = None,
 ) -> Handled:
     """Run the credit handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.

@@ -28,6 +28,7 @@ from sqlalchemy.orm import Session, scoped_session
 
 from ._core.claims.caller import claim as _claim
 from ._core.claims.postgresql_batches import ArrayClaims as _ArrayClaims
+from ._core.claims.row_batches import RowClaims as _RowClaims
 from ._core.errors import AtomicityError, RefusedWithoutMarker
 from ._core.sync.batch_block import BatchBlock as _BatchBlock
 from ._core.sync.current_session import current_session as _current_session
@@ -47,7 +48,7 @@ __all__ = [
     "classify",
 ]
 _Item = TypeVar("_Item")
-_TOGETHER = _ArrayClaims(_INBOX, {"message_id": sa.Uuid})
+_TOGETHER = _RowClaims(_INBOX, otherwise=_ArrayClaims(_INBOX, {"message_id": sa.Uuid}))
 
 
 def claim_credit(session: Session | scoped_session[Any], key: MessageKey) -> bool:

@@ -10,11 +10,12 @@ import sqlalchemy as sa
 from ._core.aio.batch_block import BatchBlock as _BatchBlock
 from ._core.aio.current_session import AnySession
 from ._core.claims.postgresql_batches import ArrayClaims as _ArrayClaims
+from ._core.claims.row_batches import RowClaims as _RowClaims
 from .key import MessageKey
 from .runtime import INBOX as _INBOX
 
 _Item = TypeVar("_Item")
-_TOGETHER = _ArrayClaims(_INBOX, {"message_id": sa.Uuid})
+_TOGETHER = _RowClaims(_INBOX, otherwise=_ArrayClaims(_INBOX, {"message_id": sa.Uuid}))
 
 
 def claim_credit_batch(

@@ -66,7 +66,7 @@ def service_session(
 ) -> AbstractContextManager[Session]:
     """Open a session whose `commit()` only releases a savepoint inside `session`.
 
-    `factory` creates it. If that is a scoped session, it refers to the new session
-    until the `with` statement ends.
+    `factory` creates it, and is required unless `session` is scoped. A scoped session
+    refers to the new session until the `with` statement ends.
     """
     return open_service_session(INBOX, session, factory)

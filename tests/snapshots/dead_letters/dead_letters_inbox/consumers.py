@@ -90,7 +90,7 @@ def _raise_unless_finished(outcome: Outcome, retry_after: timedelta | None) -> N
 
 
 def attempt_credit(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
     noted: Noted | None = None,
@@ -109,12 +109,16 @@ def attempt_credit(
 
 
 def consume_credit(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
     noted: Noted | None = None,
 ) -> Handled:
     """Run the credit handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.
@@ -171,7 +175,7 @@ def consume_email(
 
 
 def attempt_search(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: Mapping[str, object],
     noted: Noted | None = None,
@@ -187,14 +191,20 @@ def attempt_search(
 
 
 def consume_search(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: Mapping[str, object],
     noted: Noted | None = None,
 ) -> Handled:
     """Run the search handler on every delivery, without writing a marker.
 
-    `key` is not used for deduplication. Acknowledge the message if this returns.
+    `key` is not used for deduplication.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
+
+    Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.
     """
     try:

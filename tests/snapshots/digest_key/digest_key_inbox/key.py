@@ -22,6 +22,7 @@ class MessageKey:
     def __post_init__(self) -> None:
         """Reject values that could make different messages look the same."""
         _check.digest("message_id", self.message_id)
+        _check.only_id("message_id", self.message_id)
 
     def columns(self) -> dict[str, object]:
         """Return the values to store in the marker, by column name."""

@@ -14,6 +14,7 @@ from ._core.aio.consume import Marking
 from ._core.aio.features.external.work import claim_and_work
 from ._core.aio.features.telemetry import Observed
 from ._core.aio.letters.past_failures import PastFailures
+from ._core.claims.sync_callers import rejects_sync_sessions
 from ._core.features.fingerprints import fingerprint_of
 from ._core.letters.failure import Noted
 from .dead_letters import LETTERS
@@ -91,7 +92,7 @@ def _raise_unless_finished(outcome: Outcome, retry_after: timedelta | None) -> N
 
 @Observed(TELEMETRY.observer("ledger"))
 async def attempt_ledger(
-    sessions: Sessions,
+    sessions: AsyncSession | Sessions,
     key: MessageKey,
     message: messages.Paid | messages.Refunded,
     noted: Noted | None = None,
@@ -109,13 +110,18 @@ async def attempt_ledger(
     return as_handled(await past.delete_if_done(report))
 
 
+@rejects_sync_sessions
 async def consume_ledger(
-    sessions: Sessions,
+    sessions: AsyncSession | Sessions,
     key: MessageKey,
     message: messages.Paid | messages.Refunded,
     noted: Noted | None = None,
 ) -> Handled:
     """Run the ledger handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.
@@ -152,6 +158,7 @@ async def attempt_receipts(
     return as_handled(await past.delete_if_done(report))
 
 
+@rejects_sync_sessions
 async def consume_receipts(
     sessions: Sessions,
     key: MessageKey,

@@ -6,6 +6,7 @@ from datetime import timedelta
 from math import ceil
 
 from sqlalchemy import exc
+from sqlalchemy.orm import Session
 
 from ._core.sync.features.external.work import claim_and_work
 from .external import Claim
@@ -70,7 +71,7 @@ def _raise_unless_finished(outcome: Outcome, retry_after: timedelta | None) -> N
 
 
 def attempt_credit(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: Mapping[str, object],
 ) -> Handled:
@@ -82,9 +83,13 @@ def attempt_credit(
 
 
 def consume_credit(
-    sessions: Sessions, key: MessageKey, message: Mapping[str, object]
+    sessions: Session | Sessions, key: MessageKey, message: Mapping[str, object]
 ) -> Handled:
     """Run the credit handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     Dead-letter it on an Unfinished whose `retry_after` is None.

@@ -24,6 +24,7 @@ class MessageKey:
     def __post_init__(self) -> None:
         """Reject values that could make different messages look the same."""
         _check.string("event_id", self.event_id, max_length=100)
+        _check.only_id("event_id", self.event_id)
 
     def columns(self) -> dict[str, object]:
         """Return the values to store in the marker, by column name."""

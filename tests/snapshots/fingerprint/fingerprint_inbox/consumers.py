@@ -62,7 +62,7 @@ def _raise_unless_finished(outcome: Outcome) -> None:
 
 
 def attempt_credit(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
 ) -> Handled:
@@ -79,9 +79,13 @@ def attempt_credit(
 
 
 def consume_credit(
-    sessions: Sessions, key: MessageKey, message: messages.CreditRequested
+    sessions: Session | Sessions, key: MessageKey, message: messages.CreditRequested
 ) -> Handled:
     """Run the credit handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     Dead-letter it on Unfinished: its key was processed with different content.

@@ -51,6 +51,7 @@ class MessageKey:
         _check.string(
             "message_id", self.message_id or self._fallback_id(), max_length=300
         )
+        _check.only_id("message_id", self.message_id)
 
     def columns(self) -> dict[str, object]:
         """Return the values to store in the marker, by column name."""

@@ -4,6 +4,7 @@
 from collections.abc import Mapping
 
 from sqlalchemy import exc
+from sqlalchemy.orm import Session
 
 from .key import MessageKey
 from .runtime import Handled, Outcome, Sessions, consume
@@ -21,7 +22,7 @@ def _raise_unless_finished(outcome: Outcome) -> None:
 
 
 def attempt_credit(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: Mapping[str, object],
 ) -> Handled:
@@ -33,9 +34,13 @@ def attempt_credit(
 
 
 def consume_credit(
-    sessions: Sessions, key: MessageKey, message: Mapping[str, object]
+    sessions: Session | Sessions, key: MessageKey, message: Mapping[str, object]
 ) -> Handled:
     """Run the credit handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     Dead-letter it on PermanentFailure, on RefusedWithoutMarker, and on an
@@ -48,7 +53,7 @@ def consume_credit(
 
 
 def attempt_email(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: Mapping[str, object],
 ) -> Handled:
@@ -60,9 +65,13 @@ def attempt_email(
 
 
 def consume_email(
-    sessions: Sessions, key: MessageKey, message: Mapping[str, object]
+    sessions: Session | Sessions, key: MessageKey, message: Mapping[str, object]
 ) -> Handled:
     """Run the email handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     Dead-letter it on PermanentFailure, on RefusedWithoutMarker, and on an

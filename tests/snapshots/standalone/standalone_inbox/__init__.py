@@ -55,7 +55,7 @@ def claim_credit(session: Session | scoped_session[Any], key: MessageKey) -> boo
 
 
 def service_session(
-    session: Session, factory: Callable[[], Session] | None = None
+    session: Session, factory: Callable[[], Session]
 ) -> AbstractContextManager[Session]:
     """Open a session whose commits and rollbacks affect only a savepoint in `session`.
 

@@ -16,6 +16,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 
 from ._core.aio.scoped_delivery import consume as _consume
 from ._core.aio.scoped_services import ScopedServiceSessions as _ScopedServiceSessions
+from ._core.claims.sync_callers import rejects_sync_sessions as _rejects_sync_sessions
 from ._core.errors import AtomicityError, RefusedWithoutMarker
 from ._inbox import INBOX as _INBOX
 from ._purge import Purged, purge
@@ -41,13 +42,19 @@ __all__ = [
 ]
 
 
+@_rejects_sync_sessions
 async def consume_credit(
-    sessions: Callable[[], AsyncSession], key: MessageKey, message: OrderPlaced
+    sessions: AsyncSession | Callable[[], AsyncSession],
+    key: MessageKey,
+    message: OrderPlaced,
 ) -> Handled:
     """Run the credit handler and commit, unless the message is a duplicate.
 
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
+
     Acknowledge the message if this returns. If it raises, ask for a redelivery.
-    If the handler uses a scoped session, pass it.
     """
     # A late import lets the handler import this package.
     from .handlers import credit as handler
@@ -71,7 +78,7 @@ def service_session(
     A service that gives up must raise, because its rollback keeps the marker. It must not
     send mail or jobs, because `session` can still roll back.
 
-    `factory` creates the new session. If it is a scoped session, it refers to the new
-    one until the `with` statement ends.
+    `factory` creates the new session, and is required unless `session` is scoped. A
+    scoped session refers to the new one until the `with` statement ends.
     """
     return _ScopedServiceSessions.open(_INBOX, session, factory)

@@ -23,7 +23,7 @@ def _raise_unless_finished(outcome: Outcome) -> None:
 
 
 def attempt_credit(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
 ) -> Handled:
@@ -35,9 +35,13 @@ def attempt_credit(
 
 
 def consume_credit(
-    sessions: Sessions, key: MessageKey, message: messages.CreditRequested
+    sessions: Session | Sessions, key: MessageKey, message: messages.CreditRequested
 ) -> Handled:
     """Run the credit handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     Dead-letter it on PermanentFailure, on RefusedWithoutMarker, and on an
@@ -50,7 +54,7 @@ def consume_credit(
 
 
 def attempt_email(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.CreditRequested,
 ) -> Handled:
@@ -66,9 +70,13 @@ def attempt_email(
 
 
 def consume_email(
-    sessions: Sessions, key: MessageKey, message: messages.CreditRequested
+    sessions: Session | Sessions, key: MessageKey, message: messages.CreditRequested
 ) -> Handled:
     """Run the email handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     Dead-letter it on PermanentFailure, on RefusedWithoutMarker, and on an
@@ -81,7 +89,7 @@ def consume_email(
 
 
 def attempt_erp_sync(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.OrderPlaced,
 ) -> Handled:
@@ -93,9 +101,13 @@ def attempt_erp_sync(
 
 
 def consume_erp_sync(
-    sessions: Sessions, key: MessageKey, message: messages.OrderPlaced
+    sessions: Session | Sessions, key: MessageKey, message: messages.OrderPlaced
 ) -> Handled:
     """Run the erp-sync handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     Dead-letter it on PermanentFailure, on RefusedWithoutMarker, and on an

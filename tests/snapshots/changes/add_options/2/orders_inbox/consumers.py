@@ -77,7 +77,7 @@ def _raise_unless_finished(outcome: Outcome) -> None:
 
 
 def attempt_billing(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.Credit,
     noted: Noted | None = None,
@@ -95,12 +95,16 @@ def attempt_billing(
 
 
 def consume_billing(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.Credit,
     noted: Noted | None = None,
 ) -> Handled[messages.Receipt]:
     """Run the billing handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.
@@ -115,7 +119,7 @@ def consume_billing(
 
 
 def attempt_credit(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.Credit,
     noted: Noted | None = None,
@@ -136,12 +140,16 @@ def attempt_credit(
 
 
 def consume_credit(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.Credit,
     noted: Noted | None = None,
 ) -> Handled[None]:
     """Run the credit handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.
@@ -156,7 +164,7 @@ def consume_credit(
 
 
 def attempt_email(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.Credit,
     noted: Noted | None = None,
@@ -177,12 +185,16 @@ def attempt_email(
 
 
 def consume_email(
-    sessions: Sessions,
+    sessions: Session | Sessions,
     key: MessageKey,
     message: messages.Credit,
     noted: Noted | None = None,
 ) -> Handled[object]:
     """Run the email handler, unless it has already processed the message.
+
+    In a route, pass the request's own session, which stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
+    a task, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.
