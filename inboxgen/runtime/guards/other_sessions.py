@@ -78,7 +78,8 @@ class OtherSessions:
         is_async: bool,
     ) -> None:
         self.inbox = inbox
-        self.own, self.hold = own or (None, None)
+        self.own: Session | None = own[0] if own else None
+        self.hold: Hold | None = own[1] if own else None
         # The consumer and key of each message that the handler is processing.
         self.messages: set[object] = set(messages)
         self.is_async = is_async
