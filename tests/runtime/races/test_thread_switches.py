@@ -122,8 +122,12 @@ class Race:
 
     def _wait_for_first(self, session):
         assert session.connection().connection.dbapi_connection is self._returned[-1]
+        state = dict(session.connection().info)
         self._second_has_paused.set()
         assert self._first_has_ended.wait(TIMEOUT)
+        # The first delivery may remove what is its own. Without its guard, the second could change the schema.
+        guards = {key for key, value in state.items() if getattr(value, "session", None) is session}
+        assert guards <= session.connection().info.keys(), "the second delivery has lost its guard"
 
 
 def new_message(race):
@@ -176,5 +180,5 @@ def test_next_thread_may_use_the_connection_at_any_point(engine, name, scenario)
 def test_search_finds_a_call_between_checking_and_deleting_the_guard(engine):
     change = Change("_core/guards/guard", "GUARD_KEY in info and info[GUARD_KEY]", "info.get(GUARD_KEY)")
     package = generated(changes=(change,))
-    with pytest.raises(package.AtomicityError, match="another session"):
+    with pytest.raises(AssertionError, match="lost its guard"):
         check_each_point(package, by_consume, engine, new_message)
