@@ -21,6 +21,7 @@ class WatchedInfo(dict[Any, Any]):
         self.lacking = lacking
         self._session = session
         self.missed: list[Any] = []
+        self.read_keys: set[Any] = set()
         # A collection that stays empty may stand for the request's list of tenants.
         self._unfilled: dict[Any, object] = {}
 
@@ -30,6 +31,7 @@ class WatchedInfo(dict[Any, Any]):
         return [*self.missed, *(self._unfilled if is_final else ())]
 
     def __contains__(self, key: object) -> bool:
+        self.read_keys.add(key)
         if self.lacking.get(key) is not None:
             self._note_read(key, None)
         return super().__contains__(key)
@@ -51,6 +53,7 @@ class WatchedInfo(dict[Any, Any]):
 
     def __iter__(self) -> Iterator[Any]:
         """Count this as a read of each single value. dict() and ** then call keys()."""
+        self.read_keys.update(super().keys())
         for key, value in list(self.lacking.items()):
             if value is not None and not _is_collection(value):
                 self._note_read(key, None)
@@ -95,6 +98,7 @@ class WatchedInfo(dict[Any, Any]):
         return super().pop(key, *default)
 
     def _note_read(self, key: Any, default: object) -> None:
+        self.read_keys.add(key)
         self.missed_keys(is_final=False)  # The reader may be about to empty a queue.
         if key not in self.lacking or key in self.missed:
             return

@@ -2,27 +2,34 @@
 
 A tenant filter would then be silently off. Copying is no remedy: both sessions would
 send the events that are queued in `info`, and a listener can hold the outer session.
+
+With injected services, the service's session is the request's. The claim's session then
+needs whatever selects the tenant at a begin, or the marker would go to another tenant.
 """
 
 import re
-from collections.abc import Callable, Generator
+from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple, NoReturn
 from uuid import UUID
 
-from sqlalchemy import Connection
+from sqlalchemy import event
 from sqlalchemy.orm import Session
 
 from ..errors import AtomicityError
 from ..sqlalchemy_internals import query_class_of
 from .binds import before_get_bind
-from .idle_listeners import accepting_idle_listeners
 from .listeners import application_listeners, function_of
 from .request_info import COLLECTIONS, WatchedInfo, is_same, own_entries
 
 _LACKS = (
     "the service's session lacks {what}, which the request's session has, so the "
     "service could ignore the tenant or the user. {fix}"
+)
+_CLAIM_LACKS = (
+    "the claim's session lacks {what}, with which the injected session `db` begins its "
+    "transactions, so the marker could go to another tenant. Add `{line}` before the "
+    "claim, as the first line in its `with` statement."
 )
 _QUEUE = (
     " If {name} is a queue or a cache, give it an empty one instead, or both sessions "
@@ -34,7 +41,8 @@ _PASS_THE_MAKER = (
 )
 # The names of the keys and attributes of any inbox in the process.
 _OWN_NAME = re.compile(
-    r"^_?inbox(gen)?[_.]|\._Claims'"
+    r"^_?inboxgen[_.]|\._Claims'"
+    r"|^inbox_(callback_follow_ups|delivery_callbacks|open_blocks|pending_callbacks)$"
     r"|\._(core|runtime)\.(aio|callbacks|caller|claims|guards|holds|services|sync)\."
 )
 # The listeners of a transaction's begin and end are not here. They have run, or will
@@ -81,13 +89,19 @@ class RequestState:
         self._refuse = refuse
         self._info: WatchedInfo | None = None
         self._has_compared = False
+        # Only an injected session is older than the claim's. Keys count up.
+        is_injected = self._session.hash_key < _sync(requests[0].session).hash_key
+        self._has_unchecked_begin = is_injected and bool(
+            application_listeners(self._session, "after_begin")
+        )
+        self._unlike_claim: list[Any] = []  # Keys of `info`, before the first begin.
 
     @contextmanager
-    def required(self, connection: Connection) -> Generator[None, None, None]:
+    def required(self) -> Generator[None, None, None]:
         """Raise before a statement of the service, or at its end."""
         before_get_bind(self._session, self._before_statement)
         try:
-            with self._watching_info(connection):
+            with self._watching_info(), self._watching_begin():
                 yield
             self._require_entries(is_final=True)
         except AtomicityError:
@@ -99,19 +113,31 @@ class RequestState:
             self._info, self._has_compared = None, True
 
     @contextmanager
-    def _watching_info(self, connection: Connection) -> Generator[None, None, None]:
+    def _watching_info(self) -> Generator[None, None, None]:
         session, original = self._session, self._session.info
-        if not (lacking := self._lacking_entries()):
+        lacking = self._lacking_entries()
+        if not (lacking or self._has_unchecked_begin):
             yield
             return
         self._info = vars(session)["info"] = WatchedInfo(session, lacking)
         try:
-            with accepting_idle_listeners(session, self._info, connection):
-                yield
+            yield
         finally:  # With injected services, the application still has the original.
             original.clear()
             original.update(own_entries(session))
             vars(session)["info"] = original
+
+    @contextmanager
+    def _watching_begin(self) -> Generator[None, None, None]:
+        if not self._has_unchecked_begin:
+            yield
+            return
+        # This listener follows the application's.
+        event.listen(self._session, "after_begin", self._after_begin)
+        try:
+            yield
+        finally:
+            event.remove(self._session, "after_begin", self._after_begin)
 
     def _before_statement(self, *_args: object, **_options: object) -> None:
         """Raise if the service lacks anything. Its block may have set it by now."""
@@ -120,8 +146,41 @@ class RequestState:
                 self._require_class(_sync(request.session))
                 self._require_listeners(_sync(request.session))
                 self._require_attributes(request)
+            if self._has_unchecked_begin:
+                self._compare_claim()
             self._has_compared = True
         self._require_entries(is_final=False)
+
+    def _compare_claim(self) -> None:
+        """Raise if the claim lacks a begin listener, or an attribute it may read."""
+        claim = self._requests[0].session
+        if name := _lacking_listener(_sync(claim), self._session, "after_begin"):
+            target = "session" if claim is _sync(claim) else "session.sync_session"
+            line = f"sqlalchemy.event.listen({target}, 'after_begin', {name})"
+            self._reject_claim(f"the after_begin listener {name}", line)
+        for name, path, _ in _lacking_attributes(claim, self._service):
+            self._reject_claim(f"the attribute {name}", f"session.{path} = db.{path}")
+        entries = own_entries(claim)
+        self._unlike_claim = [
+            key
+            for key, value in own_entries(self._session).items()
+            if not (is_same(entries.get(key), value) or _OWN_NAME.search(str(key)))
+        ]
+        if self._info is not None:
+            self._info.read_keys.clear()  # The next readers are the listeners.
+
+    def _after_begin(self, *_: object) -> None:
+        """Raise if the listeners have read an entry that the claim lacks."""
+        if self._info is None or not self._has_unchecked_begin:
+            return
+        self._has_unchecked_begin = False
+        for key in self._unlike_claim:
+            if key in self._info.read_keys:
+                name = f"info[{_code(key)}]"
+                self._reject_claim(name, f"session.{name} = db.{name}")
+
+    def _reject_claim(self, what: str, line: str) -> NoReturn:
+        self._refuse(_CLAIM_LACKS.format(what=what, line=line))
 
     def _lacking_entries(self) -> dict[Any, Any]:
         own = self._session.info
@@ -137,8 +196,9 @@ class RequestState:
         }
 
     def _require_entries(self, *, is_final: bool) -> None:
-        missed = self._info.missed_keys(is_final=is_final) if self._info else []
-        if not missed:
+        if self._info is None:
+            return
+        if not (missed := self._info.missed_keys(is_final=is_final)):
             return
         key = missed[0]
         request = next((one for one in self._requests if key in _entries_of(one)), None)
@@ -173,32 +233,16 @@ class RequestState:
             self._reject(f"the query class {query_class.__name__}", _PASS_THE_MAKER)
 
     def _require_listeners(self, outer: Session) -> None:
-        for event in _EVENTS:
-            wanted = application_listeners(outer, event)
-            # Only the number must match, because a factory can define its own function.
-            own = application_listeners(self._session, event) if wanted else wanted
-            if len(own) < len(wanted):
-                names = [_name_of(listener) for listener in wanted]
-                present = {_name_of(listener) for listener in own}
-                name = next((name for name in names if name not in present), names[-1])
+        for kind in _EVENTS:
+            if name := _lacking_listener(self._session, outer, kind):
                 target = self._target(self._session)
-                line = f"sqlalchemy.event.listen({target}, {event!r}, {name})"
-                self._reject(f"the {event} listener {name}", _first_line(line))
+                line = f"sqlalchemy.event.listen({target}, {kind!r}, {name})"
+                self._reject(f"the {kind} listener {name}", _first_line(line))
 
     def _require_attributes(self, request: Request) -> None:
-        pairs: list[tuple[object, object]] = [(request.session, self._service)]
-        if self._service is not self._session:
-            pairs.append((_sync(request.session), self._session))
-        for outer, inner in pairs:
-            own = vars(inner)
-            for name, value in vars(outer).items():
-                if own.get(name) is None and _is_state(outer, name, value):
-                    path = name if inner is self._service else f"sync_session.{name}"
-                    target = self._target(self._service)
-                    line = f"{target}.{path} = {request.name}.{path}"
-                    self._reject(
-                        f"the attribute {name}", _first_line(line, request), value
-                    )
+        for name, path, value in _lacking_attributes(self._service, request.session):
+            line = f"{self._target(self._service)}.{path} = {request.name}.{path}"
+            self._reject(f"the attribute {name}", _first_line(line, request), value)
 
     def _target(self, session: object) -> str:
         """Return the expression for the service's session in an error's advice."""
@@ -219,6 +263,30 @@ def _entries_of(request: Request) -> dict[Any, Any]:
     """Include those that an enclosing service lacks, and has not needed itself."""
     lacking: dict[Any, Any] = getattr(request.session.info, "lacking", {})
     return own_entries(request.session) | lacking
+
+
+def _lacking_listener(session: Session, model: Session, kind: str) -> str | None:
+    """Return the name of a listener that only `model` has."""
+    wanted = application_listeners(model, kind)
+    # Only the number must match, because a factory can define its own function.
+    own = application_listeners(session, kind) if wanted else wanted
+    if len(own) >= len(wanted):
+        return None
+    names = [_name_of(listener) for listener in wanted]
+    present = {_name_of(listener) for listener in own}
+    return next((name for name in names if name not in present), names[-1])
+
+
+def _lacking_attributes(session: Any, model: Any) -> Iterator[tuple[str, str, object]]:
+    """Yield the name, path and value of each attribute that only `model` has."""
+    pairs: list[tuple[object, object, str]] = [(session, model, "")]
+    if session is not _sync(session):
+        pairs.append((_sync(session), _sync(model), "sync_session."))
+    for holder, source, prefix in pairs:
+        own = vars(holder)
+        for name, value in vars(source).items():
+            if own.get(name) is None and _is_state(source, name, value):
+                yield name, prefix + name, value
 
 
 def _first_line(line: str, request: Request | None = None) -> str:

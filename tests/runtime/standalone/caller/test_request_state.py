@@ -1,8 +1,8 @@
 """A service raises if it would run without what the request has put on its session, and the error's advice works."""
 
 import re
+import threading
 from contextlib import ExitStack, contextmanager, suppress
-from contextvars import ContextVar
 from copy import copy
 from types import SimpleNamespace
 
@@ -159,6 +159,17 @@ def test_a_filter_that_misses_its_entry_raises(app, is_scoped, read):
     assert app.committed() == PAID
 
 
+@pytest.mark.parametrize("name", ["inbox_id", "_inbox_id", "inbox.id", "inbox_open_blocks_owner"])
+@pytest.mark.parametrize("place", ["info", "attribute"])
+def test_an_applications_name_that_starts_with_inbox_is_required(app, place, name):
+    def entries(session):
+        return session.info if place == "info" else vars(session)
+
+    with open_shop(app) as shop:
+        shop.filter_by(lambda session: entries(session).get(name))
+        shop.reject(lambda session: entries(session).update({name: "north"}), f"lacks .*{name}")
+
+
 def test_the_advice_for_a_second_entry_keeps_the_first(app, is_scoped):
     prepare = with_info(tenant="north", user="ada")
     users = []
@@ -232,37 +243,91 @@ def test_an_entry_that_is_missed_after_the_last_statement_raises(app):
         shop.reject(with_info(tenant="north"), "lacks info")
 
 
-TENANT = ContextVar("tenant")
-SELECTIONS = {
-    "statement": lambda _session, connection, tenant: connection.execute(sa.select(sa.literal(tenant))),
-    "option": lambda _session, connection, tenant: connection.execution_options(tenant=tenant),
-    "connection's info": lambda _session, connection, tenant: connection.info.update(tenant=tenant),
-    "other entry": lambda session, _connection, tenant: session.info.update(schema=tenant),
-    "attribute": lambda session, _connection, tenant: setattr(session, "schema", tenant),
-    "variable": lambda _session, _connection, tenant: TENANT.set(tenant),
-}
-
-
-@pytest.mark.parametrize("selection", SELECTIONS)
-def test_a_begin_listener_that_selects_a_default_raises(app, selection):
-    def select(session, _transaction, connection):
-        SELECTIONS[selection](session, connection, session.info.get("tenant", "public"))
-
-    with open_shop(app) as shop:
-        shop.listen("after_begin", select)
-        shop.first_line = "getattr(inner, 'sync_session', inner).schema = 'unset'"
-        shop.reject(with_info(tenant="north"), "lacks info")
-
-
-def test_a_begin_listener_that_keeps_the_outer_selection_is_accepted(app, is_scoped):
-    def select(session, _transaction, connection):
-        if tenant := session.info.get("tenant"):
-            connection.info["tenant"] = tenant
+@pytest.mark.parametrize("place", ["global", "thread-local"])
+def test_a_begin_listener_that_passes_on_a_missing_tenant_raises(app, is_scoped, place):
+    current = SimpleNamespace() if place == "global" else threading.local()
 
     with open_shop(app, is_scoped) as shop:
-        shop.listen("after_begin", select)
-        shop.filter_by(lambda session: session.connection().info["tenant"])
+        shop.listen("after_begin", lambda session, *_: setattr(current, "tenant", session.info.get("tenant")))
+        shop.filter_by(lambda session: session.connection() and current.tenant)
+        shop.follow(shop.reject(with_info(tenant="north"), "lacks info"))
         shop.deliver(with_info(tenant="north"))
+    assert app.committed() == PAID
+
+
+def select_tenant(session, transaction, connection):
+    """Do what the listener in docs/tenants.md does. The session's attribute is an alternative to `info`."""
+    tenant = session.info.get("tenant") or getattr(session, "tenant", None)
+    if tenant and not transaction.nested:
+        connection.execution_options(tenant=tenant)
+
+
+def selected_tenant(session):
+    return session.connection().get_execution_options().get("tenant")
+
+
+def test_the_advice_for_the_manuals_begin_listener_works(app, is_scoped):
+    with open_shop(app, is_scoped) as shop:
+        shop.listen("after_begin", select_tenant)
+        shop.filter_by(selected_tenant)
+        shop.follow(shop.reject(with_info(tenant="north"), "lacks info"))
+        shop.deliver(with_info(tenant="north"))
+    assert app.committed() == PAID
+
+
+def deliver_injected(shop, prepare, claim_sessions, lines=()):
+    """Follow "Injected services" in docs/fastapi.md, and return the tenant that the claim had."""
+    db, session = shop.sessions(), claim_sessions()
+    prepare(sync(db))
+    with sync(session), sync(session).begin():
+        for line in lines:
+            exec(line, {"db": db, "session": session, "sqlalchemy": sa, "select_tenant": select_tenant})
+        assert shop.app.claim(sync(session))
+        tenant = selected_tenant(sync(session))
+        with shop.app.entered(shop.app.package.service_session(session, lambda: db)):
+            shop.service(sync(db))
+    return tenant
+
+
+def bare_sessions(shop):
+    return (async_sessionmaker if shop.app.is_async else sessionmaker)(shop.sessions.kw["bind"])
+
+
+@pytest.mark.parametrize("place", ["info", "attribute"])
+@pytest.mark.parametrize("owner", ["both sessions", "sessionmaker", "db"])
+def test_a_claim_that_misses_the_tenant_of_an_injected_session_raises(app, owner, place):
+    def prepare(db):
+        (db.info if place == "info" else vars(db)).update(tenant="north")
+        if owner == "db":
+            sa.event.listen(db, "after_begin", select_tenant)
+
+    with open_shop(app) as shop:
+        if owner != "db":
+            shop.listen("after_begin", select_tenant)
+        shop.filter_by(selected_tenant)
+        claim_sessions = shop.sessions if owner == "both sessions" else bare_sessions(shop)
+        lines = []
+        for what in [place] if owner == "both sessions" else ["after_begin listener select_tenant", place]:
+            with pytest.raises(app.package.AtomicityError, match=f"claim's session lacks (the )?{what}") as raised:
+                deliver_injected(shop, prepare, claim_sessions, lines)
+            assert app.committed() == UNPAID
+            lines.append(re.search("Add `(.*?)` before the claim", str(raised.value))[1])
+        assert deliver_injected(shop, prepare, claim_sessions, lines) == "north"
+    assert app.committed() == PAID
+
+
+@pytest.mark.parametrize("has_listener", [False, True])
+def test_the_claim_needs_no_entry_that_only_the_injected_services_read(app, has_listener):
+    def service(session):
+        assert session.info["user"] == "ada"
+        pay(session, app.message)
+
+    with open_shop(app) as shop:
+        if has_listener:
+            shop.listen("after_begin", select_tenant)
+        shop.filter_by(lambda session: session.info["region"])
+        shop.service = service
+        deliver_injected(shop, with_info(region="north", user="ada"), shop.sessions)
     assert app.committed() == PAID
 
 
