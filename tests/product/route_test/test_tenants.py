@@ -383,20 +383,18 @@ def test_a_copied_example_raises_after_a_query_and_stores_nothing(application, f
 
 @cases(["injected factory"], LASTING)
 @pytest.mark.parametrize("is_advised", [True, False])
-def test_an_injected_route_needs_the_factory_to_claim_in_its_tenants_inbox(application, form, selection, is_advised):
+def test_an_injected_route_needs_the_factory_to_claim_in_its_tenants_inbox(application, form, is_advised):
     def test():
         application.add_listener()
         message, (own, other) = new_id(), application.tenants
-        if selection == "USE" and not is_advised:
-            # Before its commit, MySQL's hold looks for the marker, which is not in the database that is selected then.
-            with pytest.raises(Exception, match="ended before the message's work was complete"):
+        if not is_advised:
+            with pytest.raises(Exception, match=r"the claim's session lacks info\['tenant'\]"):
                 application.deliver(UNADVISED[form], own, message, previous_tenant=other)
             assert application.stored(message) == [NOTHING] * 3
             return
         for previous in (other, own):
-            application.deliver((ADVISED if is_advised else UNADVISED)[form], own, message, previous_tenant=previous)
-        credited_twice = [(2 * ROWS_PER_MESSAGE, 1), (0, 1), NOTHING]
-        assert application.stored(message) == ([DONE, NOTHING, NOTHING] if is_advised else credited_twice)
+            application.deliver(ADVISED[form], own, message, previous_tenant=previous)
+        assert application.stored(message) == [DONE, NOTHING, NOTHING]
 
     application.run(test)
 
@@ -428,21 +426,16 @@ def test_the_requests_own_session_needs_no_factory_or_listener(application, form
     application.run(lambda: assert_applied_once_for_each_tenant(application, UNADVISED[form]._replace(route=route)))
 
 
-# The page no longer advises this or the listener's own entry, but programs that followed it must keep working.
 @cases(HANDLER_SERVICES, LASTING, ["copy"], with_rejected=True)
-def test_a_handlers_service_without_the_entry_shares_the_handlers_selection(application, form):
+def test_a_handlers_service_without_the_listeners_entry_raises(application, form):
     def test():
         application.add_listener()
-        assert_applied_once_for_each_tenant(application, UNADVISED[form])
+        message = new_id()
+        with pytest.raises(Exception, match=r"the service's session lacks info\['tenant'\]"):
+            application.deliver(UNADVISED[form], application.tenants[0], message)
+        assert application.stored(message) == [NOTHING] * 3
 
     application.run(test)
-
-
-@cases(["consume service"], LASTING, ["copy"], with_rejected=True)
-def test_a_handlers_service_keeps_the_tenant_if_the_listener_has_its_own_entry(application, form):
-    route = CONSUME.replace(OUTER, 'SessionLocal(info={"tenant": tenant, "schema": tenant})')
-    listener = LISTENER.replace('"tenant"', '"schema"')
-    assert_the_service_keeps_the_tenant(application, listener, ADVISED[form]._replace(route=route))
 
 
 # The test of failing statements covers the other remedy, SET LOCAL.
