@@ -35,6 +35,7 @@ _QUEUE = (
     " If {name} is a queue or a cache, give it an empty one instead, or both sessions "
     "would process its items."
 )
+_WHERE = ", where session is the first argument of service_session."
 _PASS_THE_MAKER = (
     "Pass the factory that created the request's session, as in "
     "`service_session(session, SessionLocal)`."
@@ -217,7 +218,7 @@ class RequestState:
             ]
             codes = map(_code, [*given, key])
             items = ", ".join(f"{code}: session.info[{code}]" for code in codes)
-            fix = f"Pass the factory `lambda: SessionLocal(info={{{items}}})`."
+            fix = f"Pass the factory `lambda: SessionLocal(info={{{items}}})`{_WHERE}"
         self._reject(name, fix, entries.get(key))
 
     def _require_class(self, outer: Session) -> None:
@@ -295,7 +296,7 @@ def _first_line(line: str, request: Request | None = None) -> str:
             "Write `outer = db.session()` before the block, and start it with "
             f"`{line}`."
         )
-    return f"Start the block with `{line}`."
+    return f"Start the block with `{line}`{_WHERE if request else '.'}"
 
 
 def _is_state(session: object, name: str, value: object) -> bool:
