@@ -42,6 +42,8 @@ def earlier_work(connection: Connection) -> set[str]:
 
 @cached_by_sql
 def _work_of(sql: str) -> frozenset[str]:
+    if sql.startswith("INSERT ") and ";" not in sql:
+        return frozenset({WRITE})  # A bulk INSERT is too long for the cache.
     work = {" ".join(start.upper().split()) for start in _SETTING.findall(sql)}
     if may_write(sql) and not _WRITES_NOTHING.match(sql):
         work.add(WRITE)
