@@ -37,7 +37,9 @@ def _raise(number: int, frame: FrameType | None) -> None:
 
 
 @pytest.fixture
-def signals() -> Iterator[None]:
+def signals(monkeypatch: pytest.MonkeyPatch) -> Iterator[None]:
+    # The signal can arrive during a finalizer, or while pytest's own hook formats a finalizer's exception.
+    monkeypatch.setattr(sys, "unraisablehook", sys.__unraisablehook__)
     before = signal.signal(signal.SIGALRM, _raise)
     yield
     signal.signal(signal.SIGALRM, before)
