@@ -27,7 +27,8 @@ CONSUMERS = ("credit", "email")
 ODD_TEXTS = ["null", "NULL", 'a"b', "a'b", "a\\b", "{a,b}", "%s", ":a", "a", "A", "a ", " ", "e", "é", "\uffee", "😀"]
 # For each kind of key: the type of each column, and the values to choose from.
 KEYS = {
-    "text": {"name": ("string(20)", ODD_TEXTS)},
+    # A key's only column cannot have a placeholder. The other kinds of key cover those.
+    "text": {"name": ("string(20)", [text for text in ODD_TEXTS if text not in ("null", " ")])},
     "hashed": {"shop": ("bigint", [-(2**63), -1, 9, 10, 2**63 - 1]), "ref": ("digest", ODD_TEXTS)},
     "binary": {
         "tenant": ("uuid", [UUID(int=1), UUID(int=2**64), UUID(int=2**127)]),
