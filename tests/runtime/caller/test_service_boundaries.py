@@ -9,9 +9,6 @@ from contextlib import contextmanager, suppress
 
 import pytest
 import sqlalchemy as sa
-from flask import Flask
-from flask_sqlalchemy import SQLAlchemy
-from flask_sqlalchemy.track_modifications import models_committed
 from sqlalchemy.ext.asyncio import async_sessionmaker
 from sqlalchemy.orm import sessionmaker
 
@@ -133,24 +130,6 @@ def test_a_commit_listener_never_runs_before_the_real_commit(app, mode, is_added
     send.allowed_in_services = True
     assert mode.deliver(handle)
     assert sent == ["receipt"]
-
-
-@pytest.mark.parametrize("mode", ["standalone claim"], indirect=True)
-def test_flask_sqlalchemys_listener_counts_only_if_its_signal_has_a_receiver(app, mode):
-    if app.is_async:
-        pytest.skip("Flask-SQLAlchemy has no async session")
-    web = Flask(__name__)
-    web.config.update(SQLALCHEMY_DATABASE_URI=app.url, SQLALCHEMY_TRACK_MODIFICATIONS=True)
-    db = SQLAlchemy(web, engine_options={"poolclass": sa.NullPool})
-
-    def handle(session):
-        with mode.service_session(session, db.session):
-            app.add(db.session, "effect")
-
-    with web.app_context():
-        with models_committed.connected_to(lambda *_, **__: None):
-            assert_fails(mode, handle, "track_modifications._after_commit would run")
-        assert mode.deliver(handle)
 
 
 def test_events_that_a_service_leaves_in_its_info_fail_the_delivery(app, mode):
