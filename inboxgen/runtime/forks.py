@@ -86,7 +86,8 @@ class _Watcher:
             self._precede_hook(sys.modules["uwsgi"])
         atexit.register(self.leave_inherited)
         # A `checkout` listener would run after `pool_pre_ping` and `pool_recycle`.
-        Pool.connect = self._checking(Pool.connect)  # type: ignore[method-assign]
+        pools: Any = Pool
+        pools.connect = self._checking(Pool.connect)
 
     def is_inherited(self, connection: Connection) -> bool:
         """Return whether a connection was taken from its pool before a fork."""

@@ -25,7 +25,8 @@ class _Checked(partial[Any]):
 
     def __reduce__(self) -> str:
         """Pickle it by its name, like a function."""
-        return self.func.__qualname__
+        function: Any = self.func
+        return str(function.__qualname__)
 
 
 def rejects_sync_sessions(consume: _F) -> _F:

@@ -203,8 +203,9 @@ def _unflushed_changes(session: Session) -> _Changes:
 def _before_statement(_cursor: object, sql: str, *arguments: Any) -> None:
     """Look for a handler's first write in a transaction on another connection."""
     reference = _watch.get()
-    watch, context = reference and reference(), arguments[-1]
-    if not (watch and context):
+    watch = None if reference is None else reference()
+    context = arguments[-1]
+    if watch is None or not context:
         return
     connection: Connection = context.root_connection
     if watch.hold and connection is watch.hold.connection:

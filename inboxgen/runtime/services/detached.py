@@ -37,7 +37,7 @@ def watch_merges(service: Session) -> None:
 
 def watch_detached(service: Session) -> None:
     """Remember the objects of a service's session, just before it is closed."""
-    objects, caller = service.identity_map.values(), _caller_of(service)
+    objects, caller = list(service.identity_map.values()), _caller_of(service)
     if not (objects and (transaction := caller.get_transaction())):
         return
     _objects.setdefault(transaction, []).extend(objects)
