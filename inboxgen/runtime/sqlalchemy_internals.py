@@ -11,7 +11,15 @@ from itertools import chain
 from typing import Any
 from weakref import ref
 
-from sqlalchemy import Connection, Engine, Transaction, TwoPhaseTransaction, event, pool
+from sqlalchemy import (
+    Connection,
+    Engine,
+    NestedTransaction,
+    Transaction,
+    TwoPhaseTransaction,
+    event,
+    pool,
+)
 
 from .private_names import require_names
 
@@ -201,11 +209,11 @@ def reattach(transaction: Any) -> None:
 
 def require_connection_names() -> None:
     """Check the names that the next three functions use."""
-    from sqlalchemy.orm import Session, SessionTransaction
+    from sqlalchemy import orm
 
     require = partial(_require, purpose="see the connections of a session")
-    require(SessionTransaction, "_connections", "_connection_for_bind")
-    require(Session.connection.__code__, "_connection_for_bind")
+    require(orm.SessionTransaction, "_connections", "_connection_for_bind")
+    require(orm.Session.connection.__code__, "_connection_for_bind")
 
 
 def open_connections(session: Any) -> dict[Engine | Connection, tuple[Any, ...]]:
@@ -245,16 +253,15 @@ def before_connection_options(session: Any, check: Callable[..., bool]) -> None:
 
 def require_lost_work_names() -> None:
     """Check the names that the next four functions use."""
-    from sqlalchemy import NestedTransaction
-    from sqlalchemy.orm import Session, SessionTransaction, session
+    from sqlalchemy import orm
 
     require = partial(_require, purpose="fail a commit whose work was lost")
     require(Connection, "_dbapi_connection")
     require(NestedTransaction, "_savepoint")
-    require(Session, "_transaction")
-    require(SessionTransaction, "_state", "_rollback_exception")
-    require(SessionTransaction, "_transaction_is_active", "_transaction_is_closed")
-    require(session.SessionTransactionState, "DEACTIVE")
+    require(orm.Session, "_transaction")
+    require(orm.SessionTransaction, "_state", "_rollback_exception")
+    require(orm.SessionTransaction, "_transaction_is_active", "_transaction_is_closed")
+    require(orm.session.SessionTransactionState, "DEACTIVE")
 
 
 def force_commit_attempt(transaction: Any) -> None:

@@ -74,7 +74,8 @@ class Recording:
                 return self.cursor().execute(sql)
 
         if url.get_backend_name() == "sqlite":
-            return sa.create_engine(url, poolclass=sa.NullPool, connect_args={"factory": SQLiteConnection})
+            # A new connection is asked whether it has a file, which is no part of a delivery.
+            return sa.create_engine(url, connect_args={"factory": SQLiteConnection})
         if url.get_backend_name() == "postgresql":
             cursor = type("Cursor", (Executing, pytest.importorskip("psycopg2.extensions").cursor), {})
             url = url.set(drivername="postgresql+psycopg2")

@@ -80,7 +80,7 @@ def test_a_coroutine_is_not_a_confirmation_in_a_sync_package(table):
 
 
 def test_a_session_is_not_a_factory():
-    with pytest.raises(TypeError, match="`api: sync` needs a sessionmaker"):
+    with pytest.raises(TypeError, match=r"cannot use a session of yours\. Pass your sessionmaker"):
         module("outbox").relay_once(Session(), print)
 
 
