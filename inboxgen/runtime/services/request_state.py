@@ -58,7 +58,7 @@ _SQLALCHEMY_ATTRIBUTES = {"bind", "binds", "dispatch", "info"}
 
 
 class Request(NamedTuple):
-    """A sync or async session that the service's own one stands in for."""
+    """A sync or async session whose state the service's own session needs."""
 
     session: Any
     is_scoped: bool  # Whether only a scoped session refers to it, until the block.
