@@ -41,7 +41,9 @@ def hold_of(connection: Connection) -> "Hold | None":
     """Return the hold on the connection's transaction, if it has one."""
     reference = connection.info.get(HOLD)
     hold: Hold | None = reference and reference()
-    if hold is None or hold.is_current():
+    if hold is None or hold.is_over_for(connection):
+        return None
+    if hold.is_current():
         return hold
     hold.end()
     del connection.info[HOLD]
@@ -92,6 +94,14 @@ class Hold(Watch):
         if not self._pooled or self.transaction.is_active:
             return bool(self._pooled)  # `end` empties it.
         return not self.connection.closed and self._has_open_work()
+
+    def is_over_for(self, connection: Connection) -> bool:
+        """Return whether another Connection may now have the driver's connection.
+
+        A pool lends it again before the previous Connection reports that it is closed.
+        """
+        has_ended = self._is_finished and not self.transaction.is_active
+        return has_ended and connection is not self.connection
 
     def claim(
         self, inbox: "Inbox", statement: Executable, row: Mapping[str, object]

@@ -11,6 +11,7 @@ import pytest
 from sqlalchemy import create_engine, select, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session, sessionmaker
+from sqlalchemy.pool import QueuePool
 
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, apply, rolled_back
 from tests.runtime.guards.session_factories import AUTOCOMMIT, bound_to_two, other_database, with_replica
@@ -146,3 +147,28 @@ def test_threads_share_a_pool(counter: Counter) -> None:
     for one in messages:
         assert shop.count_credits(counter.engine, one.message) == 1
         assert shop.count_markers(counter.engine, counter.package, one.message) == 1
+
+
+def test_a_connection_is_usable_as_soon_as_the_pool_has_it_back(counter: Counter) -> None:
+    """Another thread can get it before the duplicate's Connection reports that it is closed."""
+    other = Counter(counter.package, counter.engine)
+    waiting, outcomes = [], []
+
+    def deliver(one: Counter) -> str:
+        return consume(one.package, sessions, "credit", one.key, one.message, apply).outcome.name
+
+    class EagerPool(QueuePool):
+        def _do_return_conn(self, record):
+            super()._do_return_conn(record)
+            if waiting:
+                with ThreadPoolExecutor(1) as thread:
+                    outcomes.append(thread.submit(deliver, waiting.pop()))
+
+    engine = create_engine(counter.engine.url, poolclass=EagerPool, pool_size=1, max_overflow=0)
+    sessions = sessionmaker(engine)
+    assert deliver(counter) == "PROCESSED"
+    waiting.append(other)
+    assert deliver(counter) == "DUPLICATE"
+    assert [outcome.result() for outcome in outcomes] == ["PROCESSED"]
+    assert shop.count_credits(counter.engine, other.message) == 1
+    engine.dispose()
