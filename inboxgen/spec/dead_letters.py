@@ -13,6 +13,9 @@ from inboxgen.spec.report import Report
 from inboxgen.spec.tables import Names
 from inboxgen.spec.transport import DEFAULT_MAX_DELIVERIES
 
+# With a webhook worker's delays, these take about three days, as a provider's retries do.
+_REQUEST_ATTEMPTS = 30
+
 
 def table(spec: shape.Spec) -> LetterTable | None:
     """Return the dead-letter table, or None if `dead_letters` is disabled.
@@ -71,6 +74,8 @@ def max_failures(spec: shape.Spec, report: Report) -> int:
         )
     if configured:
         return configured
+    if spec.broker and spec.broker.worker:
+        return _REQUEST_ATTEMPTS
     if deliveries:
         return max(deliveries - 1, 1)
     if spec.broker and spec.broker.client:

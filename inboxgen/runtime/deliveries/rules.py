@@ -11,7 +11,9 @@ from .decisions import Action
 from .related_errors import describe_with_related
 
 MAX_DELAY_SECONDS = 60
-_MAX_BACKOFF_EXPONENT = 10  # the attempt count comes from a header, and can be huge
+# For a webhook's stored request, whose 30 attempts then take about three days.
+MAX_REQUEST_DELAY_SECONDS = 6 * 60 * 60
+_MAX_BACKOFF_EXPONENT = 20  # the attempt count comes from a header, and can be huge
 
 # By the value of an Outcome. For "in progress", see `Rules.while_in_progress`.
 _FINAL_ACTIONS = {
@@ -69,6 +71,8 @@ class Rules:
     # BACK_OFF for a broker that would count the redelivery as a failure.
     while_in_progress: Action = Action.RETRY
     is_retried: bool = True  # False for a webhook provider that never retries.
+    # The longest delay after an error, unless that is an outage.
+    max_delay_seconds: int = MAX_DELAY_SECONDS
 
     def for_outcome(self, handled: Handled, attempt: int) -> Ending:
         """Judge an attempt that returned."""
@@ -80,7 +84,7 @@ class Rules:
             ending = Ending(outcome, outcome.value, action, delay, lease_seconds=delay)
             return ending._replace(is_retried=self.is_retried)
         action = self.action_for_outcome(outcome)
-        delay = 0 if action is Action.ACKNOWLEDGE else _backoff_seconds(attempt)
+        delay = 0 if action is Action.ACKNOWLEDGE else backoff_seconds(attempt)
         return Ending(outcome, outcome.value, action, delay, is_retried=self.is_retried)
 
     def for_error(self, error: Exception, attempt: int) -> Ending:
@@ -88,7 +92,8 @@ class Rules:
         action = self.action_for_error(error)
         is_outage = action is Action.BACK_OFF and not self.causes.has_age_limit(error)
         is_unavailable = is_outage and self.causes.is_unavailable(error)
-        delay = _backoff_seconds(attempt)
+        limit = MAX_DELAY_SECONDS if is_outage else self.max_delay_seconds
+        delay = backoff_seconds(attempt, limit)
         reason = describe_with_related(error)
         ending = Ending(error, reason, action, delay, is_outage, is_unavailable)
         return ending._replace(is_retried=self.is_retried)
@@ -111,7 +116,7 @@ class Rules:
         return Action.RETRY
 
 
-def _backoff_seconds(attempt: int) -> float:
+def backoff_seconds(attempt: int, limit: int = MAX_DELAY_SECONDS) -> float:
     """Return the retry delay: exponential backoff with jitter."""
     exponential: float = 2 ** min(attempt, _MAX_BACKOFF_EXPONENT)
-    return min(exponential, MAX_DELAY_SECONDS) * uniform(0.5, 1)
+    return min(exponential, limit) * uniform(0.5, 1)

@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from ..definition import InboxDefinition, Model
 from .letter import Row
+from .request_identities import ALL_REQUESTS
 from .status import SHARED
 
 # What a write needs to know about the existing row.
@@ -33,6 +34,9 @@ class LetterTable:
         self.table = cast("sa.Table", model.__table__)
         self.column = model.__mapper__.columns  # keyed by attribute name
         self.is_message: sa.ColumnElement[bool] = self.column.state != SHARED
+        # The table is also the queue of a webhook's worker. See request_identities.py.
+        identity, (first, last) = self.column.identity, ALL_REQUESTS
+        self.is_outside_queue = (identity < first) | (identity > last)
 
     def now(self, connection: sa.Connection) -> sa.ColumnElement[datetime]:
         """Return the expression for the database's current time."""

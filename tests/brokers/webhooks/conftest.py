@@ -37,12 +37,12 @@ def on():
 def start(on, tmp_path, monkeypatch, capsys):
     with ExitStack() as stack:
 
-        def start(spec):
+        def start(spec, kind=Server):
             url = stack.enter_context(database(on, generated(spec), tmp_path, "wal")).url
             if on == "sqlite":
                 # Simultaneous requests queue for the one write lock, on a busy machine for more than the default
                 # 5 seconds. The option is in the URL, so that the engines of an async package have it too.
                 url = url.update_query_dict({"timeout": "60"})
-            return Server(spec, create_engine(url, poolclass=NullPool), caller(monkeypatch, capsys))
+            return kind(spec, create_engine(url, poolclass=NullPool), caller(monkeypatch, capsys))
 
         yield start

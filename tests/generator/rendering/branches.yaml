@@ -272,3 +272,4 @@
 - {steps: [{dialects: [sqlite], messages: {Paid: {amount: int}}, consumers: {credit: {handles: Paid, fingerprint: all}}, broker: {
           kind: kafka, client: confluent-kafka, lock_duration: 10m}}]}
 - {steps: [{runtime: none, dialects: [postgresql], hold_cursor: false, transaction: caller, consumers: {credit: {batch: whole}}}]}
+- {steps: [{producer: github, broker: {kind: webhook, client: fastapi, worker: true}, dead_letters: true}]}

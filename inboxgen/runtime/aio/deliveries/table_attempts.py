@@ -63,7 +63,7 @@ class TableAttempts(Generic[_K]):
 
     def refusal(self, noted: Failure) -> Decision | None:
         """Return the decision for a message that gets no further attempt."""
-        if isinstance(noted, Unfinished):
+        if isinstance(noted, Unfinished) and self.in_framework:
             return LEFT_TO_OTHER_COPIES
         if noted.exhausted and not self.in_framework:
             return _leave_to_broker("too many failed deliveries")

@@ -1,15 +1,13 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
 """Reads from the dead-letter table whether the last attempt at a delivery has ended."""
 
-from contextlib import suppress
 from typing import TypeVar
 
 import sqlalchemy as sa
 
 from ...decoding.delivery import Delivery
-from ...decoding.errors import Undecodable
 from ...definition import Key
-from ...letters.shared_bodies import shares_body_with
+from ...letters.delivery_rows import has_body_of, identities_of
 from ...letters.status import FAILING, IN_FLIGHT
 from ..maintenance import in_transaction
 from ..sessions import Factory
@@ -61,34 +59,8 @@ def _row_conditions(
     failures: Failures[_K], consumer: str, delivery: Delivery
 ) -> list[sa.ColumnElement[bool]]:
     letters, decoder = failures.letters, failures.decoder
-    column = letters.column
-
-    def has_identity_of(message: Delivery) -> sa.ColumnElement[bool]:
-        key = decoder.key_of(decoder.item_of(message))
-        return (
-            column.identity == letters.build(consumer, key, message.body, {}).identity
-        )
-
     if decoder.runs_user_code:
         # Reading the key would run the decoder, which may be the cause of the crash.
-        return [_has_body_of(failures, consumer, delivery)]
-    if not decoder.format.has_items:
-        return [has_identity_of(delivery)]
-    conditions: list[sa.ColumnElement[bool]] = []
-    for item in decoder.items_of(delivery):
-        with suppress(Undecodable):  # an item without a key never reaches the handler
-            conditions.append(has_identity_of(item.delivery))
-    return conditions
-
-
-def _has_body_of(
-    failures: Failures[_K], consumer: str, delivery: Delivery
-) -> sa.ColumnElement[bool]:
-    """Return the condition for the rows of a delivery, whatever their keys are."""
-    letters, column = failures.letters, failures.letters.column
-    stored_name = letters.stored_names[consumer]
-    has_body = (column.consumer == stored_name) & (column.body == delivery.body)
-    if not failures.decoder.format.indexes_items:
-        return has_body
-    prefix = letters.identities.body_prefix(stored_name, delivery.body)
-    return has_body | shares_body_with(letters, prefix)
+        return [has_body_of(letters, decoder, consumer, delivery)]
+    identities = identities_of(letters, decoder, consumer, delivery)
+    return [letters.column.identity == identity for identity in identities]

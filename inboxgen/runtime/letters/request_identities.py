@@ -1,0 +1,62 @@
+"""The `identity` of a webhook request that waits for a worker.
+
+With `broker.worker`, the dead-letter table is also the queue of these requests. Their
+identities are not hashes, but make the table's unique index the queue's order:
+
+    b"request:" | the consumer's hash | when it is due | a random token
+
+Each part has 8 bytes. A consumer's due requests are therefore one range of the index,
+however many dead letters and postponed requests there are. This is a stored format.
+"""
+
+from datetime import UTC, datetime, timedelta
+from hashlib import sha256
+from secrets import token_bytes
+
+_PART = 8
+_PREFIX = b"request:"
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
+_MICROSECOND = timedelta(microseconds=1)
+
+# The lowest and the highest identity of a request.
+ALL_REQUESTS = (_PREFIX + b"\x00" * 3 * _PART, _PREFIX + b"\xff" * 3 * _PART)
+
+
+def new_identity(consumer: str, due: datetime) -> bytes:
+    """Return the identity of a new request. `consumer` is the stored name."""
+    return _consumer_prefix(consumer) + _encode(due) + token_bytes(_PART)
+
+
+def rescheduled(identity: bytes, due: datetime) -> bytes:
+    """Return the identity that makes the same request due at another time."""
+    return identity[: 2 * _PART] + _encode(due) + token_of(identity)
+
+
+def due_range(consumer: str, until: datetime) -> tuple[bytes, bytes]:
+    """Return the lowest and highest identity of the requests that are due by then."""
+    prefix = _consumer_prefix(consumer)
+    return prefix + b"\x00" * 2 * _PART, prefix + _encode(until) + b"\xff" * _PART
+
+
+def is_request(identity: bytes) -> bool:
+    """Return whether the row with this identity is in the queue."""
+    return identity.startswith(_PREFIX)
+
+
+def due_at(identity: bytes) -> datetime:
+    """Return when a worker may take the request."""
+    microseconds = int.from_bytes(identity[2 * _PART : 3 * _PART], "big")
+    return _EPOCH + microseconds * _MICROSECOND
+
+
+def token_of(identity: bytes) -> bytes:
+    """Return the part that identifies a request for as long as it is stored."""
+    return identity[3 * _PART :]
+
+
+def _consumer_prefix(consumer: str) -> bytes:
+    return _PREFIX + sha256(consumer.encode()).digest()[:_PART]
+
+
+def _encode(time: datetime) -> bytes:
+    return ((time - _EPOCH) // _MICROSECOND).to_bytes(_PART, "big")

@@ -1,0 +1,267 @@
+"""Keeps verified requests in the dead-letter table until a worker has finished them.
+
+The invariant: a request gets a 2xx status only after its row is committed. That row is
+deleted only when each of its events is applied, a duplicate, outdated, ignored or a
+dead letter. An event that fails gets a row of its own, as with any broker.
+
+A worker takes a request by making it due later, which changes the row's identity. Its
+lease is lost when another worker does the same, and its statements then match no row.
+Leases only save work: the marker is what prevents a second effect.
+
+No handler's transaction touches a request's row, so nothing here waits for a handler,
+except on SQLite. In that row, `attempts` counts the leases, and `reason` is:
+
+- WAITING if no attempt has begun,
+- IN_FLIGHT during a lease, and after one has expired,
+- RETRYING after an attempt that ended, and
+- WORKER_CRASHED while it waits to run alone, because attempts were interrupted.
+"""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from secrets import token_bytes
+from typing import Any, NamedTuple
+
+import sqlalchemy as sa
+
+from ..decoding.decoder import Decoder
+from ..decoding.delivery import Delivery
+from ..deliveries.counters import ATTEMPTS_HEADER
+from ..deliveries.rules import MAX_REQUEST_DELAY_SECONDS, backoff_seconds
+from ..letters import request_identities as identities
+from ..letters.headers import stored_headers
+from ..letters.letter import Row
+from ..letters.status import (
+    DEAD,
+    FAILING,
+    HANDLER_FAILED,
+    IN_FLIGHT,
+    WAITING,
+    WORKER_CRASHED,
+)
+from ..letters.store import DeadLetters
+from ..letters.writing import fits
+from ..queries import skip_uncommitted
+from ..text import describe
+from ..worker.protocol import Message
+from .database_clock import DatabaseClock
+
+LEASE_SECONDS = 10
+# A request that has been due for longer has no worker, or too few.
+LATE_AFTER = timedelta(minutes=5)
+MAX_ROWS = 500  # in one statement, which is within every limit on parameters
+_MAX_ERROR_LENGTH = 1000
+
+
+class Place(NamedTuple):
+    """The columns of a request's row that change while it is in the queue."""
+
+    identity: bytes
+    reason: str
+    attempts: int
+
+
+@dataclass
+class Lease:
+    """A worker's right to a request."""
+
+    before: Place  # where the worker found the row
+    current: Place
+
+    @property
+    def is_suspect(self) -> bool:
+        """Whether the request may have crashed a worker."""
+        return self.before.reason == WORKER_CRASHED
+
+    @property
+    def earlier_attempts(self) -> int:
+        """The attempts before this one. See `RequestQueue.take` for the exception."""
+        return 0 if self.before.reason == IN_FLIGHT else self.before.attempts
+
+
+class RequestQueue:
+    """The statements on stored requests. Consumers go by their names in the spec."""
+
+    def __init__(self, letters: DeadLetters[Any], decoder: Decoder[Any]) -> None:
+        self.letters = letters
+        self._decoder = decoder
+        self._clock = DatabaseClock()
+
+        column, table = letters.column, letters.table
+        is_due = column.identity.between(sa.bindparam("first"), sa.bindparam("last"))
+        self._find_due = (
+            sa.select(column.identity, column.reason, column.attempts)
+            .where(is_due)
+            .order_by(column.identity)
+        )
+        is_listed = column.identity.in_(sa.bindparam("identities", expanding=True))
+        content = (column.identity, column.raw_headers, column.body)
+        self._read = sa.select(*content).where(is_listed)
+        self._delete = sa.delete(table).where(is_listed)
+        self._inserts: dict[str, sa.Insert] = {}  # by the dialect's name
+
+    def add(self, connection: sa.Connection, consumer: str, delivery: Delivery) -> None:
+        """Store a request. None of the user's code runs, because it could crash."""
+        column, decoder = self.letters.column, self._decoder
+        key = None
+        if not (decoder.runs_user_code or decoder.format.has_items):
+            with suppress(Exception):  # The worker reports it. Only `why` needs this.
+                key = decoder.key_of(decoder.item_of(delivery))
+        letter = self.letters.build(consumer, key, delivery.body, delivery.headers)
+        if not fits(connection, letter):
+            raise ValueError(
+                f"a request of {len(delivery.body)} bytes is too large for the "
+                "dead-letter table. On MySQL or MariaDB, raise max_allowed_packet"
+            )
+        now = self._clock.now(connection)
+        values = letter.content | {
+            column.identity: identities.new_identity(letter.consumer, now),
+            column.state: FAILING,  # so that an inbox without a worker replays it
+            column.reason: WAITING,
+            column.attempts: 0,
+        }
+        parameters = {field.key: value for field, value in values.items()}
+        connection.execute(self._insert(connection), parameters)
+
+    def lateness(self, connection: sa.Connection, consumer: str) -> timedelta:
+        """Return how long the consumer's next request has been due."""
+        now = self._clock.now(connection)
+        query = skip_uncommitted(self._find_due.limit(1), self.letters.table)
+        identity = connection.scalar(query, self._due(consumer, now))
+        return now - identities.due_at(identity) if identity else timedelta()
+
+    def take(
+        self, connection: sa.Connection, consumer: str, limit: int
+    ) -> list[Message[Lease]]:
+        """Lease the requests that have been due the longest.
+
+        A first attempt that was interrupted simply starts again, so that a kill delays
+        little. After any other, the request waits as after a failure, and runs alone.
+        """
+        now = self._clock.now(connection)
+        query = (
+            self._find_due.limit(min(limit, MAX_ROWS))
+            .with_for_update(skip_locked=True)
+            .with_hint(self.letters.table, "WITH (UPDLOCK, READPAST)", "mssql")
+        )
+        found = connection.execute(query, self._due(consumer, now))
+        leases: list[Lease] = []
+        moves: list[tuple[Place, Place]] = []
+        for place in [Place(*row) for row in found]:
+            if place.reason == IN_FLIGHT and place.attempts > 1:
+                delay = backoff_seconds(place.attempts, MAX_REQUEST_DELAY_SECONDS)
+                moved = _later(place, now, delay)._replace(reason=WORKER_CRASHED)
+            else:
+                moved = _later(place, now, LEASE_SECONDS)
+                moved = moved._replace(reason=IN_FLIGHT, attempts=place.attempts + 1)
+                leases.append(Lease(place, moved))
+            moves.append((place, moved))
+        self._move(connection, moves)
+        return self._messages(connection, leases)
+
+    def postpone(
+        self,
+        connection: sa.Connection,
+        leases: Sequence[Lease],
+        seconds: float,
+        reason: str,
+    ) -> list[Place]:
+        """Make requests due after `seconds`, and return their new places."""
+        now = self._clock.now(connection)
+        current = [lease.current for lease in leases]
+        moved = [
+            _later(place, now, seconds)._replace(reason=reason) for place in current
+        ]
+        self._move(connection, list(zip(current, moved, strict=True)))
+        return moved
+
+    def release(self, connection: sa.Connection, leases: Sequence[Lease]) -> None:
+        """Put requests back where they were, because no attempt has begun."""
+        self._move(connection, [(lease.current, lease.before) for lease in leases])
+
+    def remove(self, connection: sa.Connection, leases: Sequence[Lease]) -> None:
+        """Delete requests whose events are all finished or dead letters."""
+        finished = [lease.current.identity for lease in leases]
+        for start in range(0, len(finished), MAX_ROWS):
+            some = finished[start : start + MAX_ROWS]
+            connection.execute(self._delete, {"identities": some})
+
+    def give_up(self, connection: sa.Connection, lease: Lease, error: str) -> None:
+        """Make a request's own row a dead letter, which takes it out of the queue."""
+        column, identity = self.letters.column, lease.current.identity
+        update = self.letters.touch(identity, self.letters.now(connection))
+        values = {
+            column.identity: token_bytes(len(identity)),
+            column.state: DEAD,
+            column.reason: HANDLER_FAILED,
+            column.error: error[:_MAX_ERROR_LENGTH],
+        }
+        connection.execute(update.values(values))
+
+    def _insert(self, connection: sa.Connection) -> sa.Insert:
+        dialect = connection.dialect.name
+        if dialect not in self._inserts:
+            column, now = self.letters.column, self.letters.now(connection)
+            times = {column.first_at: now, column.last_at: now}
+            self._inserts[dialect] = self.letters.insert().values(times)
+        return self._inserts[dialect]
+
+    def _due(self, consumer: str, now: datetime) -> dict[str, bytes]:
+        first, last = identities.due_range(self.letters.stored_names[consumer], now)
+        return {"first": first, "last": last}
+
+    def _move(
+        self, connection: sa.Connection, moves: Sequence[tuple[Place, Place]]
+    ) -> None:
+        """Give each row its new place, unless it has left the old one."""
+        if not moves:
+            return
+        column = self.letters.column
+        update = self.letters.touch(sa.bindparam("old"), self.letters.now(connection))
+        parameters = [
+            {
+                "old": old.identity,
+                column.identity.key: new.identity,
+                column.reason.key: new.reason,
+                column.attempts.key: new.attempts,
+            }
+            for old, new in moves
+        ]
+        connection.execute(update, parameters)
+
+    def _messages(
+        self, connection: sa.Connection, leases: Sequence[Lease]
+    ) -> list[Message[Lease]]:
+        """Read the leased requests. On SQLite, another worker may have been faster."""
+        if not leases:
+            return []
+        leased = [lease.current.identity for lease in leases]
+        rows = {
+            identity: {"raw_headers": raw_headers, "body": body}
+            for identity, raw_headers, body in connection.execute(
+                self._read, {"identities": leased}
+            )
+        }
+        messages: list[Message[Lease]] = []
+        for lease in leases:
+            if row := rows.get(lease.current.identity):
+                try:
+                    messages.append(_message(row, lease))
+                except Exception as error:  # It must not block the rows behind it.
+                    self.give_up(connection, lease, f"damaged: {describe(error)}")
+        return messages
+
+
+def _later(place: Place, now: datetime, seconds: float) -> Place:
+    due = now + timedelta(seconds=seconds)
+    return place._replace(identity=identities.rescheduled(place.identity, due))
+
+
+def _message(row: Row, lease: Lease) -> Message[Lease]:
+    stored = Delivery(row["body"], stored_headers(row))
+    envelope = stored.envelope._replace(delivery_count=lease.current.attempts)
+    headers = {**stored.headers, ATTEMPTS_HEADER: lease.earlier_attempts}
+    token = identities.token_of(lease.current.identity)
+    return Message(Delivery.of(envelope, headers), lease, lease.is_suspect, token)
