@@ -30,6 +30,7 @@ class Preset:
         id_caveats: When the key skips a distinct message or processes one twice. The starter spec states this.
         resend_period: How long it can resend a message, automatically or on request. Empty if there is no known limit.
         retries: Whether it sends a failed webhook request again by itself.
+        needs_worker: Whether it waits so briefly for a response that a first spec gets `broker.worker`.
         form_field: The field that holds the whole JSON body when the producer sends a form.
         unbatched_brokers: The brokers to which it sends single messages, so that `each` does not apply.
         keyed_types: The categories of types whose events the key tells apart. Empty if it does so for all types.
@@ -47,6 +48,7 @@ class Preset:
     case: str = ""
     resend_period: str = ""
     retries: bool = True
+    needs_worker: bool = False
     form_field: str = ""
     unbatched_brokers: tuple[str, ...] = ()
     keyed_types: tuple[str, ...] = ()
@@ -76,6 +78,7 @@ PRODUCER_PRESETS = {
         type="header.X-GitHub-Event",
         resend_period="7d",
         retries=False,
+        needs_worker=True,
         form_field="payload",
         id_caveats=(
             "The id names the event, so all webhooks that receive it share the id. If several webhooks or apps post"
@@ -91,6 +94,7 @@ PRODUCER_PRESETS = {
         key={"event_id": KeyPart("header.X-Shopify-Webhook-Id", unusable_types=("bigint",))},
         type="header.X-Shopify-Topic",
         resend_period="4h",
+        needs_worker=True,
         id_caveats="Two subscriptions to one topic give two ids, so both messages are processed.",
         # The topic of an Events subscription is the name of a resource, such as `Product`.
         unsent_types=r"[A-Z]{2}|[A-Z].*/|/.*[A-Z]",
@@ -124,6 +128,7 @@ PRODUCER_PRESETS = {
         type="body.event.type",
         content="body.event",
         resend_period="1d",
+        needs_worker=True,
         id_caveats=(
             "The id names the event, not the chat message. One message can cause several events, such as `message`"
             " and `app_mention`, and each is processed."

@@ -6,12 +6,20 @@ import os
 import re
 import stat
 from pathlib import Path
+from typing import NamedTuple
 
 from inboxgen.names import snake_case
 from inboxgen.spec.formats import INBOX
 from inboxgen.spec.reading import read
 from inboxgen.spec.report import Report
 from inboxgen.spec.source import parse
+
+
+class Completion(NamedTuple):
+    """A first spec's whole text once it is complete, and the settings that were added to it."""
+
+    text: str
+    settings: tuple[str, ...]
 
 
 def name_from_file(path: Path) -> str:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from textwrap import fill
 
 from inboxgen.brokers import CLIENTS
+from inboxgen.cli.starter.webhook_worker import WORKER, needs_worker
 from inboxgen.model import Api
 from inboxgen.model.presets import PRODUCER_PRESETS
 
@@ -37,15 +39,19 @@ _EXAMPLES = {
     "cloudevents": _Example("com.example.order.paid"),
 }
 
+_DEFAULT_DIALECTS = ("postgresql", "sqlite")
+_WORKER_COMMENT = (
+    "# With `worker`, the route only stores each request. The command `run` calls and retries the handler.\n"
+)
 _STARTER = """\
 # The `{name}` inbox deduplicates {preset.title} messages.
 # Run `inboxgen new` on this file after each edit. For the keys, start at inboxgen's docs/reference/spec.md.
 inbox: {name}
 
 # The databases of production and of your tests: postgresql, mssql, sqlite, mysql, mariadb.
-dialects: [postgresql, sqlite]
+dialects: [{dialects}]
 api: {client.api}
-broker: {{kind: {client.broker}, client: {client.name}}}
+{worker_comment}broker: {{kind: {client.broker}, client: {client.name}{worker}}}
 
 # The deduplication key is read from {key_paths}.
 {id_caveats}
@@ -68,13 +74,18 @@ consumers:
 """
 
 
-def producer_starter(name: str, producer: str, *, is_async: bool = False) -> str:
+def producer_starter(name: str, producer: str, *, is_async: bool = False, dialects: Sequence[str] = ()) -> str:
     """Return a commented spec for the inbox `name` and the preset `producer`."""
     preset = PRODUCER_PRESETS[producer]
     example = _EXAMPLES[producer]
     clients = [client for client in CLIENTS if client.broker == preset.broker]
     api = Api.ASYNC if is_async else Api.SYNC
+    dialects = dialects or _DEFAULT_DIALECTS
+    has_worker = needs_worker(producer, dialects)
     return _STARTER.format(
+        dialects=", ".join(dialects),
+        worker=f", {WORKER}" if has_worker else "",
+        worker_comment=_WORKER_COMMENT if has_worker else "",
         name=name,
         producer=producer,
         preset=preset,

@@ -28,6 +28,7 @@ def test_the_spec_is_valid_and_has_no_ignored_setting(text, tmp_path):
     (tmp_path / ".git").mkdir()
     path = tmp_path / "orders.yaml"
     path.write_text(text, encoding="utf-8")
-    inbox = load(path, appended=missing_settings(path))  # as the first `new` does, if the spec has no `inbox`
+    completion = missing_settings(path)  # as the first `new` does, if the spec has no `inbox`
+    inbox = load(path, completed=completion.text if completion else "")
     assert inbox.consumers
     assert not re.search("on_lock_timeout|scoped_sessions", text)
