@@ -11,6 +11,7 @@ from .consumers import ConsumerNames
 from .exposition import Gauges, Labels, format_gauge
 from .results import CommandResult, metrics_result
 from .stats import Counts, Stats
+from .status.backlog import Backlog, Backlogs
 from .status.state import Status
 
 # The metric name and help text for each count in a row.
@@ -19,6 +20,14 @@ _GAUGES = {
     "can_be_purged": ("inbox_purgeable_markers", "Markers that have expired."),
     "letters": ("inbox_dead_letters", "Messages in the dead-letter table."),
     "alerts": ("inbox_alerts", "Messages that need manual review."),
+    "waiting_requests": (
+        "inbox_waiting_requests",
+        "Webhook requests that the worker has not finished.",
+    ),
+    "lateness_seconds": (
+        "inbox_request_lateness_seconds",
+        "How long the next webhook request has been due.",
+    ),
 }
 
 
@@ -45,18 +54,26 @@ class PrometheusStats(Stats):
         counts = ["markers", "can_be_purged"] if self.is_purgeable else ["markers"]
         if self.messages.can_be_unfinished:
             statuses = self.messages.find(connection)
-            rows += _count_dead_letters(statuses) + self._count_alerts(statuses)
+            backlogs = self.messages.backlogs(connection)
+            rows += _count_dead_letters(statuses)
+            rows += self._count_alerts(statuses, backlogs)
             counts += ["letters", "alerts"] if self.messages.has_letters else ["alerts"]
+            if backlogs:
+                rows += map(_count_requests, backlogs)
+                counts += ["waiting_requests", "lateness_seconds"]
         text = self._exposition(counts, rows)
         if self.further_gauges:
             further = self.further_gauges(connection)
             return metrics_result(rows + further.rows, f"{text}\n{further.text}")
         return metrics_result(rows, text)
 
-    def _count_alerts(self, statuses: Sequence[Status]) -> list[Counts]:
+    def _count_alerts(
+        self, statuses: Sequence[Status], backlogs: Backlogs
+    ) -> list[Counts]:
         """Count each consumer's alerts. Zeros keep the series from disappearing."""
         counts = Counter(dict.fromkeys(self.consumers.stored.values(), 0))
         counts.update(status.consumer for status in statuses if status.alerts)
+        counts.update({backlog.consumer: backlog.late for backlog in backlogs})
         return [{"consumer": name, "alerts": count} for name, count in counts.items()]
 
     def _exposition(self, counts: Sequence[str], rows: Sequence[Counts]) -> str:
@@ -76,6 +93,14 @@ class PrometheusStats(Stats):
         if "state" in row:
             labels["state"] = row["state"]
         return labels
+
+
+def _count_requests(backlog: Backlog) -> Counts:
+    return {
+        "consumer": backlog.consumer,
+        "waiting_requests": backlog.waiting,
+        "lateness_seconds": int(backlog.lateness.total_seconds()),
+    }
 
 
 def _count_dead_letters(statuses: Sequence[Status]) -> list[Counts]:

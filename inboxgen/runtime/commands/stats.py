@@ -12,6 +12,7 @@ from .advice import advised
 from .command import TransactionCommand
 from .output import table
 from .results import CommandResult
+from .status.backlog import Backlogs
 from .status.messages import Messages
 from .status.state import Status
 
@@ -40,7 +41,9 @@ class Stats(TransactionCommand):
         if self.messages.can_be_unfinished:
             statuses = self.messages.find(connection)
             lines += _alert_totals(statuses)
-            rows = self._add_status_counts(rows, statuses)
+            backlogs = self.messages.backlogs(connection)
+            lines += backlogs.describe()
+            rows = self._add_status_counts(rows, statuses, backlogs)
         return CommandResult(rows, "\n".join(lines))
 
     def _count_markers(self, connection: sa.Connection) -> list[Counts]:
@@ -68,13 +71,15 @@ class Stats(TransactionCommand):
         return read(connection, skip_uncommitted(query, markers.inbox.table))
 
     def _add_status_counts(
-        self, rows: Sequence[Counts], statuses: Sequence[Status]
+        self, rows: Sequence[Counts], statuses: Sequence[Status], backlogs: Backlogs
     ) -> list[Counts]:
         """Count dead letters and alerts in the row of their consumer and state."""
         empty: Counts = {"consumer": None, "markers": 0, "last_24_h": 0}
         if self.is_purgeable:
             empty["can_be_purged"] = 0
         empty |= {"oldest": None, "newest": None, "letters": 0, "alerts": 0}
+        if backlogs:
+            empty["waiting_requests"] = 0
         groups = {(row["consumer"], row.get("state")): empty | row for row in rows}
         for status in statuses:
             labels: dict[str, str | None] = {"consumer": status.consumer}
@@ -85,6 +90,13 @@ class Stats(TransactionCommand):
             )
             row["letters"] += int(status.letter is not None)
             row["alerts"] += int(status.alerts)
+        for backlog in backlogs:
+            labels = {"consumer": backlog.consumer}
+            if self.messages.markers.state is not None:
+                labels["state"] = None
+            row = groups.setdefault((backlog.consumer, None), empty | labels)
+            row["waiting_requests"] = backlog.waiting
+            row["alerts"] += backlog.late
         return list(groups.values())
 
 

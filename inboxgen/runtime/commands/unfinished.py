@@ -78,7 +78,10 @@ code is 1 if more than --max messages alert.
             )
         )
         alerts = sum(status.alerts for status in statuses)
-        shown = statuses[: options.limit]
+        shown = self.messages.with_requests(connection, statuses[: options.limit])
+        backlogs = self.messages.backlogs(connection)
+        if options.consumer:
+            backlogs = backlogs.of([options.consumer])
 
         lines = [table([self._as_row(status) for status in shown])] if shown else []
         lines.append(f"{len(statuses):,} unfinished, {alerts:,} to review.")
@@ -86,13 +89,16 @@ code is 1 if more than --max messages alert.
             lines.append("Raise --limit to list them all.")
         if alerts:
             lines.append(f"Run {advised('why KEY')} for a message's next step.")
+        lines += backlogs.describe()
         data = {
             "total": len(statuses),
             "alerts": alerts,
             "max": options.max,
+            **backlogs.as_json(),
             "messages": [self._as_json(status) for status in shown],
         }
-        return CommandResult(data, "\n".join(lines), ok=alerts <= options.max)
+        is_healthy = alerts <= options.max and not backlogs.late
+        return CommandResult(data, "\n".join(lines), ok=is_healthy)
 
     def _as_row(self, status: Status) -> dict[str, object]:
         key = join(self.key.format(status.key).values()) if status.key else None

@@ -38,6 +38,11 @@ def due_range(consumer: str, until: datetime) -> tuple[bytes, bytes]:
     return prefix + b"\x00" * 2 * _PART, prefix + _encode(until) + b"\xff" * _PART
 
 
+def consumer_range(consumer: str) -> tuple[bytes, bytes]:
+    """Return the lowest and highest identity of all of a consumer's requests."""
+    return due_range(consumer, datetime.max.replace(tzinfo=UTC))
+
+
 def is_request(identity: bytes) -> bool:
     """Return whether the row with this identity is in the queue."""
     return identity.startswith(_PREFIX)

@@ -54,7 +54,7 @@ def test_state_of_a_message_with_a_dead_letter(case):
 def test_states_that_alert(keeps_retrying):
     letter = LETTER._replace(keeps_retrying=keeps_retrying)
     quiet = {state for state in State if not Status("credit", KEY, None, letter, state, NOW).alerts}
-    always_quiet = {State.APPLIED, State.DROPPED, State.RUNNING, State.UNKNOWN}
+    always_quiet = {State.APPLIED, State.DROPPED, State.RUNNING, State.WAITING, State.UNKNOWN}
     assert quiet == always_quiet | (set() if keeps_retrying else {State.RETRYING})
 
 

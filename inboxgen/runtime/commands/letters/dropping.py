@@ -2,7 +2,7 @@
 
 from argparse import Namespace
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import sqlalchemy as sa
@@ -11,12 +11,14 @@ from ...decoding.decoder import Decoder
 from ...letters.letter import Row
 from ...letters.status import DEAD, IN_FLIGHT
 from ...text import printable
+from ..advice import advised
 from ..results import CommandError, CommandResult
+from ..status.letters import pages
 from ..status.state import MarkerRow, State, Status
 from ..status.with_letters import MessagesWithLetters
 from .ignored import find_ignored
 from .replay_steps import ClaimResolver
-from .selection import Selection, pages
+from .selection import Selection
 
 
 class Dropper:
@@ -45,6 +47,7 @@ class Dropper:
         fields = ["id", "consumer", "message_key"]
         rows = self._messages.letters.select(connection, fields, options.ids)
         ids: list[int] = [row["id"] for row in rows]
+        self._reject_retried(connection, ids)
         found_all = len(ids) == len(options.ids)
         if options.dry_run:
             return self._preview(connection, ids, skipped=0)._replace(ok=found_all)
@@ -63,7 +66,7 @@ class Dropper:
             letters = self._messages.letters
             types = find_ignored(connection, letters, self._decoder, matching)
             matching = list(types)
-        ids = _dead_ids(selection.statuses(connection, matching))
+        ids = self._droppable(connection, selection, matching, options)
         if options.dry_run or (ids and not options.yes):
             preview = self._preview(connection, ids, skipped=len(matching) - len(ids))
             if options.ignored:
@@ -75,9 +78,41 @@ class Dropper:
             )
         # A worker or a replay may have changed a row since it was selected.
         self._lock(connection, ids)
-        ids = _dead_ids(selection.statuses(connection, ids))
+        ids = self._droppable(connection, selection, ids, options)
         closed = self._delete(connection, ids)
         return _report(ids, closed, skipped=len(matching) - len(ids), is_preview=False)
+
+    def _reject_retried(self, connection: sa.Connection, ids: Sequence[int]) -> None:
+        statuses = self._messages.find_letters(connection, ids)
+        for status in self._messages.with_requests(connection, statuses):
+            if status.letter and _would_return(status):
+                replay = advised(f"dead-letters replay {status.letter.id}")
+                raise CommandError(
+                    f"dead letter {status.letter.id} would come back, because the "
+                    "worker still retries its request. Nothing was changed. Fix the "
+                    f"handler and run {replay}. Or make the handler raise "
+                    "PermanentFailure for the request's failing events, and drop it "
+                    "after the next retry."
+                )
+
+    def _droppable(
+        self,
+        connection: sa.Connection,
+        selection: Selection,
+        ids: Sequence[int],
+        options: Namespace,
+    ) -> list[int]:
+        """Select the rows that a filter may delete."""
+        statuses = [
+            status
+            for status in selection.statuses(connection, ids)
+            if _is_dead(status) or _is_unwanted_request(status, options)
+        ]
+        return [
+            status.letter.id
+            for status in self._messages.with_requests(connection, statuses)
+            if status.letter and not _would_return(status)
+        ]
 
     def _preview(
         self, connection: sa.Connection, ids: Sequence[int], skipped: int
@@ -107,16 +142,31 @@ class Dropper:
         return closed
 
 
-def _dead_ids(statuses: Iterable[Status]) -> list[int]:
-    """Select the dead rows that nobody uses. Others can be a webhook's only copy."""
-    return [
-        status.letter.id
-        for status in statuses
-        if status.letter
-        and status.letter.state == DEAD
-        and status.letter.reason != IN_FLIGHT  # A last attempt is dead before it runs.
-        and status.state is not State.RUNNING
-    ]
+def _is_dead(status: Status) -> bool:
+    """Match a dead row that nobody uses. Others can be a webhook's only copy."""
+    letter = status.letter
+    if letter is None or status.state is State.RUNNING:
+        return False
+    # A last attempt is dead before it runs.
+    return letter.state == DEAD and letter.reason != IN_FLIGHT
+
+
+def _is_unwanted_request(status: Status, options: Namespace) -> bool:
+    """Match a webhook request that neither a worker nor a replay would apply."""
+    letter = status.letter
+    if letter is None or not letter.is_request:
+        return False
+    return bool(options.ignored) or not letter.has_consumer
+
+
+def _would_return(status: Status) -> bool:
+    """Return whether the worker's next retry would undo a drop.
+
+    The request must stay, because it can hold other events. A marker or a closed claim
+    makes that retry a duplicate, unless it is for other content.
+    """
+    is_unmarked = status.marker is None or status.state is State.MISMATCH
+    return status.request is not None and is_unmarked
 
 
 def _report(

@@ -10,7 +10,7 @@ from ...letters.letter import Row
 from ...queries import read, read_clock, skip_uncommitted
 from ..consumers import ConsumerNames
 from ..results import UsageError
-from ..status.letters import ROWS_PER_QUERY
+from ..status.letters import pages
 from ..status.state import Status
 from ..status.with_letters import MessagesWithLetters
 from .errors import find_unconfirmed
@@ -28,7 +28,7 @@ class Selection:
         self._messages = messages
         self._store = messages.letters.store
         self._column = self._store.column
-        conditions = [self._store.is_message]
+        conditions = [messages.letters.is_listed]
         if options.consumer:
             conditions.append(self._has_consumer(connection, options.consumer))
         self._errors: Sequence[str] = options.error or ()
@@ -121,14 +121,9 @@ class Selection:
 
     def _distinct(self, connection: sa.Connection, field: str) -> Sequence[str]:
         column = self._column[field]
-        query = sa.select(column).where(column.is_not(None)).distinct()
+        is_listed = self._messages.letters.is_listed
+        query = sa.select(column).where(is_listed, column.is_not(None)).distinct()
         return connection.scalars(skip_uncommitted(query, self._store.table)).all()
-
-
-def pages(ids: Sequence[int]) -> Iterator[Sequence[int]]:
-    """Split ids into lists that fit into one statement."""
-    for start in range(0, len(ids), ROWS_PER_QUERY):
-        yield ids[start : start + ROWS_PER_QUERY]
 
 
 def _timestamp(

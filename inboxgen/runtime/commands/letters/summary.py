@@ -13,7 +13,7 @@ from ..output import table
 from ..results import CommandResult
 from ..status.with_letters import MessagesWithLetters
 from .selection import Selection
-from .views import describe_empty
+from .views import describe_backlogs, describe_empty
 
 _FIELDS = ("consumer", "error_class", "reason", "state", "last_at")
 
@@ -32,7 +32,9 @@ def summarize(
         for (consumer, error), letters in sorted(groups.items())
     ]
     rows.sort(key=lambda row: row["dead"] + row["failing"], reverse=True)
-    return CommandResult(rows, table(rows) or describe_empty(options))
+    lines = [table(rows) or describe_empty(options)]
+    lines += describe_backlogs(connection, messages, options)
+    return CommandResult(rows, "\n".join(lines))
 
 
 def _add_up(letters: Sequence[Row]) -> dict[str, Any]:

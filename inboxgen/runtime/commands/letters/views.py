@@ -17,11 +17,12 @@ from ...text import printable
 from ..advice import advised
 from ..output import is_terminal, print_note, table
 from ..results import EXIT_UNHEALTHY, CommandError, CommandResult
+from ..status.letters import pages
 from ..status.with_letters import MessagesWithLetters
 from .arguments import given_filters
 from .errors import is_unconfirmed
 from .redaction import Redactor
-from .selection import Selection, pages
+from .selection import Selection
 
 NONE_FOUND = "No dead letters found."
 _NO_RESULT = "no result was reported"
@@ -66,14 +67,17 @@ class LetterViews:
                 f"\n{hidden:,} of {len(ids):,} rows are hidden. "
                 f"Pass --all or a filter, or run {advised('dead-letters summary')}."
             )
-        return CommandResult(rows, text)
+        backlogs = describe_backlogs(connection, self._messages, options)
+        return CommandResult(rows, "\n".join([text, *backlogs]))
 
     def check(self, connection: sa.Connection, tolerated: int) -> CommandResult:
-        """Count the dead letters that need review."""
+        """Count the dead letters that need review, and the late webhook requests."""
         statuses = self._messages.find(connection)
         count = sum(status.alerts for status in statuses if status.letter)
-        data = {"dead": count, "max": tolerated}
-        return CommandResult(data, f"{count:,} dead letters", count <= tolerated)
+        backlogs = self._messages.backlogs(connection)
+        data = {"dead": count, "max": tolerated, **backlogs.as_json()}
+        text = "\n".join([f"{count:,} dead letters", *backlogs.describe()])
+        return CommandResult(data, text, count <= tolerated and not backlogs.late)
 
     def show(self, connection: sa.Connection, options: Namespace) -> CommandResult:
         """Return the details of the selected dead letters."""
@@ -145,6 +149,14 @@ class LetterViews:
             headers = json.loads(write_headers(headers))
         body = b64encode(row["body"]).decode()
         return {"id": row["id"], "headers": headers, "body": body}
+
+
+def describe_backlogs(
+    connection: sa.Connection, messages: MessagesWithLetters, options: Namespace
+) -> list[str]:
+    """Report waiting requests, so that "no dead letters" does not suggest "no work"."""
+    backlogs = messages.backlogs(connection)
+    return (backlogs.of(options.consumer) if options.consumer else backlogs).describe()
 
 
 def describe_empty(options: Namespace) -> str:

@@ -1,5 +1,6 @@
-"""Keeps the markers that stop a replay of a dead letter from applying it twice."""
+"""Keeps the markers that stop a dead letter or a stored request from applying twice."""
 
+import math
 import time
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass
@@ -68,6 +69,10 @@ class _NeededMarkers:
         self._ids: set[int] = set()
         # The age in seconds of each consumer's oldest dead letter without a known key.
         self._keyless_ages: dict[str, float] = {}
+        # A waiting request may be the resend of any message whose marker was unexpired
+        # when it arrived. Read this first, because it can become a dead letter.
+        waited = rules.messages.longest_wait(connection)
+        self._waited_seconds = math.ceil(waited.total_seconds())
         self._read_letters(connection)
 
     def add_accepted_payloads(
@@ -95,6 +100,8 @@ class _NeededMarkers:
             )
         )
         is_expired = rules.is_expired(self._dialect, retention.consumers)
+        if self._waited_seconds:
+            is_expired &= self._is_older(self._min_age() + self._waited_seconds)
         is_retained = sa.case((is_expired, 0), else_=1)
         query = sa.select(original_id, retention.id, is_retained)
         query = query.where(same_key, same_consumer)
@@ -108,13 +115,11 @@ class _NeededMarkers:
     def excluded(self, page: Page | None) -> sa.ColumnElement[bool]:
         """Return the condition that no dead letter needs a marker of `page`."""
         retention = self._retention
-        # A marker that expires during the purge may have a newer dead letter.
-        min_age = retention.seconds + time.monotonic() - self._read_at
-        changed_at = sa.func.coalesce(retention.processed_at, retention.received_at)
-        condition = changed_at <= ago(self._dialect, int(min_age))
+        min_age = self._min_age()
+        condition = self._is_older(min_age + self._waited_seconds)
         # A dead letter without a key could match any marker that was unexpired then.
         for consumer, age in self._keyless_ages.items():
-            had_expired = changed_at <= ago(self._dialect, int(min_age + age))
+            had_expired = self._is_older(min_age + age)
             condition &= sa.or_(retention.consumer != consumer, had_expired)
         ids = list(self._ids)
         if page is not None:
@@ -128,6 +133,15 @@ class _NeededMarkers:
             )
         return condition
 
+    def _min_age(self) -> float:
+        # A marker that expires during the purge may have a newer dead letter.
+        return self._retention.seconds + time.monotonic() - self._read_at
+
+    def _is_older(self, seconds: float) -> sa.ColumnElement[bool]:
+        retention = self._retention
+        changed_at = sa.func.coalesce(retention.processed_at, retention.received_at)
+        return changed_at <= ago(self._dialect, int(seconds))
+
     def _read_letters(self, connection: sa.Connection) -> None:
         messages = self._rules.messages
         store = messages.letters.store
@@ -135,7 +149,7 @@ class _NeededMarkers:
             store.column[name].label(name) for name in ("id", "consumer", "first_at")
         ]
         now = ago(self._dialect, 0).label("now")
-        query = sa.select(*fields, now).where(store.is_message)
+        query = sa.select(*fields, now).where(messages.letters.is_listed)
         keyless = {row["id"]: row for row in read(connection, query)}
         if not keyless:
             return

@@ -1,13 +1,14 @@
 """Finds the status of messages, and reports it in text and as JSON."""
 
 from collections.abc import Iterable, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
 from ...queries import read_clock
 from ...text import printable
 from ..advice import advised
+from .backlog import Backlogs
 from .markers import Markers
 from .state import KeyValues, MarkerRow, State, Status, marker_state, waiting_state
 
@@ -48,6 +49,20 @@ class Messages:
         statuses = self._statuses(connection, markers, key, now)
         return [status for status in statuses if consumer in (None, status.consumer)]
 
+    def backlogs(self, connection: sa.Connection) -> Backlogs:
+        """Count the requests that wait for a webhook's worker. See with_requests.py."""
+        return Backlogs()
+
+    def longest_wait(self, connection: sa.Connection) -> timedelta:
+        """Return the time since the oldest of those requests arrived."""
+        return timedelta()
+
+    def with_requests(
+        self, connection: sa.Connection, statuses: Sequence[Status]
+    ) -> list[Status]:
+        """Set `request` in each status, as `find` does only if it has a key."""
+        return list(statuses)
+
     def summarize(self, consumer: str, statuses: Sequence[Status]) -> dict[str, object]:
         """Return the JSON object for one consumer's statuses of one key."""
         summary: dict[str, object] = {"consumer": consumer, "state": None}
@@ -77,12 +92,7 @@ class Messages:
                 " If the broker has dead-lettered it, no delivery will come: "
                 "send it back to this consumer unchanged."
             )
-        if status.state is State.OVERDUE:
-            if status.letter and status.letter.is_abandoned:
-                replay = advised(f"dead-letters replay {status.letter.id}")
-                text += f" Its sender never retries: fix the cause, then run {replay}."
-            else:
-                text += " It is overdue: check that the broker still delivers it."
+        text = f"{text} {self._describe_next(status)}".strip()
         if status.marker and status.marker.reason:
             text += f" Operator's note: {printable(status.marker.reason)}"
         return text
@@ -96,6 +106,21 @@ class Messages:
     ) -> list[Status]:
         """Return the statuses of `markers`, and of whatever else has this key."""
         return [_status_of(marker, now) for marker in markers]
+
+    def _describe_next(self, status: Status) -> str:
+        """Describe what would retry a message, if its rows do not show that."""
+        letter = status.letter
+        if status.state is not State.OVERDUE:
+            return ""
+        if not (letter and (letter.is_abandoned or letter.is_request)):
+            return "It is overdue: check that the broker still delivers it."
+        replay = advised(f"dead-letters replay {letter.id}")
+        if not letter.is_request:
+            return f"Its sender never retries: fix the cause, then run {replay}."
+        if letter.has_consumer:
+            return f"The spec no longer has `broker.worker`, so run {replay}."
+        drop = advised(f"dead-letters drop {letter.id}")
+        return f"Its consumer is not in the spec: restore it, or run {drop}."
 
     def _describe_rows(self, status: Status) -> str:
         return self.markers.describe(status.marker, status.now) if status.marker else ""

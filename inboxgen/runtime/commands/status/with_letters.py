@@ -13,7 +13,7 @@ from .messages import Messages
 from .state import KeyValues, LetterRow, MarkerRow, State, Status
 
 # See former_keys.py, which only an inbox whose key was extended has.
-_FindFormerMarkers = Callable[
+FindFormerMarkers = Callable[
     [sa.Connection, Sequence[LetterRow]], Mapping[int, Sequence[MarkerRow]]
 ]
 
@@ -31,7 +31,7 @@ class MessagesWithLetters(Messages):
         self,
         markers: Markers,
         letters: Letters,
-        find_former_markers: _FindFormerMarkers = lambda connection, letters: {},
+        find_former_markers: FindFormerMarkers = lambda connection, letters: {},
     ) -> None:
         super().__init__(markers)
         self.letters = letters

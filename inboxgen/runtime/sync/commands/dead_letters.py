@@ -16,7 +16,8 @@ from ...commands.letters.replay_report import ReplayReport
 from ...commands.letters.replay_selection import select_for_replay
 from ...commands.letters.replays import ReplayOptions
 from ...commands.letters.summary import summarize
-from ...commands.letters.views import LetterViews
+from ...commands.letters.views import LetterViews, describe_backlogs
+from ...commands.output import print_note
 from ...commands.results import CommandResult
 from ...commands.signals import deferring_signals
 from ...definition import Key
@@ -120,6 +121,10 @@ check         exit with status 1 if more than --max need review
                     report.add(letter_id, result)
             if not options.dry_run:
                 self._release_bodies(sessions)
+        if options.all:
+            read = partial(describe_backlogs, messages=self._messages, options=options)
+            for line in self._in_transaction(sessions, read):
+                print_note(line)
         return CommandResult(None, "", ok=report.failed == 0, is_printed=True)
 
     def _replay_options(self, sessions: _S, options: Namespace) -> ReplayOptions:

@@ -1,0 +1,167 @@
+"""Reads the queue of a webhook's worker, without loading all of it.
+
+These queries do not use `skip_uncommitted`: a request that a worker is moving still
+needs its marker, and no handler's transaction locks its row.
+"""
+
+import re
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from datetime import datetime, timedelta
+from hashlib import sha256
+from typing import Any
+from uuid import UUID
+
+import sqlalchemy as sa
+
+from ...decoding.decoder import Decoder
+from ...decoding.delivery import Delivery
+from ...letters.headers import stored_headers
+from ...letters.letter import Row
+from ...letters.request_identities import consumer_range, due_at, due_range
+from ...letters.status import IN_FLIGHT, WAITING
+from ...queries import read, read_clock
+from ...webhook.request_queue import LATE_AFTER
+from .backlog import Backlog, Backlogs
+from .letters import Letters, pages
+from .state import KeyValues, LetterRow, RequestRow
+
+_FIELDS = ("id", "consumer", "identity", "reason", "message_key", "key_columns")
+_MAX_PARTS = 10
+
+
+class Requests:
+    """The stored requests of the spec's consumers."""
+
+    def __init__(self, letters: Letters, decoder: Decoder[Any]) -> None:
+        self._letters = letters
+        self._decoder = decoder
+        self._store = letters.store
+        self._column = letters.store.column
+        self._is_queued = sa.or_(
+            *(
+                self._column.identity.between(*consumer_range(consumer))
+                for consumer in self._store.stored_names.values()
+            )
+        )
+
+    @property
+    def have_keys(self) -> bool:
+        """Whether the route stores a request's key. See `RequestQueue.add`."""
+        return not (self._decoder.runs_user_code or self._decoder.format.has_items)
+
+    def backlogs(self, connection: sa.Connection) -> Backlogs:
+        """Count each consumer's requests. Only the index is read."""
+        now = read_clock(connection)
+        backlogs = Backlogs()
+        for name, consumer in self._store.stored_names.items():
+            whole = consumer_range(consumer)
+            waiting = self._count(connection, whole)
+            late = self._count(connection, due_range(consumer, now - LATE_AFTER))
+            identity = self._column.identity
+            query = sa.select(identity).where(identity.between(*whole))
+            rows = read(connection, query.order_by(identity).limit(1))
+            due = min([now, *(due_at(*row.values()) for row in rows)])
+            backlogs.append(Backlog(consumer, name, waiting, late, now - due))
+        return backlogs
+
+    def longest_wait(self, connection: sa.Connection) -> timedelta:
+        """Return the time since the oldest request arrived."""
+        oldest = sa.func.min(self._column.first_at).label("oldest")
+        (row,) = read(connection, sa.select(oldest).where(self._is_queued))
+        now = read_clock(connection)
+        arrival: datetime = row["oldest"] or now
+        return max(now - arrival, timedelta())
+
+    def with_key(self, connection: sa.Connection, key: KeyValues) -> list[RequestRow]:
+        """Return the requests that were stored with this key."""
+        condition: sa.ColumnElement[bool] = self._column.message_key.is_not(None)
+        for value in key.values():
+            # Narrow the rows down by text that the key's JSON certainly contains.
+            if isinstance(value, str | int | UUID):
+                for part in re.findall("[0-9A-Za-z]+", str(value))[:_MAX_PARTS]:
+                    condition &= self._column.key_columns.contains(part)
+        rows = self._rows(connection, condition)
+        return [_interpret(row) for row in rows if self._key_of(row) == key]
+
+    def retrying(
+        self, connection: sa.Connection, letters: Sequence[LetterRow]
+    ) -> dict[int, RequestRow]:
+        """Return the request that will repeat each letter's event, by the letter's id.
+
+        It has the same key. If it has none, it has the letter's body, or such an item.
+        """
+        if not letters:
+            return {}
+        by_key: defaultdict[object, list[int]] = defaultdict(list)
+        for letter in letters:
+            if letter.key:
+                by_key[letter.consumer, *letter.key.values()].append(letter.id)
+        found: dict[int, RequestRow] = {}
+        keyless: dict[int, RequestRow] = {}
+        # The request that is due first comes last, and so replaces the others.
+        for row in self._rows(connection, self._column.reason != WAITING)[::-1]:
+            request = _interpret(row)
+            if key := self._key_of(row):
+                ids = by_key.get((request.consumer, *key.values()), ())
+                found.update(dict.fromkeys(ids, request))
+            else:
+                keyless[row["id"]] = request
+        if keyless:
+            found = self._match_bodies(connection, letters, keyless) | found
+        return found
+
+    def _match_bodies(
+        self,
+        connection: sa.Connection,
+        letters: Sequence[LetterRow],
+        requests: dict[int, RequestRow],
+    ) -> dict[int, RequestRow]:
+        by_body: defaultdict[tuple[str, bytes], list[int]] = defaultdict(list)
+        for ids in pages([letter.id for letter in letters]):
+            fields = ("id", "consumer", "body")
+            for row in self._letters.select(connection, fields, ids):
+                by_body[row["consumer"], sha256(row["body"]).digest()].append(row["id"])
+        found: dict[int, RequestRow] = {}
+        query = self._select(("id", "consumer", "body", "raw_headers"))
+        for ids in pages(list(requests)):
+            for row in read(connection, query.where(self._column.id.in_(ids))):
+                for body in self._bodies(row):
+                    held = by_body.get((row["consumer"], sha256(body).digest()), ())
+                    found.update(dict.fromkeys(held, requests[row["id"]]))
+        return found
+
+    def _bodies(self, row: Row) -> list[bytes]:
+        """Return the bodies under which the events of a request can be stored."""
+        bodies: list[bytes] = [row["body"]]
+        if not self._decoder.runs_user_code:  # Its items are stored as the whole body.
+            with suppress(Exception):  # The worker reports it.
+                delivery = Delivery(row["body"], stored_headers(row))
+                items = self._decoder.items_of(delivery)
+                bodies += [item.delivery.body for item in items]
+        return bodies
+
+    def _key_of(self, row: Row) -> KeyValues | None:
+        key = self._store.keys.stored_key(row)
+        return key.columns() if key else None
+
+    def _count(self, connection: sa.Connection, between: tuple[bytes, bytes]) -> int:
+        query = sa.select(sa.func.count().label("rows"))
+        query = query.where(self._column.identity.between(*between))
+        count: int = read(connection, query)[0]["rows"]
+        return count
+
+    def _rows(
+        self, connection: sa.Connection, condition: sa.ColumnElement[bool]
+    ) -> list[dict[str, Any]]:
+        query = self._select(_FIELDS).where(self._is_queued, condition)
+        return read(connection, query.order_by(self._column.identity))
+
+    def _select(self, fields: Iterable[str]) -> sa.Select[Any]:
+        return sa.select(*(self._column[field].label(field) for field in fields))
+
+
+def _interpret(row: Row) -> RequestRow:
+    due = due_at(row["identity"])
+    return RequestRow(row["consumer"], due, is_leased=row["reason"] == IN_FLIGHT)
