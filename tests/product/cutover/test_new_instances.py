@@ -1,6 +1,7 @@
 """Once the old instances have stopped, each event is applied once, with the old check and after its deletion."""
 
 import pytest
+import sqlalchemy as sa
 
 from inboxgen.testing import assert_applied_once
 from tests.product.cutover import old_code
@@ -69,3 +70,14 @@ def test_only_the_old_check_recognizes_an_event_of_an_old_instance(postgresql):
     assert event.faults() == set()
     assert event.deliver(after_the_last_step(new_instance()))
     assert "repeated second row" in event.faults()
+
+
+def test_a_marker_is_acknowledged_only_after_a_commit(postgresql):
+    """On PostgreSQL, that commit waits until a synchronous standby has the marker."""
+    event = Event(postgresql.engine, without_the_old_check)
+    assert event.deliver(new_instance())
+    commits = []
+    with postgresql.engine.connect() as connection:
+        sa.event.listen(connection, "commit", commits.append)
+        assert event.deliver(new_instance(), engine=connection)
+    assert len(commits) == 1

@@ -7,10 +7,10 @@ from tests.product.cutover.instances import new_instance
 from tests.product.cutover.scenarios import SCENARIOS, added_faults, faults
 
 NO_SERVICE_SESSION = ("with service_session(session, SessionLocal) as inner:", "for inner in [session]:")
-NO_ROLLBACK = ("session.rollback()\n            return", "session.commit()\n            return")
+NO_ROLLBACK = ("session.rollback()\n                return", "session.commit()\n                return")
 ROLLBACK_ONLY_FOR_DUPLICATES = (
-    "session.rollback()\n            return",
-    'session.rollback() if result == "duplicate" else session.commit()\n            return',
+    "session.rollback()\n                return",
+    'session.rollback() if result == "duplicate" else session.commit()\n                return',
 )
 NOTHING_DEFERRED = ("deferred.append", "lambda send: send()")
 BARE_CLAIM = (NO_SERVICE_SESSION, NO_ROLLBACK, NOTHING_DEFERRED)
