@@ -46,10 +46,7 @@ def _check_options(
     hold = connection and hold_of(connection)
     if not hold:
         return True
-    in_effect = {
-        "isolation_level": hold.connection.default_isolation_level,
-        **hold.connection.get_execution_options(),
-    }
+    in_effect = _options_in_effect(hold.connection)
     if ignored := [name for name in options if in_effect.get(name) != options[name]]:
         hold.reject(
             f"session.connection() cannot set {', '.join(ignored)} after the claim, "
@@ -84,3 +81,14 @@ def _before_statement(connection: Connection, _cursor: Any, sql: str, *_: Any) -
             "models to the same engine object. For a write that may be repeated, "
             "commit it in another session."
         )
+
+
+def isolation_level(connection: Connection) -> str:
+    """Return the level, such as "READ COMMITTED", without asking the server."""
+    level = _options_in_effect(connection)["isolation_level"]
+    return str(level).upper().replace("_", " ")
+
+
+def _options_in_effect(connection: Connection) -> dict[str, Any]:
+    default = {"isolation_level": connection.default_isolation_level}
+    return {**default, **connection.get_execution_options()}

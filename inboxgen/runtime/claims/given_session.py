@@ -19,6 +19,7 @@ from ..holds.hold import hold_of
 from ..inbox import Inbox
 from ..sqlalchemy_internals import open_connections, require_connection_names
 from .claim import connection_of
+from .connections import isolation_level
 from .earlier_work import LOCK, WRITE, earlier_work
 
 require_connection_names()
@@ -172,6 +173,4 @@ def _keeps_snapshot(connection: Connection) -> bool:
     """Return whether a write that is based on an old snapshot would succeed."""
     if connection.dialect.name not in ("mysql", "mariadb"):
         return False
-    level = connection.get_execution_options().get("isolation_level")
-    level = level or connection.default_isolation_level
-    return str(level).upper().replace("_", " ") == "REPEATABLE READ"
+    return isolation_level(connection) == "REPEATABLE READ"

@@ -21,6 +21,7 @@ from ..inbox import Inbox, Key
 from .batches import ClaimTogether, Keys
 from .caller import claimed_keys, record_claims
 from .claim import send_pending_savepoint
+from .connections import isolation_level
 from .event_loop import blocked_task
 from .mysql_warnings import without_warnings
 from .rows import CONSUMER, MarkerRows
@@ -202,6 +203,4 @@ def _would_deadlock_more(connection: sa.Connection) -> bool:
     dialect: Any = connection.dialect
     if dialect.name != "mysql" or dialect.is_mariadb:
         return False
-    options = connection.get_execution_options()
-    level = str(options.get("isolation_level", connection.default_isolation_level))
-    return level.upper().replace("_", " ") not in ("READ COMMITTED", "READ UNCOMMITTED")
+    return isolation_level(connection) not in ("READ COMMITTED", "READ UNCOMMITTED")
