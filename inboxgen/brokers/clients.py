@@ -77,6 +77,10 @@ _WEBHOOK = {
     Action.BACK_OFF: "retry; the endpoint continues to accept other events",
     Action.DEAD_LETTER: "store a row in the dead-letter table and respond with 204, or 422 without `dead_letters`",
 }
+_WEBHOOK_NOTE = (
+    "With `worker: true`, the route responds with 204 once it has stored the request. `run` then acknowledges by "
+    "deleting that row, and retries by making it due later."
+)
 _SQS = {
     Action.ACKNOWLEDGE: "`delete_message_batch`",
     Action.RETRY: "set the visibility timeout to the delay; on a FIFO queue, the worker holds the message",
@@ -159,6 +163,7 @@ CLIENTS = (
             requires="fastapi>=0.115",
             logger="fastapi",
             actions=_WEBHOOK,
+            note=_WEBHOOK_NOTE,
             integration_call="app.include_router(webhooks(sessions, verify=verify))",
         )
         for api in (Api.ASYNC, Api.SYNC)
@@ -171,6 +176,7 @@ CLIENTS = (
         requires="flask>=3.1",
         logger="flask",
         actions=_WEBHOOK,
+        note=_WEBHOOK_NOTE,
         integration_call="app.register_blueprint(webhooks(sessions, verify=verify))",
     ),
     Client(

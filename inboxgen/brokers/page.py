@@ -19,8 +19,8 @@ A retry redelivers the message after a delay. Backing off does the same, and mos
 delay. If an outcome has a `retry_after`, the message is retried after that time instead.
 
 A message is dead-lettered when its counted failures reach `dead_letters.max_failures`. The default is one less than
-`broker.max_deliveries`, or 9. With `dead_letters` in the spec, dead letters are stored in the database instead of the
-broker, and a poison message has the reason `died`.
+`broker.max_deliveries`, or 9, or 30 with `broker.worker`. With `dead_letters` in the spec, dead letters are stored in
+the database instead of the broker, and a poison message has the reason `died`.
 
 A message that keeps failing with `NotApplied`, or with a timeout or deadlock in the handler's SQL, is dead-lettered
 after `max_retry_age`. A database outage never dead-letters a message."""

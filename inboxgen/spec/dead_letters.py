@@ -63,6 +63,8 @@ def max_failures(spec: shape.Spec, report: Report) -> int:
     if not spec.dead_letters:
         return 0
     configured = spec.dead_letters.max_failures if isinstance(spec.dead_letters, shape.DeadLetters) else None
+    if spec.broker and spec.broker.worker:
+        return configured or _REQUEST_ATTEMPTS
     deliveries = spec.broker.max_deliveries if spec.broker else None
     if configured and deliveries and configured >= max(deliveries, 2):
         report.value(
@@ -74,8 +76,6 @@ def max_failures(spec: shape.Spec, report: Report) -> int:
         )
     if configured:
         return configured
-    if spec.broker and spec.broker.worker:
-        return _REQUEST_ATTEMPTS
     if deliveries:
         return max(deliveries - 1, 1)
     if spec.broker and spec.broker.client:

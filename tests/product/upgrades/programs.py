@@ -124,7 +124,7 @@ class _FailingCalls(list):
 
 def replay_all(inbox, sessions):
     """Replay the dead letters. Return the exit code, and the messages that were applied."""
-    code = _command(sessions, "dead-letters", "replay", "--all")
+    code = command(sessions, "dead-letters", "replay", "--all")
     return code, importlib.import_module("orders_inbox.handlers.credit").CALLS
 
 
@@ -187,15 +187,15 @@ def use_rows(inbox, sessions, name, idempotency_key, shares_count=True):
         # Released code looks for a row by the key alone, so it counts in a second row.
         assert not _fail(inbox, sessions, f"{name} failing")
     assert _fail(inbox, sessions, f"{name} failing"), "the stored failure was not counted"
-    assert _command(sessions, "dead-letters", "replay", "--all") == 0
+    assert command(sessions, "dead-letters", "replay", "--all") == 0
     if not shares_count:
         with sessions() as session:
             first_row = session.scalars(sa.select(inbox.models.DeadLetter.id)).one()
-        assert _command(sessions, "dead-letters", "replay", str(first_row)) == 0
+        assert command(sessions, "dead-letters", "replay", str(first_row)) == 0
     assert sorted(message["id"] for message in inbox.handlers.credit.CALLS) == [f"{name} dead", f"{name} failing"]
     with sessions() as session:
         assert session.scalars(sa.select(inbox.models.DeadLetter)).all() == []
-    assert [_command(sessions, command) for command in ("stats", "sweep", "purge")] == [0, 0, 0]
+    assert [command(sessions, command) for command in ("stats", "sweep", "purge")] == [0, 0, 0]
 
 
 def leave_messages_waiting(inbox, sessions):
@@ -243,7 +243,7 @@ def relay_waiting_messages(inbox, sessions, failed_attempt):
     assert sent[1]._asdict() == failed_attempt | {"attempts": failed_attempt["attempts"] + 1}, sent[1]
     with sessions() as session:
         assert session.scalars(sa.select(row)).all() == []
-    assert _command(sessions, "outbox", "status") == 0
+    assert command(sessions, "outbox", "status") == 0
 
 
 def _credited_model():
@@ -283,7 +283,7 @@ def relay_values_to_webhook(inbox, sessions):
     return [message.values for message in applied]
 
 
-def _command(sessions, *arguments):
+def command(sessions, *arguments):
     os.environ["DATABASE_URL"] = sessions.kw["bind"].url.render_as_string(hide_password=False)
     sys.argv[1:] = arguments
     try:

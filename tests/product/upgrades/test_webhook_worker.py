@@ -1,0 +1,106 @@
+"""A webhook gains or loses its worker as `new` says, while the released code still runs on the same rows."""
+
+import importlib
+import os
+import signal
+import threading
+import time
+
+import pytest
+
+from tests.product.upgrades.programs import command, post, replay_all, run, stored_letters
+from tests.support.releases import Tree, recorded, released_tree
+
+# The last release without the worker. Its commands take a stored request for an interrupted one.
+EACH = recorded("0.22", "webhook_each")
+OWN_DECODER = recorded("0.22", "webhook_own_decoder")
+
+
+def events(names):
+    return [{"id": name} for name in names.split()]
+
+
+def ids(applied):
+    return sorted(event["id"] for event in applied)
+
+
+def work(inbox, sessions, rows_left):
+    """Run the worker until the table has only so many rows. Return the events that were applied."""
+
+    def stop_when_done():
+        deadline = time.monotonic() + 60
+        while len(stored_letters(inbox, sessions)) > rows_left and time.monotonic() < deadline:
+            time.sleep(0.05)
+        os.kill(os.getpid(), signal.SIGTERM)
+
+    threading.Thread(target=stop_when_done, daemon=True).start()
+    assert command(sessions, "run", "credit") == 0
+    return importlib.import_module("orders_inbox.handlers.credit").CALLS
+
+
+def crash_in_request(inbox, sessions, batch):
+    """Leave the first event interrupted, and the others waiting."""
+    with pytest.raises(SystemExit):
+        post(inbox, sessions, batch, _Exiting())
+
+
+class _Exiting:
+    def __contains__(self, message):
+        raise SystemExit
+
+
+def switch(tree, *, worker):
+    """Edit the spec, check that it needs no migration, and return the output."""
+    revisions = tree.revisions()
+    spec = tree.spec.replace(", worker: true", "")
+    output = tree.generate(spec=spec.replace("client: flask", "client: flask, worker: true") if worker else spec)
+    assert tree.revisions() == revisions
+    assert "`python -m orders_inbox dead-letters replay --all`" in output
+    return output
+
+
+@pytest.fixture
+def tree(released, url, tmp_path):
+    tree = Tree.copy_of(released, tmp_path)
+    tree.migrate(url, "upgrade head")
+    return tree
+
+
+@pytest.mark.parametrize(("released", "url"), [(EACH, "postgresql"), (OWN_DECODER, "sqlite")], indirect=["url"])
+def test_adding_the_worker_leaves_no_event_behind(released, url, tree):
+    old = released_tree(released)
+    assert run(post, old, url, events("done failing"), events("failing")) == (503, events("done"))
+    assert run(post, old, url, events("resent"), events("resent")) == (503, [])
+    run(crash_in_request, old, url, events("interrupted waiting"))
+
+    assert "`python -m orders_inbox run credit`" in switch(tree, worker=True)
+    rows = len(run(stored_letters, old, url))
+    assert run(post, tree.root, url, events("done queued both")) == (204, [])
+    assert run(post, tree.root, url, events("resent")) == (204, [])
+    assert run(post, old, url, events("both")) == (204, events("both"))
+    assert ids(run(work, tree.root, url, rows - 1)) == ["queued", "resent"]
+
+    code, applied = run(replay_all, tree.root, url)
+    assert (code, ids(applied)) == (0, ["failing", "interrupted", "waiting"])
+    assert run(stored_letters, tree.root, url) == []
+
+
+@pytest.mark.parametrize(
+    ("released", "url", "by"),
+    [(OWN_DECODER, "postgresql", "regenerating"), (EACH, "mysql", "rolling back")],
+    indirect=["url"],
+)
+def test_removing_the_worker_leaves_no_request_behind(released, url, tree, by):
+    switch(tree, worker=True)
+    assert run(post, tree.root, url, events("done")) == (204, [])
+    assert run(work, tree.root, url, 0) == events("done")
+    for batch in ("done a b", "b c", "resent"):
+        assert run(post, tree.root, url, events(batch)) == (204, [])
+
+    if by == "regenerating":
+        switch(tree, worker=False)
+    package = tree.root if by == "regenerating" else released_tree(released)
+    assert run(post, package, url, events("resent")) == (204, events("resent"))
+    code, applied = run(replay_all, package, url)
+    assert (code, ids(applied)) == (0, ["a", "b", "c"])
+    assert run(stored_letters, package, url) == []
