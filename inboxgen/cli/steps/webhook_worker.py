@@ -19,6 +19,7 @@ def worker_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
         steps.append(
             f"keep the worker running until every route has this code. Then stop it, and run {_replay(inbox)}"
             f"{_INDENT}That applies the requests that still wait. Nothing else will, and their provider got a response."
+            + _changed_limit(inbox, previous)
         )
     return steps
 
@@ -42,6 +43,7 @@ def _first_worker_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
     return [
         f"when every route has this code, run {_replay(inbox)} once"
         f"{_INDENT}The worker does not take the events that failed or were interrupted before."
+        + _changed_limit(inbox, previous)
     ]
 
 
@@ -62,6 +64,12 @@ def _renamed_consumer_steps(inbox: Inbox, previous: Inbox) -> list[str]:
         for consumer in inbox.consumers
         if (old_name := old_names.get(consumer.stored_name, consumer.name)) != consumer.name
     ]
+
+
+def _changed_limit(inbox: Inbox, previous: Inbox) -> str:
+    if inbox.max_failures == previous.max_failures:
+        return ""
+    return f"{_INDENT}`dead_letters.max_failures` changes from {previous.max_failures} to {inbox.max_failures}."
 
 
 def _replay(inbox: Inbox) -> str:

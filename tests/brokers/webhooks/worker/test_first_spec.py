@@ -101,6 +101,7 @@ def test_each_later_edit_prints_its_own_steps(tmp_path):
 
     switched = new(tmp_path, QUEUED)
     assert switched.index("run builds` running") < switched.index(REPLAY)
+    assert "`dead_letters.max_failures` changes from 9 to 30" in switched
 
     added = new(tmp_path, QUEUED.replace("[builds]", "[builds, audit]"))
     assert "run audit` running" in added and REPLAY not in added
