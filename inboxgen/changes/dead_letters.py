@@ -18,6 +18,8 @@ def no_letters_before_table_drop(inbox: Inbox, table: LetterTable, database: Dat
         # A sender may never repeat a request, so a failing row can be the only copy too. A shared row is only a body.
         condition = f"{database.quoted(table.state)} <> 'shared'"
     message = f"{table.name} holds unprocessed messages. Replay or drop them first, with code that has dead_letters."
+    if inbox.queues_requests:
+        message = f"{table.name} holds unprocessed messages. With the earlier code, run the worker and replay the rest."
     return no_rows(inbox, database, "dead_letters", condition, message, table=table.name, locks=True)
 
 

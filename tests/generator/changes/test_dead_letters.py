@@ -53,3 +53,17 @@ def test_a_webhook_s_table_is_kept_while_it_holds_any_stored_request(tmp_path: P
 
     execute(sqlite_url, "DELETE FROM orders_dead_letters WHERE state = 'failing'")
     up(repository, sqlite_url, command)
+
+
+@pytest.mark.parametrize("command", ["upgrade head", "downgrade base"])
+def test_a_waiting_request_also_keeps_the_table_if_the_webhook_is_removed(tmp_path: Path, sqlite_url, command) -> None:
+    spec = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nretention: 30d\n"
+    webhook = "broker: {kind: webhook, client: fastapi, worker: true}\ndead_letters: true\n"
+    repository = Repository(tmp_path)
+    assert repository.new(spec + webhook, "--init-alembic").code == 0
+    up(repository, sqlite_url, "upgrade head")
+    execute(sqlite_url, LETTER.format(state="failing"))
+    repository.new(spec)
+    assert repository.new(spec, "--settled").code == 0
+
+    assert "holds unprocessed messages" in repository.alembic(sqlite_url, command).error
