@@ -23,6 +23,14 @@ def redeploy(server, spec, kind=QueuedServer):
     return kind(spec, server.engine, server._call)
 
 
+def age_markers(server, days, condition):
+    then = datetime.now(UTC) - timedelta(days=days)
+    with server.engine.begin() as connection:
+        connection.execute(
+            update(server.package.models.Marker).where(condition).values(received_at=then, processed_at=then)
+        )
+
+
 def fail(server, id):
     """Leave a failing event whose next retry is an hour away."""
     server.errors[id] = LookupError()
@@ -199,14 +207,53 @@ def test_purge_counts_from_the_arrival_of_the_oldest_request(queued):
     server.work()
     server.post_batch("resent")
     server.age(days=100)  # The resend has waited for longer than the retention period of 60 days.
-    marker = server.package.models.Marker
-    with server.engine.begin() as connection:
-        for id, days in [("expired", 161), ("resent", 159)]:
-            then = datetime.now(UTC) - timedelta(days=days)
-            connection.execute(
-                update(marker).where(marker.message_id == id).values(received_at=then, processed_at=then)
-            )
+    for id, days in [("expired", 161), ("resent", 159)]:
+        age_markers(server, days, server.package.models.Marker.message_id == id)
     assert server.command("purge --json").data == {"rows": 1}
     server.work()
     assert server.effects == Counter(["expired", "resent"])
     assert server.command("purge --json").data == {"rows": 1}
+
+
+def test_purge_keeps_the_original_marker_of_an_accepted_payload_that_may_be_resent(queued):
+    fingerprinted = "messages: {Event: {text: text}}\nconsumers: {credit: {handles: Event, fingerprint: all}}"
+    server = queued(SPECS["each"].replace("consumers: [credit]", fingerprinted))
+    server._harness.set_handler("credit", lambda session, event: server.calls.append(event.text))
+    for text in ["first", "second"]:
+        server.post_batch("a", text=text)
+        server.work()
+    assert server.command(f"dead-letters replay {server.letters[0].id} --accept-payload").code == 0
+    server.post_batch("a", text="second")
+    server.age(days=100)
+    age_markers(server, 200, server.package.models.Marker.consumer == "credit")
+    assert server.command("purge --json").data == {"rows": 0}
+    server.work()
+    assert server.calls == ["first", "second"]
+
+
+def test_dropping_a_parked_event_keeps_its_request_from_repeating_it(queued):
+    server = queued(GITHUB.replace("[credit]", "{credit: {effect: external, lease: 60s, on_unknown: park}}"))
+
+    def time_out(*arguments):
+        server.calls.append("a")
+        raise TimeoutError
+
+    server._harness.set_handler("credit", time_out)
+    server.push("a")
+    server.work()
+    assert len(server.requests) == 1
+    assert server.command("sweep").code == server.command("stats").code == 0
+    assert server.command(advice(server.command("why a").out, "dead-letters drop")).code == 0
+    server.pass_time(days=1)
+    server.work()
+    assert (server.calls, server.rows) == (["a"], [])
+
+
+def test_without_the_worker_its_ignored_requests_can_be_dropped(queued):
+    typed = "messages: {Issue: {id: text}}\nconsumers: {credit: {handles: {issues: Issue}, ignore: [push]}}"
+    spec = GITHUB.replace("consumers: [credit]", typed)
+    before = queued(spec)
+    before.push("a")
+    server = redeploy(before, spec.replace(", worker: true", ""), Server)
+    assert "`drop` with --ignored" in server.command("dead-letters replay --all").out
+    assert server.command("dead-letters drop --ignored --yes").out == "1 dropped\n"
