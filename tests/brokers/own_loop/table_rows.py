@@ -28,8 +28,8 @@ from tests.brokers.transport import rabbitmq, redis  # noqa: E402
 if sys.platform != "linux":
     pytest.skip("finds the workers' child processes in /proc", allow_module_level=True)
 
-SETTINGS = "How does a failed message come back?"
-CHECKLIST = "Before production"
+SETTINGS = "Redelivery"
+CHECKLIST = "Broker settings"
 FAILING = 1
 
 # Every worker starts with this. One write keeps the line whole among those of other threads.
@@ -56,10 +56,11 @@ for line in sys.stdin:
 
 
 class Row:
-    """A row of one of the guide's tables: what to do, the code in that cell, and what happens otherwise."""
+    """A row of a table of the clients' reference: what to do, the code in that cell, and what happens otherwise."""
 
     def __init__(self, heading, subject):
-        (line,) = (line for line in section("own-loop.md", heading).splitlines() if line.startswith(f"| {subject} |"))
+        table = section("reference/clients.md", heading)
+        (line,) = (line for line in table.splitlines() if line.startswith(f"| {subject} |"))
         _, self.advice, self.otherwise = line.strip("| ").split(" | ")
         self.code = re.findall(r"`(.+?)`", self.advice)
 

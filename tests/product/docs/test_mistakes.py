@@ -4,7 +4,7 @@ A faulty handler should write rows A and B. If its delivery raises, a correct ha
 """
 
 import re
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from uuid import uuid4
 
 import pytest
@@ -22,6 +22,7 @@ CLAIM = text(
     "INSERT INTO inbox (message_id, consumer, received_at) VALUES (:id, 'credit', now()) "
     "ON CONFLICT DO NOTHING RETURNING id"
 )
+OPEN_SESSIONS = ExitStack()  # Closes the sessions that a handler has left open, after its delivery.
 
 
 class HandlerFailed(Exception):
@@ -65,7 +66,13 @@ def commits_on_the_driver(session):
     raise HandlerFailed
 
 
-def forgets_another_session(session):
+def leaves_another_session_open(session):
+    other = Session(session.get_bind())
+    OPEN_SESSIONS.callback(other.close)
+    correct(other)
+
+
+def closes_another_session(session):
     with Session(session.get_bind()) as other:
         correct(other)
 
@@ -83,7 +90,8 @@ MISTAKES = {
     "Calls `session.commit()`, and fails later": (commits_early, "READ COMMITTED"),
     "Calls `session.rollback()`, and returns": (rolls_back, "READ COMMITTED"),
     "Commits on the driver's connection, and fails later": (commits_on_the_driver, "READ COMMITTED"),
-    "Writes in a second session, which nobody commits": (forgets_another_session, "READ COMMITTED"),
+    "Writes in a second session, and leaves it open": (leaves_another_session_open, "READ COMMITTED"),
+    "Writes in a second session, and closes it without a commit": (closes_another_session, "READ COMMITTED"),
     "Commits in a second session, and fails later": (commits_another_session, "READ COMMITTED"),
 }
 
@@ -134,7 +142,8 @@ def result_of(deliver, handle, isolation_level, engine):
     result = "Applied once"
     rejections = (generated(MANAGED_SPEC).AtomicityError, generated(CALLER_SPEC).AtomicityError)
     try:
-        deliver(sessionmaker(engine.execution_options(isolation_level=isolation_level)), message_id, handle)
+        with OPEN_SESSIONS:
+            deliver(sessionmaker(engine.execution_options(isolation_level=isolation_level)), message_id, handle)
     except (HandlerFailed, *rejections) as error:
         if isinstance(error, rejections):
             result = "Raises"

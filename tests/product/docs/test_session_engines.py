@@ -217,7 +217,8 @@ def test_only_the_version_check_keeps_the_newer_state(app):
 
 @pytest.mark.parametrize("form", ["none-consume", "copy-consume"])
 def test_a_factory_passes_the_key_to_the_handler(app):
-    factory, lookup = re.search(r"`(lambda: SessionLocal.*?)`.* read `(.*?)`", read_page("new-code.md")).groups()
+    advice = section("reference/sessions.md", "Session factories")
+    factory, lookup = re.search(r"`(lambda: SessionLocal.*?)`.* read `(.*?)`", advice).groups()
     sessions = app.sessionmaker(app.engine)
     seen = []
 
