@@ -6,6 +6,7 @@ a generated package. This cache is keyed by content, so it serves every copy of 
 
 from __future__ import annotations
 
+import _imp
 import hashlib
 import marshal
 import os
@@ -25,7 +26,10 @@ def cache_bytecode(folder: Path) -> None:
         entry = folder / f"{hashlib.sha256(source).hexdigest()}-{sys.implementation.cache_tag}-{sys.flags.optimize}"
         # Windows denies access to an entry while another process replaces it, and the reverse.
         with suppress(FileNotFoundError, PermissionError):
-            return _with_filename(marshal.loads(entry.read_bytes()), os.fspath(path))
+            code = marshal.loads(entry.read_bytes())
+            # importlib does the same with a moved `.pyc` file. `code.replace` would copy every nested function.
+            _imp._fix_co_filename(code, os.fspath(path))
+            return code
         code = compile_source(loader, source, path, *arguments, **options)
         # Other processes must never see a partial entry.
         partial = entry.with_suffix(f".{os.urandom(8).hex()}")
@@ -35,8 +39,3 @@ def cache_bytecode(folder: Path) -> None:
         return code
 
     SourceFileLoader.source_to_code = load_or_compile
-
-
-def _with_filename(code: CodeType, path: str) -> CodeType:
-    constants = tuple(_with_filename(item, path) if isinstance(item, CodeType) else item for item in code.co_consts)
-    return code.replace(co_filename=path, co_consts=constants)
