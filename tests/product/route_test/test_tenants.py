@@ -325,7 +325,14 @@ class Faults:
 
 
 # SET LOCAL is the page's remedy for a handler's service with the runtime.
-@pytest.mark.reduced_matrix("*-plain*", "*-injected*", "*-flask*", "*-consume-*", "*-SET LOCAL-*", "*-USE-scoped-*")
+@pytest.mark.reduced_matrix(
+    "psycopg-SET LOCAL-*",
+    "psycopg-map-*-copy",
+    "asyncpg-SET-*",
+    "asyncpg-SET LOCAL-* service-copy",
+    "pymysql*-USE-*-none",
+    "*-USE-scoped-*",
+)
 @cases(REMEDIES)
 def test_a_remedy_stores_each_row_for_its_tenant_whichever_statement_fails(application, form):
     def test():
@@ -357,6 +364,7 @@ def test_a_remedy_stores_each_row_for_its_tenant_whichever_statement_fails(appli
     application.run(test)
 
 
+@pytest.mark.reduced_matrix("psycopg-SET LOCAL-*")
 @cases(REMEDIES)
 def test_a_remedy_needs_its_selection_of_the_tenant(application, form):
     code = REMEDIES[form]._replace(route=re.sub(r".*select_tenant\(.*\n", "", REMEDIES[form].route))
@@ -370,6 +378,7 @@ def test_a_remedy_needs_its_selection_of_the_tenant(application, form):
     application.run(test)
 
 
+@pytest.mark.reduced_matrix("psycopg-SET-*", "asyncpg-SET-*")
 @cases(PRINTED)
 def test_a_copied_example_raises_after_a_query_and_stores_nothing(application, form):
     def test():
@@ -477,6 +486,7 @@ def test_the_listener_allows_a_savepoint_in_a_handler(application, form):
     application.run(test)
 
 
+@pytest.mark.reduced_matrix("*psycopg*", "*asyncpg*")
 @cases(FACTORY_FORMS, ["none"])
 def test_a_factory_with_a_schema_map_needs_no_listener(application, form):
     application.factory = FACTORY.replace("info=", quoted("bind=.*?") + ", info=")
@@ -538,6 +548,7 @@ def assert_the_service_raises(shops, example, match):
     assert (error.typename, paid_orders(shops)) == ("AtomicityError", [])
 
 
+@pytest.mark.reduced_matrix("*psycopg*", "*asyncpg*")
 @cases(ADVISED, ["none"])
 @pytest.mark.parametrize("is_advised", [True, False])
 def test_a_filter_that_reads_info_needs_the_pages_advice(shops, form, is_advised):
