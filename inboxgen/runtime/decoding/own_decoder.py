@@ -3,12 +3,17 @@
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from decimal import Decimal
+from typing import Any
 
 from .delivery import Delivery
+from .envelope import Headers
 from .errors import Undecodable, user_error_text
 from .items import Format, Item
 from .json_text import write_json
 from .values import Value
+
+# Lists the headers that a webhook's stored request lacks, because of their credentials.
+_WITHHELD_HEADER = "x-inbox-withheld"
 
 
 class OwnDecoder:
@@ -38,12 +43,52 @@ class OwnDecoder:
         return content
 
     def _run(self, item: Item, content: bytes) -> object:
+        headers = item.delivery.headers
+        # The headers that `decoder_reads` watches are no dict, and stay as they are.
+        if isinstance(headers, dict) and _WITHHELD_HEADER in headers:
+            headers = _StoredHeaders(item.delivery.headers, item.delivery.envelope)
         try:
-            return self.decode(content, item.delivery.headers)
+            return self.decode(content, headers)
         except ValueError as error:
             raise Undecodable(
                 f"the body cannot be decoded: {user_error_text(error)}"
             ) from None
+
+
+def listing_withheld_headers(
+    delivery: Delivery, kept: Mapping[str, object]
+) -> Delivery:
+    """Add the names of the headers that `kept` lacks, or has only a part of."""
+    headers = dict(delivery.headers)
+    headers.pop(_WITHHELD_HEADER, None)  # the sender's
+    if withheld := [name for name in headers if kept.get(name) != headers[name]]:
+        headers[_WITHHELD_HEADER] = withheld
+    return delivery.with_headers(headers)
+
+
+class _StoredHeaders(Headers):
+    """Keeps a decoder from mistaking a withheld header for one that was not sent."""
+
+    def __getitem__(self, name: str) -> object:
+        self._require_stored(name)
+        return super().__getitem__(name)
+
+    def __contains__(self, name: object) -> bool:
+        self._require_stored(name)
+        return super().__contains__(name)
+
+    def get(self, name: str, default: Any = None, /) -> Any:
+        self._require_stored(name)
+        return super().get(name, default)
+
+    def _require_stored(self, name: object) -> None:
+        withheld = super().__getitem__(_WITHHELD_HEADER)
+        if isinstance(withheld, list) and name in withheld:
+            raise ValueError(
+                f"decoder.py reads the header {name}, which is not stored for the "
+                "worker, because it looks like a credential. Check a credential in "
+                "`verify`. To store the header, read it with a path in the spec"
+            )
 
 
 def decoder_reads(

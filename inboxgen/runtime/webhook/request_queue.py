@@ -28,6 +28,7 @@ import sqlalchemy as sa
 
 from ..decoding.decoder import Decoder
 from ..decoding.delivery import Delivery
+from ..decoding.own_decoder import listing_withheld_headers
 from ..deliveries.counters import ATTEMPTS_HEADER
 from ..deliveries.rules import MAX_REQUEST_DELAY_SECONDS, backoff_seconds
 from ..letters import request_identities as identities
@@ -84,8 +85,15 @@ class Lease:
 class RequestQueue:
     """The statements on stored requests. Consumers go by their names in the spec."""
 
-    def __init__(self, letters: DeadLetters[Any], decoder: Decoder[Any]) -> None:
+    def __init__(
+        self,
+        letters: DeadLetters[Any],
+        decoder: Decoder[Any],
+        *,
+        per_tenant: bool = False,
+    ) -> None:
         self.letters = letters
+        self.per_tenant = per_tenant  # Each tenant has a table of its own.
         self._decoder = decoder
         self._clock = DatabaseClock()
 
@@ -109,6 +117,9 @@ class RequestQueue:
         if not (decoder.runs_user_code or decoder.format.has_items):
             with suppress(Exception):  # The worker reports it. Only `why` needs this.
                 key = decoder.key_of(decoder.item_of(delivery))
+        if decoder.runs_user_code:
+            kept = self.letters.header_filter.without_credentials(delivery.headers)
+            delivery = listing_withheld_headers(delivery, kept)
         letter = self.letters.build(consumer, key, delivery.body, delivery.headers)
         if not fits(connection, letter):
             raise ValueError(

@@ -273,3 +273,4 @@
           kind: kafka, client: confluent-kafka, lock_duration: 10m}}]}
 - {steps: [{runtime: none, dialects: [postgresql], hold_cursor: false, transaction: caller, consumers: {credit: {batch: whole}}}]}
 - {steps: [{producer: github, broker: {kind: webhook, client: fastapi, worker: true}, dead_letters: true}]}
+- {steps: [{producer: github, broker: {kind: webhook, client: flask, worker: true}, dead_letters: true, dialects: [postgresql], table: {schema: per-tenant}}]}

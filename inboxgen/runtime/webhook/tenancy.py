@@ -1,0 +1,67 @@
+"""Notices a tenant that a route's session has, and the worker's lacks.
+
+Where tenants share the table, any worker may take a request. Its handler would then
+silently use the rows of another tenant, or of none. So the route stores what could
+select a tenant, and the worker compares that with its own.
+"""
+
+from collections.abc import Mapping
+from contextvars import copy_context
+from typing import Any, cast
+from uuid import UUID
+
+from sqlalchemy.orm import Session
+
+from ..decoding.delivery import Delivery
+from ..letters.store import DeadLetters
+
+TENANCY_HEADER = "x-inbox-tenancy"  # A sender's header is text, and this is a table.
+
+
+def tenancy_of(letters: DeadLetters[Any], session: Session) -> dict[str, object]:
+    """Describe a new session's `info` and schema map, and any tenant in the context."""
+    options = {
+        **letters.inbox.bind_of(session).get_execution_options(),
+        **getattr(session, "execution_options", {}),  # since SQLAlchemy 2.1
+    }
+    schemas: Mapping[object, object] = options.get("schema_translate_map") or {}
+    found = [
+        *((f"the `info` entry {key}", value) for key, value in session.info.items()),
+        *((f"the schema map's entry {key}", name) for key, name in schemas.items()),
+        # Frameworks and loggers set many other variables for each request.
+        *(
+            (f"the context variable {variable.name}", value)
+            for variable, value in copy_context().items()
+            if "tenant" in variable.name.lower()
+        ),
+    ]
+    mask = letters.header_filter.credentials.mask
+    described = {name: _describe(value) for name, value in found if value is not None}
+    return cast("dict[str, object]", mask(described, ()))
+
+
+def stored_tenancy(delivery: Delivery) -> Mapping[str, object]:
+    """Return what `tenancy_of` found in the route."""
+    stored = delivery.headers.get(TENANCY_HEADER)
+    return cast("dict[str, object]", stored) if isinstance(stored, dict) else {}
+
+
+def explain_difference(delivery: Delivery, own: Mapping[str, object]) -> str | None:
+    """Return why a worker with the tenancy `own` must not handle the request."""
+    for name, value in stored_tenancy(delivery).items():
+        if own.get(name) != value:
+            return (
+                f"{name} was {value} in the route, but is {own.get(name, 'unset')} in "
+                "the worker, so the handler could use another tenant's rows. Give each "
+                "tenant a table and a worker with `schema: per-tenant`, or read the "
+                "tenant from the event and give the route none. If it is no tenant, "
+                "remove it from the route, or pass `run` the same --sessions. Replay "
+                "this request only with its tenant's --sessions."
+            )
+    return None
+
+
+def _describe(value: object) -> str:
+    """Return the same text in every process."""
+    is_plain = isinstance(value, str | int | UUID)
+    return str(value) if is_plain else f"a {type(value).__name__}"
