@@ -21,8 +21,8 @@ def deploy(tmp_path):
     sites = pytest.importorskip("tests.brokers.webhooks.sites")
     with ExitStack() as stack:
 
-        def create(spec, framework="fastapi-async", legacy=()):
-            package = sites.package_for(spec, framework, legacy)
+        def create(spec, framework="fastapi-async", legacy=(), options=""):
+            package = sites.package_for(spec, framework, legacy, options)
             return sites.Site(package, stack.enter_context(package.sessions(tmp_path)), tmp_path / "inbox.db")
 
         yield create

@@ -22,9 +22,11 @@ received = []
 """
 
 
-def package_for(lines, framework, legacy=()):
+def package_for(lines, framework, legacy=(), options=""):
+    """`options` follow `client` in the spec's `broker`."""
     client, api = framework.split("-")
-    spec = f"inbox: orders\ndialects: [sqlite]\napi: {api}\nbroker: {{kind: webhook, client: {client}}}\n{lines}\n"
+    broker = f"{{kind: webhook, client: {client}{options}}}"
+    spec = f"inbox: orders\ndialects: [sqlite]\napi: {api}\nbroker: {broker}\n{lines}\n"
     if "consumers:" not in lines:
         spec += "consumers: [credit, email]\n"
     handler = HANDLER.format(prefix="async " if api == "async" else "")
