@@ -24,6 +24,7 @@ ACTORS = 4
 MAX_FAILURES = 3
 HEALTHY, FLAKY, POISON, PERMANENT = ("a", "b"), "flaky", "poison", "permanent"
 EVENTS = (*HEALTHY, FLAKY, POISON, PERMANENT)
+OLD = "old"  # Its marker has expired since a resend arrived, which still waits.
 KILL, LOST_REPLY, OUTAGE, EXPIRY = FAULTS = ("kill", "lost reply", "outage", "lease expiry")
 _STEPS_OF_A_WORKER = 8
 _LONGEST_DELAY = timedelta(days=1)
@@ -80,6 +81,9 @@ class QueuedSite:
         return self._time
 
     def scenario(self, _database):
+        self._leave_old_resend()
+        for _ in range(3):
+            self._post(self._database.engine, self._choose_events())
         works = {"route": self._route, "worker 1": self._worker, "worker 2": self._worker, "operator": self._operator}
         return Race(works, self._finish)
 
@@ -106,6 +110,18 @@ class QueuedSite:
             yield Step(actor.name, action)
             if is_commit:
                 self._check_nothing_is_lost()
+
+    def _leave_old_resend(self):
+        engine, marker = self._database.engine, self._package.models.Marker
+        self._post(engine, [OLD])
+        self._run_loop(engine, iter(range(1)))
+        self._time += _LONGEST_DELAY  # so that a purge can come first
+        self._post(engine, [OLD])
+        self._time -= _LONGEST_DELAY
+        marked_at, resent_at = (datetime.now(UTC) - timedelta(days=days) for days in (61, 2))
+        with engine.begin() as connection:
+            connection.execute(sa.update(marker).values(received_at=marked_at, processed_at=marked_at))
+            connection.execute(self._letters.update().values(first_at=resent_at))
 
     def _strikes(self, fault, chance):
         strikes = fault in self._faults and self._random.random() < chance
@@ -140,9 +156,11 @@ class QueuedSite:
 
     def _route(self, actor):
         """Receive requests, some of which repeat an event. Like GitHub, the provider ignores a failure."""
-        for _ in range(5):
-            ids = self._random.sample(EVENTS, self._random.randint(1, 2) if self._has_items else 1)
-            self._restarting(actor, partial(self._post, actor.engine, ids))
+        for _ in range(3):
+            self._restarting(actor, partial(self._post, actor.engine, self._choose_events()))
+
+    def _choose_events(self):
+        return self._random.sample(EVENTS, self._random.randint(1, 2) if self._has_items else 1)
 
     def _post(self, engine, ids):
         events = [{"id": id} for id in ids]
@@ -151,7 +169,7 @@ class QueuedSite:
         status = self._module("transport")._new_endpoint(sessionmaker(engine)).receive(request).status
         assert status in (204, 503)
         if status == 204:
-            self.happened["resend"] += not self._acknowledged.isdisjoint(ids)
+            self.happened["resend"] += not self._acknowledged.isdisjoint(set(ids) - {OLD})
             self._acknowledged.update(ids)
 
     def _worker(self, actor):
@@ -181,6 +199,8 @@ class QueuedSite:
                 if self.channel.backlog and random.random() < 0.3:
                     self.channel._renewed_at = 0
                     self.channel._renew()
+                if self.channel.backlog and random.random() < 0.25:  # as behind a slow handler
+                    self.channel.release(list(self.channel.backlog))
                 if not self.channel.backlog and random.random() < 0.4:
                     site._wait_for_retries()
                 super()._step()
@@ -215,18 +235,23 @@ class QueuedSite:
             if row is not None:
                 choices += [["dead-letters", name, str(row.id)] for name in ("replay", "drop")]
             arguments = self._random.choice(choices)
-            if "drop" in arguments and not self._identities.is_request(row.identity):
-                self._dropped.add(self._event_of(row))
-            self.happened[arguments[1:2] and arguments[1] or "purge"] += 1
-            self._restarting(actor, partial(self._command, actor.engine, arguments))
+            drops_event = "drop" in arguments and not self._identities.is_request(row.identity)
+            dropped = [self._event_of(row)] if drops_event else []
+            self.happened[" ".join(arguments[:2])] += 1
+            self._restarting(actor, partial(self._command, actor.engine, arguments, dropped))
 
-    def _command(self, engine, arguments):
+    def _command(self, engine, arguments, dropped):
         command_line = self._module("__main__").COMMAND_LINE
         options = _parser_of(command_line).parse_args(arguments)
         command = command_line.commands[options.command]
-        # A refusal, a conflict or an outage ends the command with a message.
-        with suppress(sa.exc.DBAPIError, self._module("_core.commands.results").CommandError):
+        dropped_before = self._dropped
+        self._dropped = dropped_before.union(dropped)
+        try:
             command.run(sessionmaker(engine), options)
+        except self._module("_core.commands.results").CommandError:
+            self._dropped = dropped_before
+        except sa.exc.DBAPIError as error:  # The operator reads of a conflict or an outage.
+            assert self._package.runtime.INBOX.classifier.classify(error).name == "TRANSIENT", error
 
     def _check_nothing_is_lost(self):
         # One statement reads one state, even while a commit that had to wait is finishing.
@@ -258,6 +283,7 @@ class QueuedSite:
 
         applied = Counter(row.payment for row in self._read(EFFECTS))
         marked = Counter(row.message_id for row in self._read(self._package.models.Marker.__table__))
+        del applied[OLD], marked[OLD]
         assert marked == applied, f"the markers differ from the effects: {marked}, {applied}"
         assert applied.keys().isdisjoint([POISON, PERMANENT]), f"a failed handler was committed: {applied}"
         if not (self.happened[KILL] or self.happened[EXPIRY] or self._database.name == "sqlite"):

@@ -26,3 +26,33 @@ def test_no_event_is_lost_or_repeated(open_database, on, level, shape):
     happened = search(open_database(on, level, actors=ACTORS), generated(SHAPES[shape], changes=(NO_PAUSE,)), SEEDS)
     print(dict(happened))
     assert happened["applied"] and happened["dead"]
+
+
+RECEIVER, QUEUE = "_core/sync/webhook/receiver", "_core/webhook/request_queue"
+# Each planted fault, and the violation that it must cause.
+MUTATIONS = {
+    "the route answers without a commit": (Change("_core/sync/webhook/intake", "return False", "return True"), "lost"),
+    "a retry deletes the request": (
+        Change(RECEIVER, "self._postpone([message.raw], decision.delay, RETRYING)", "self.acknowledge([message])"),
+        "lost",
+    ),
+    "a release deletes the request": (Change(RECEIVER, "self._queue.release", "self._queue.remove"), "lost"),
+    "a lease never expires": (
+        Change(QUEUE, ".where(is_due)", ".where(is_due, column.reason != IN_FLIGHT)"),
+        "never finished",
+    ),
+    "purge ignores a waiting resend": (
+        Change("_core/commands/purge/needed_markers", "math.ceil(waited.total_seconds())", "0"),
+        "applied twice",
+    ),
+}
+
+
+@pytest.mark.parametrize("name", MUTATIONS)
+def test_the_search_finds_a_planted_fault(open_database, name):
+    change, violation = MUTATIONS[name]
+    # SQLite is the fastest, but has no outages.
+    database = open_database(*LEVELS[0 if "route" in name else -1], actors=ACTORS)
+    with pytest.raises(Violation, match=f"^AssertionError: .*{violation}") as raised:
+        search(database, generated(SINGLE, changes=(NO_PAUSE, change)), range(200))
+    print({name: raised.value.__notes__})
