@@ -184,3 +184,21 @@ def test_on_sqlite_a_route_waits_for_a_slow_handler_only_once(queued):
     impatient.dispose()
     assert (statuses, statements.count("INSERT")) == ([503], 1)
     assert (server.effects, server.rows) == (Counter("a"), [])
+
+
+@pytest.mark.parametrize("on", ["postgresql"])
+def test_an_outage_at_a_dead_item_does_not_skip_the_items_behind_it(queued):
+    server = queued(SPECS["each"])
+    server.errors["dead"] = server.package.runtime.PermanentFailure()
+    server.post_batch("dead")
+    server.work()
+
+    def handle(session, message):
+        if message["id"] == "dead":
+            session.connection().exec_driver_sql("SELECT pg_terminate_backend(pg_backend_pid())")
+        server._apply(session, message)
+
+    server._harness.set_handler("credit", handle)
+    server.post_batch("dead", "behind")
+    server.work()
+    assert (server.effects, server.requests, len(server.letters)) == (Counter(["behind"]), [], 1)
