@@ -9,15 +9,13 @@ import pytest
 from sqlalchemy.orm import sessionmaker
 
 from tests.brokers.webhooks.batches import EACH
+from tests.product.interleavings.changes import NO_PAUSE, WRITES
 from tests.product.interleavings.conftest import on_main_levels
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation
 from tests.product.interleavings.tables import EFFECTS, empty_tables
 from tests.support.generated import Change, generated
 
-WRITES = "_core/sync/letters/writes"
-# The schedule decides who goes first, so the random pause after a write conflict would only cost time.
-NO_PAUSE = Change(WRITES, "_MAX_WRITE_PAUSE = 0.05", "_MAX_WRITE_PAUSE = 0")
 NO_RETRY_OF_COLLISIONS = Change(WRITES, "(Fault.RETRY, Fault.UNIQUE_OTHER)", "(Fault.RETRY,)")
 MAX_RESENDS = 5
 POISON = "poison"  # the handler always fails for this event
