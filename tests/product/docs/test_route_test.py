@@ -157,7 +157,7 @@ def followed(tmp_path_factory):
     pytest.importorskip("pika")
     terminal = Terminal(tmp_path_factory.mktemp("shop"))
     write_application(terminal.directory)
-    for block in blocks(STANDALONE_ROUTE):
+    for block in blocks(STANDALONE_ROUTE)[:-1]:  # ROUTES replaces the last block.
         terminal.follow(block._replace(text=block.text.replace("[sqlite]", "[sqlite, postgresql]")))
     for text in (*ROUTES, *snippets("route-test.md", "python"), *snippets("reference/route-test.md", "python")):
         terminal.write(text)
