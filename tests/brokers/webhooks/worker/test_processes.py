@@ -48,6 +48,32 @@ from queued_shop import db
 def handle(session, message):
     db.session.execute(INSERT, {{"id": f"{{current_app.name}}/{{message['id']}}"}})
 """
+ASYNC_APPLICATION = """
+from asyncio import current_task
+from contextlib import asynccontextmanager
+from contextvars import ContextVar
+
+from sqlalchemy.ext.asyncio import async_scoped_session, async_sessionmaker, create_async_engine
+
+db = async_scoped_session(async_sessionmaker(create_async_engine({url!r})), current_task)
+user = ContextVar("user")
+
+
+@asynccontextmanager
+async def as_robot():
+    token = user.set("robot")
+    try:
+        yield
+    finally:
+        user.reset(token)
+"""
+ASYNC_HANDLER = f"""
+from async_shop import db, user
+{CREDIT}
+
+async def handle(session, message):
+    await db.execute(INSERT, {{"id": f"{{user.get()}}/{{message['id']}}"}})
+"""
 
 
 def with_handler(spec, source):
@@ -117,3 +143,15 @@ def test_flask_sqlalchemy_has_its_context_in_the_worker(queued, tmp_path, monkey
     with running_worker(package, tmp_path) as worker:
         worker.wait_until(lambda: not server.requests)
     assert (server.effects, server.rows) == (Counter(["queued_shop/a", "queued_shop/b"]), [])
+
+
+def test_an_async_handler_has_its_scoped_session_and_context(queued, tmp_path):
+    server = queued(GITHUB)
+    spec = GITHUB + "api: async\napp: {sessions: 'async_shop:db', context: 'async_shop:as_robot'}\n"
+    url = server.engine.url.set(drivername="sqlite+aiosqlite")
+    (tmp_path / "async_shop.py").write_text(ASYNC_APPLICATION.format(url=str(url)))
+    for id in "aba":
+        server.push(id)
+    with running_worker(with_handler(spec, ASYNC_HANDLER), tmp_path) as worker:
+        worker.wait_until(lambda: not server.requests)
+    assert (server.effects, server.rows) == (Counter(["robot/a", "robot/b"]), [])
