@@ -100,7 +100,10 @@ def test_steps_and_lint_say_how_to_get_service_session(tmp_path, extras):
     warning = tree.inboxgen("lint", "orders.yaml", "route.py").output
     assert "W116" in warning
     expected = [] if extras == "service_session" else ["extras: [service_session, scoped_session]"]
-    assert re.findall(r"extras: \[.*?\]", steps) == re.findall(r"extras: \[.*?\]", warning) == expected
+    assert re.findall(r"extras: \[.*?\]", warning) == expected
+    # The printed recipe calls only what the package has. The guide gives the `extras` line.
+    assert ("service_session(" in steps) == (extras == "service_session")
+    assert ("inboxgen explain docs/services.md" in steps) == (extras != "service_session")
 
 
 @pytest.mark.parametrize(

@@ -32,6 +32,7 @@ WITH_FIRST_MIGRATION = (
     "ef_core",
     "fields",
     "github_flask",
+    "github_worker",
     "ignore_older",
     "outbox",
     "outbox_async",

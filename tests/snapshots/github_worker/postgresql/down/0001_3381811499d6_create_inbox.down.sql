@@ -1,0 +1,46 @@
+-- Downgrade: drops the inbox and all its markers. Messages that are redelivered afterwards are processed again.
+--
+-- Stop the consumers first, and wait until their messages can no longer be redelivered.
+--
+-- Readers and writers can be blocked until the commit. After a lock timeout (2 seconds), run it again.
+--
+-- Run with `psql -v ON_ERROR_STOP=1 -f FILE`.
+-- This script does not update Alembic's version. Afterwards, run `alembic stamp base`.
+-- To skip the checks that depend on drop_inbox, set it to TRUE throughout a copy of this file.
+
+BEGIN;
+
+SET LOCAL lock_timeout = '2s';
+
+DO $$ DECLARE
+    drop_inbox boolean := FALSE;
+BEGIN
+    IF NOT drop_inbox THEN
+        IF row_security_active('"inbox"')
+        OR row_security_active('"github_worker_dead_letters"')
+        OR current_setting('transaction_isolation') <> 'read committed' THEN
+            RAISE 'Rows could be hidden. Use a role with BYPASSRLS and '
+                  'READ COMMITTED.';
+        END IF;
+        LOCK TABLE "inbox", "github_worker_dead_letters";
+        IF EXISTS (
+            SELECT 1 FROM "inbox" WHERE "received_at" > statement_timestamp() - INTERVAL '691200 seconds'
+                OR "processed_at" > statement_timestamp() - INTERVAL '691200 seconds'
+        ) THEN
+            RAISE 'inbox holds markers within the retention period. '
+                  'Their messages could be processed twice. To skip '
+                  'this check, pass -x drop_inbox=inbox to Alembic.';
+        END IF;
+        IF EXISTS (
+            SELECT 1 FROM "github_worker_dead_letters" WHERE "state" <> 'shared'
+        ) THEN
+            RAISE 'github_worker_dead_letters holds unprocessed '
+                  'messages. With the earlier code, run the worker and '
+                  'replay the rest. To skip this check, pass '
+                  '-x drop_inbox=inbox to Alembic.';
+        END IF;
+    END IF;
+    DROP TABLE "inbox", "github_worker_dead_letters";
+END $$;
+
+COMMIT;
