@@ -68,10 +68,10 @@ APPLIED_ONCE = {
 }
 
 
-def main(package, database_url, redis_url):
+def main(package, database_url, backend_url):
     app.set_current()
     app.conf.update(
-        result_backend=redis_url,
+        result_backend=backend_url,
         result_backend_transport_options={"global_keyprefix": f"{uuid4()}-"},
         result_expires=600,
     )

@@ -37,12 +37,23 @@ def redis_url():
     return URL
 
 
-@pytest.mark.parametrize("is_older", [False, True], ids=["current", OLDER])
-def test_each_send_of_a_workflow_is_applied(is_older, pytestconfig, tmp_path, redis_url):
+@pytest.mark.parametrize(
+    ("is_older", "backend"),
+    [(False, None), (True, None), (False, "cache+memory://")],
+    ids=["current", OLDER, "a backend that reads a chord's stored results"],
+)
+def test_each_send_of_a_workflow_is_applied(is_older, backend, pytestconfig, tmp_path, redis_url):
     made = package(spec=SPEC)
     folders = [installed(pytestconfig, f"celery-{OLDER}", f"celery=={OLDER}")] if is_older else []
     with database("sqlite", made, tmp_path, "wal") as engine:
-        command = [sys.executable, "-m", celery_workflows.__name__, made.__name__, str(engine.url), redis_url]
+        command = [
+            sys.executable,
+            "-m",
+            celery_workflows.__name__,
+            made.__name__,
+            str(engine.url),
+            backend or redis_url,
+        ]
         report = json.loads(subprocess.check_output(command, env=environment(*folders), timeout=120))
         expected = dict.fromkeys(APPLIED_EACH_TIME, SENDS) | dict.fromkeys(APPLIED_ONCE, 1)
         assert {name: shop.count_credits(engine, name) for name in expected} == expected
