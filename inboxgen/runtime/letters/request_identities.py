@@ -3,10 +3,13 @@
 With `broker.worker`, the dead-letter table is also the queue of these requests. Their
 identities are not hashes, but make the table's unique index the queue's order:
 
-    b"request:" | the consumer's hash | when it is due | a random token
+    b"request:" | the consumer's hash, and the lane | when it is due | a random token
 
-Each part has 8 bytes. A consumer's due requests are therefore one range of the index,
+Each part has 8 bytes. The due requests of a lane are therefore one range of the index,
 however many dead letters and postponed requests there are. This is a stored format.
+
+Leased requests have the first lane. So when a killed worker's leases expire, its
+requests resume ahead of any backlog.
 """
 
 from datetime import UTC, datetime, timedelta
@@ -15,6 +18,8 @@ from secrets import token_bytes
 
 _PART = 8
 _PREFIX = b"request:"
+_LEASED_LANE = b"\x00"
+_WAITING_LANE = b"\x01"
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
 
@@ -24,7 +29,8 @@ ALL_REQUESTS = (_PREFIX + b"\x00" * 3 * _PART, _PREFIX + b"\xff" * 3 * _PART)
 
 def new_identity(consumer: str, due: datetime) -> bytes:
     """Return the identity of a new request. `consumer` is the stored name."""
-    return _consumer_prefix(consumer) + _encode(due) + token_bytes(_PART)
+    lane = _consumer_prefix(consumer) + _WAITING_LANE
+    return lane + _encode(due) + token_bytes(_PART)
 
 
 def rescheduled(identity: bytes, due: datetime) -> bytes:
@@ -32,15 +38,25 @@ def rescheduled(identity: bytes, due: datetime) -> bytes:
     return identity[: 2 * _PART] + _encode(due) + token_of(identity)
 
 
-def due_range(consumer: str, until: datetime) -> tuple[bytes, bytes]:
-    """Return the lowest and highest identity of the requests that are due by then."""
+def in_lane(identity: bytes, *, is_leased: bool) -> bytes:
+    """Return the same request's identity in the leased or the waiting lane."""
+    lane = _LEASED_LANE if is_leased else _WAITING_LANE
+    return identity[: 2 * _PART - 1] + lane + identity[2 * _PART :]
+
+
+def due_ranges(consumer: str, until: datetime) -> list[tuple[bytes, bytes]]:
+    """Return each lane's lowest and highest identity that is due by then, in order."""
     prefix = _consumer_prefix(consumer)
-    return prefix + b"\x00" * 2 * _PART, prefix + _encode(until) + b"\xff" * _PART
+    return [
+        (lane + b"\x00" * 2 * _PART, lane + _encode(until) + b"\xff" * _PART)
+        for lane in (prefix + _LEASED_LANE, prefix + _WAITING_LANE)
+    ]
 
 
 def consumer_range(consumer: str) -> tuple[bytes, bytes]:
     """Return the lowest and highest identity of all of a consumer's requests."""
-    return due_range(consumer, datetime.max.replace(tzinfo=UTC))
+    (first, _), (_, last) = due_ranges(consumer, datetime.max.replace(tzinfo=UTC))
+    return first, last
 
 
 def is_request(identity: bytes) -> bool:
@@ -60,7 +76,7 @@ def token_of(identity: bytes) -> bytes:
 
 
 def _consumer_prefix(consumer: str) -> bytes:
-    return _PREFIX + sha256(consumer.encode()).digest()[:_PART]
+    return _PREFIX + sha256(consumer.encode()).digest()[: _PART - 1]
 
 
 def _encode(time: datetime) -> bytes:

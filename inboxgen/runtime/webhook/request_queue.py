@@ -137,36 +137,30 @@ class RequestQueue:
         connection.execute(self._insert(connection), parameters)
 
     def lateness(self, connection: sa.Connection, consumer: str) -> timedelta:
-        """Return how long the consumer's next request has been due."""
+        """Return the longest time for which a request has been due."""
         now = self._clock.now(connection)
         query = skip_uncommitted(self._find_due.limit(1), self.letters.table)
-        identity = connection.scalar(query, self._due(consumer, now))
-        return now - identities.due_at(identity) if identity else timedelta()
+        oldest = [connection.scalar(query, lane) for lane in self._due(consumer, now)]
+        return now - min(map(identities.due_at, filter(None, oldest)), default=now)
 
     def take(
         self, connection: sa.Connection, consumer: str, limit: int
     ) -> list[Message[Lease]]:
-        """Lease the requests that have been due the longest.
+        """Lease the interrupted requests, and then those that have been due longest.
 
         A first attempt that was interrupted simply starts again, so that a kill delays
         little. After any other, the request waits as after a failure, and runs alone.
         """
         now = self._clock.now(connection)
-        query = (
-            self._find_due.limit(min(limit, MAX_ROWS))
-            .with_for_update(skip_locked=True)
-            .with_hint(self.letters.table, "WITH (UPDLOCK, READPAST)", "mssql")
-        )
-        found = connection.execute(query, self._due(consumer, now))
         leases: list[Lease] = []
         moves: list[tuple[Place, Place]] = []
-        for place in [Place(*row) for row in found]:
+        for place in self._lock_due(connection, consumer, now, min(limit, MAX_ROWS)):
             if place.reason == IN_FLIGHT and place.attempts > 1:
                 delay = backoff_seconds(place.attempts, MAX_REQUEST_DELAY_SECONDS)
-                moved = _later(place, now, delay)._replace(reason=WORKER_CRASHED)
+                moved = _later(place, now, delay, WORKER_CRASHED)
             else:
-                moved = _later(place, now, LEASE_SECONDS)
-                moved = moved._replace(reason=IN_FLIGHT, attempts=place.attempts + 1)
+                moved = _later(place, now, LEASE_SECONDS, IN_FLIGHT)
+                moved = moved._replace(attempts=place.attempts + 1)
                 leases.append(Lease(place, moved))
             moves.append((place, moved))
         self._move(connection, moves)
@@ -182,9 +176,7 @@ class RequestQueue:
         """Make requests due after `seconds`, and return their new places."""
         now = self._clock.now(connection)
         current = [lease.current for lease in leases]
-        moved = [
-            _later(place, now, seconds)._replace(reason=reason) for place in current
-        ]
+        moved = [_later(place, now, seconds, reason) for place in current]
         self._move(connection, list(zip(current, moved, strict=True)))
         return moved
 
@@ -219,9 +211,24 @@ class RequestQueue:
             self._inserts[dialect] = self.letters.insert().values(times)
         return self._inserts[dialect]
 
-    def _due(self, consumer: str, now: datetime) -> dict[str, bytes]:
-        first, last = identities.due_range(self.letters.stored_names[consumer], now)
-        return {"first": first, "last": last}
+    def _due(self, consumer: str, now: datetime) -> list[dict[str, bytes]]:
+        """Return the parameters of `_find_due` for each lane."""
+        ranges = identities.due_ranges(self.letters.stored_names[consumer], now)
+        return [{"first": first, "last": last} for first, last in ranges]
+
+    def _lock_due(
+        self, connection: sa.Connection, consumer: str, now: datetime, limit: int
+    ) -> list[Place]:
+        places: list[Place] = []
+        for lane in self._due(consumer, now):
+            if len(places) < limit:
+                query = (
+                    self._find_due.limit(limit - len(places))
+                    .with_for_update(skip_locked=True)
+                    .with_hint(self.letters.table, "WITH (UPDLOCK, READPAST)", "mssql")
+                )
+                places += [Place(*row) for row in connection.execute(query, lane)]
+        return places
 
     def _move(
         self, connection: sa.Connection, moves: Sequence[tuple[Place, Place]]
@@ -265,9 +272,10 @@ class RequestQueue:
         return messages
 
 
-def _later(place: Place, now: datetime, seconds: float) -> Place:
-    due = now + timedelta(seconds=seconds)
-    return place._replace(identity=identities.rescheduled(place.identity, due))
+def _later(place: Place, now: datetime, seconds: float, reason: str) -> Place:
+    identity = identities.rescheduled(place.identity, now + timedelta(seconds=seconds))
+    identity = identities.in_lane(identity, is_leased=reason == IN_FLIGHT)
+    return place._replace(identity=identity, reason=reason)
 
 
 def _message(row: Row, lease: Lease) -> Message[Lease]:

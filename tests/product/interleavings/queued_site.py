@@ -106,7 +106,8 @@ class QueuedSite:
             if self._is_down:
                 self._is_down = random.random() < 0.7
             elif self._database.name != "sqlite":
-                self._is_down = self._strikes(OUTAGE, 0.02)
+                # The route has few steps, so an outage would otherwise hardly ever meet it.
+                self._is_down = self._strikes(OUTAGE, 0.2 if actor.name == "route" else 0.02)
             yield Step(actor.name, action)
             if is_commit:
                 self._check_nothing_is_lost()

@@ -49,7 +49,7 @@ class Mutation(NamedTuple):
 
 MUTATIONS = {
     "the route answers without a commit": Mutation(
-        Change("_core/sync/webhook/intake", "return False", "return True"), "lost", 24, "postgresql"
+        Change("_core/sync/webhook/intake", "return False", "return True"), "lost", on="postgresql"
     ),
     "a retry deletes the request": Mutation(Change(RECEIVER, RETRY, "self.acknowledge([message])"), "lost"),
     "a release deletes the request": Mutation(Change(RECEIVER, "self._queue.release", "self._queue.remove"), "lost"),

@@ -15,7 +15,7 @@ class Backlog(NamedTuple):
     name: str  # the name in the spec, which `run` takes
     waiting: int  # all of them, also those in flight or postponed
     late: int  # those that have been due for too long
-    lateness: timedelta  # how long the next one has been due
+    lateness: timedelta  # the longest time for which one has been due
 
     def describe(self) -> str:
         """Return a line with the counts, and the fix if requests are late."""

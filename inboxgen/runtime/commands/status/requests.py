@@ -19,7 +19,7 @@ from ...decoding.decoder import Decoder
 from ...decoding.delivery import Delivery
 from ...letters.headers import stored_headers
 from ...letters.letter import Row
-from ...letters.request_identities import consumer_range, due_at, due_range
+from ...letters.request_identities import consumer_range, due_at, due_ranges
 from ...letters.status import IN_FLIGHT, WAITING
 from ...queries import read, read_clock
 from ...webhook.request_queue import LATE_AFTER
@@ -56,14 +56,13 @@ class Requests:
         now = read_clock(connection)
         backlogs = Backlogs()
         for name, consumer in self._store.stored_names.items():
-            whole = consumer_range(consumer)
-            waiting = self._count(connection, whole)
-            late = self._count(connection, due_range(consumer, now - LATE_AFTER))
-            identity = self._column.identity
-            query = sa.select(identity).where(identity.between(*whole))
-            rows = read(connection, query.order_by(identity).limit(1))
-            due = min([now, *(due_at(*row.values()) for row in rows)])
-            backlogs.append(Backlog(consumer, name, waiting, late, now - due))
+            waiting = self._count(connection, consumer_range(consumer))
+            late = sum(
+                self._count(connection, lane)
+                for lane in due_ranges(consumer, now - LATE_AFTER)
+            )
+            lateness = now - self._earliest_due_time(connection, consumer, now)
+            backlogs.append(Backlog(consumer, name, waiting, late, lateness))
         return backlogs
 
     def longest_wait(self, connection: sa.Connection) -> timedelta:
@@ -145,6 +144,18 @@ class Requests:
     def _key_of(self, row: Row) -> KeyValues | None:
         key = self._store.keys.stored_key(row)
         return key.columns() if key else None
+
+    def _earliest_due_time(
+        self, connection: sa.Connection, consumer: str, now: datetime
+    ) -> datetime:
+        """Return `now` if no request is due."""
+        identity = self._column.identity
+        times = [now]
+        for lane in due_ranges(consumer, now):
+            query = sa.select(identity).where(identity.between(*lane))
+            rows = read(connection, query.order_by(identity).limit(1))
+            times += [due_at(*row.values()) for row in rows]
+        return min(times)
 
     def _count(self, connection: sa.Connection, between: tuple[bytes, bytes]) -> int:
         query = sa.select(sa.func.count().label("rows"))

@@ -37,6 +37,42 @@ def test_a_lease_keeps_other_workers_away_until_it_expires(queued):
     assert [row.identity for row in server.rows] == [second.raw.current.identity]
 
 
+@ON_EACH_DATABASE
+def test_interrupted_requests_resume_ahead_of_a_backlog(queued):
+    server = queued(GITHUB)
+    for id in "abcde":
+        server.push(id)
+    assert ids_of(server.take(2)) == ["a", "b"]
+    server.pass_time(seconds=11)
+    assert sorted(ids_of(server.take(3))) == ["a", "b", "c"]
+
+
+def test_a_retry_does_not_overtake_the_backlog(queued):
+    server = queued(GITHUB)
+    for id in "ab":
+        server.push(id)
+    (first,) = server.take(1)
+    with server.engine.begin() as connection:
+        server.queue.postpone(connection, [first.raw], 1, "retrying")
+    server.pass_time(seconds=2)
+    assert ids_of(server.take()) == ["b", "a"]
+
+
+def test_an_interrupted_request_can_be_late(queued):
+    server = queued(GITHUB)
+    server.push("a")
+    server.take()
+    server.pass_time(minutes=10)
+    server.push("b")
+    with server.engine.begin() as connection:
+        assert server.queue.lateness(connection, "credit") > timedelta(minutes=9)
+    assert "2 requests wait for the worker. Late: 1, by up to 9 minutes." in server.command("dead-letters check").out
+
+
+def ids_of(messages):
+    return [message.delivery.headers["x-github-delivery"] for message in messages]
+
+
 def test_a_request_that_is_interrupted_again_waits_and_runs_alone(queued):
     server = queued(GITHUB)
     server.push("a")
