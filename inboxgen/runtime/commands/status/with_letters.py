@@ -24,7 +24,7 @@ class MessagesWithLetters(Messages):
     has_letters = True
     _nothing_stored = (
         "not applied: it was never delivered, or it was dropped, or its handler has "
-        "not finished. Its next delivery processes it."
+        "not finished. Unless its type is ignored, its next delivery processes it."
     )
 
     def __init__(
