@@ -115,7 +115,7 @@ PRINTED = {
 }
 ERRORS = {
     "plain": "A transaction is already begun",
-    "injected": "factory must return a new (Async)?Session",
+    "injected": "factory must return a new (Async)?Session.* and then select any tenant again",
     "flask": "A transaction is already begun",
 }
 SELECTIONS = {
