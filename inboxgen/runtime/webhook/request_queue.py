@@ -141,7 +141,8 @@ class RequestQueue:
         now = self._clock.now(connection)
         query = skip_uncommitted(self._find_due.limit(1), self.letters.table)
         oldest = [connection.scalar(query, lane) for lane in self._due(consumer, now)]
-        return now - min(map(identities.due_at, filter(None, oldest)), default=now)
+        due_times = [identities.due_at(identity) for identity in oldest if identity]
+        return now - min(due_times, default=now)
 
     def take(
         self, connection: sa.Connection, consumer: str, limit: int
