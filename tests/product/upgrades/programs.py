@@ -195,7 +195,7 @@ def use_rows(inbox, sessions, name, idempotency_key, shares_count=True):
     assert sorted(message["id"] for message in inbox.handlers.credit.CALLS) == [f"{name} dead", f"{name} failing"]
     with sessions() as session:
         assert session.scalars(sa.select(inbox.models.DeadLetter)).all() == []
-    assert [command(sessions, command) for command in ("stats", "sweep", "purge")] == [0, 0, 0]
+    assert [command(sessions, action) for action in ("stats", "sweep", "purge")] == [0, 0, 0]
 
 
 def leave_messages_waiting(inbox, sessions):
