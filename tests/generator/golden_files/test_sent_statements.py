@@ -36,6 +36,9 @@ SENT_BY_THE_RUNTIMES_CONSUME = SENT | {
     "postgresql without a cursor": ("claim, read id, find own", "claim, seen"),
     "mssql": ("claim, holds", "claim, find"),
 }
+# After a checkpoint, which another test can cause, nextval() gives the transaction an id. A duplicate then seems to
+# have written, and needs one more statement.
+WITHOUT_SEQUENCE = "ALTER TABLE inbox ALTER id DROP IDENTITY, ALTER id SET DEFAULT random() * 1e15"
 PACKAGES = [
     f"runtime: {runtime}\ntransaction: {mode}\n" for runtime in ("none", "copy") for mode in ("managed", "caller")
 ]
@@ -53,6 +56,9 @@ class Recording:
         self.engine = self._recording_engine(url)
         if url.get_backend_name() != "mssql":
             self.package.Marker.__table__.create(self.engine)
+        if url.get_backend_name() == "postgresql":
+            with self.engine.begin() as connection:
+                connection.exec_driver_sql(WITHOUT_SEQUENCE)
         self.engine.connect().close()
 
     def _recording_engine(self, url):
