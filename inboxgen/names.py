@@ -1,7 +1,5 @@
 """Helpers that derive stable identifiers, valid on every supported database."""
 
-from __future__ import annotations
-
 import hashlib
 import re
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Builds an inbox's SQLAlchemy metadata for each dialect, and compiles it to DDL."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

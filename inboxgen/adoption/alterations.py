@@ -1,7 +1,5 @@
 """Apply a script's later changes to a table, and reject those whose result is uncertain."""
 
-from __future__ import annotations
-
 import re
 from typing import NoReturn
 

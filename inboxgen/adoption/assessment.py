@@ -1,7 +1,5 @@
 """Find what is unsafe in an existing table, and what prevents using it as the inbox."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

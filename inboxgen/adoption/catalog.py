@@ -1,7 +1,5 @@
 """Follow a script's statements to find the tables that exist at its end, and the changes to each."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A statement or a part of one, as a sequence of tokens."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """What a column's name suggests. The patterns are for names in lower case and without separators, best match first."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

@@ -1,7 +1,5 @@
 """Read one table from a script, such as the output of pg_dump, mysqldump or SQL Server Management Studio."""
 
-from __future__ import annotations
-
 import re
 
 from inboxgen.adoption import AdoptionError

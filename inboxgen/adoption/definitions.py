@@ -1,7 +1,5 @@
 """Read the column and constraint definitions of CREATE TABLE and ALTER TABLE."""
 
-from __future__ import annotations
-
 import re
 
 from inboxgen.adoption import AdoptionError

@@ -1,7 +1,5 @@
 """SQL expressions that read an existing table's columns in the form that `seed` expects."""
 
-from __future__ import annotations
-
 import sqlglot
 from sqlglot import exp
 from sqlglot.errors import SqlglotError

@@ -1,7 +1,5 @@
 """Find the columns in one element of an index, which is a column with its options or an expression."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from inboxgen.adoption.clause import Clause, Item

@@ -1,7 +1,5 @@
 """Find the columns that identify a message. With the wrong ones, no redelivery would match an old row."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from inboxgen.adoption import AdoptionError

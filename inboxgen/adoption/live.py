@@ -1,7 +1,5 @@
 """Read a table's definition and row statistics from a database, without changing it."""
 
-from __future__ import annotations
-
 import re
 import warnings
 from dataclasses import dataclass

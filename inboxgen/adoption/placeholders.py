@@ -1,7 +1,5 @@
 """Recognize the variables of migration tools, SQL clients and template engines in a script."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 

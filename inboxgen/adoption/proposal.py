@@ -1,7 +1,5 @@
 """Propose a spec that adopts a table in place, seeds a new inbox from it, or claims in front of its code."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 

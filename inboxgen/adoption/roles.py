@@ -1,7 +1,5 @@
 """Guess from names, types and keys what each column of an existing table means."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

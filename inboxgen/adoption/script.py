@@ -4,8 +4,6 @@ sqlglot's parser rejects or skips statements that ordinary exports contain: pg_d
 DEFAULT ... FOR and CREATE TABLE with TEXTIMAGE_ON or ROWGUIDCOL. The statements are therefore read from its tokens.
 """
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Write the commented specs that `inboxgen adopt` prints."""
 
-from __future__ import annotations
-
 import json
 import keyword
 import re

@@ -1,7 +1,5 @@
 """Write the spec of a standalone inbox whose claim runs in front of the old code, in a new table."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from inboxgen.adoption.column_names import EVENT_TYPE, best_match, holds_document

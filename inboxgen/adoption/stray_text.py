@@ -1,7 +1,5 @@
 """Handle the text around a script's statements that is not SQL. It has no semicolon, so it hides the next statement."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """The description of an existing table, from DDL or from a live database."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, field
 

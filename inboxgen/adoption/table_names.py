@@ -1,7 +1,5 @@
 """Interpret the value of `--table`, in which a dot can separate the schema or be part of a name."""
 
-from __future__ import annotations
-
 import re
 
 from inboxgen.adoption import AdoptionError

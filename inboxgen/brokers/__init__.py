@@ -1,7 +1,5 @@
 """The supported brokers and client libraries, and the action for each result of a delivery."""
 
-from __future__ import annotations
-
 from inboxgen.brokers.clients import BROKERS, CLIENTS, Client, client_of, find, relay_client
 from inboxgen.brokers.outcomes import DELIVERY_RESULTS, Action, DeliveryResult
 

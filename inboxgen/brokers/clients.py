@@ -1,7 +1,5 @@
 """The supported client libraries."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The possible results of a delivery, and the action that every client takes for each."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Builds the page of `inboxgen explain outcomes` from the tables that also drive code generation."""
 
-from __future__ import annotations
-
 from inboxgen.brokers.clients import CLIENTS, Client
 from inboxgen.brokers.outcomes import DELIVERY_RESULTS
 

@@ -1,7 +1,5 @@
 """Schema changes between two specs: their migrations, deployment order and rejections. This package does no I/O."""
 
-from __future__ import annotations
-
 from inboxgen.changes.adoption import adopt_table, was_adopted, with_recorded_table
 from inboxgen.changes.columns import with_recorded_columns
 from inboxgen.changes.consumers import changed_fields, first_claims, removed_consumers, with_stages

@@ -1,7 +1,5 @@
 """Keeps the names of the columns and indexes from schema upgrades the same while the spec changes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.model import Inbox

@@ -1,7 +1,5 @@
 """Adopting an existing table: it keeps its rows, and gets the deduplication key if it passes the checks."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes import order, rebuild

@@ -1,7 +1,5 @@
 """Keeps the broker-side names of existing consumers, and reports the ones that change."""
 
-from __future__ import annotations
-
 from inboxgen.changes.rejections import rejection
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.model import Inbox

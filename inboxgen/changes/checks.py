@@ -1,7 +1,5 @@
 """The check that a table has no rows of some kind, which most changes need."""
 
-from __future__ import annotations
-
 import shlex
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Matching of old columns to new ones, by column name, field name or `was`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.dialects.literals import empty

@@ -1,7 +1,5 @@
 """The conflict queries for the tables and columns that a migration adds. See `inboxgen.dialects.ownership`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Creating and dropping the inbox's tables."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from sqlalchemy.schema import CreateTable

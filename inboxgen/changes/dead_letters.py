@@ -1,7 +1,5 @@
 """Checks that stop a migration while it could affect a waiting dead letter."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.changes.checks import no_rows, overridable

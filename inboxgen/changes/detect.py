@@ -3,8 +3,6 @@
 To support a new kind of schema change, add a ChangeKind to KINDS in the module that it belongs to.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from inboxgen.changes import extra_columns, immutable, key_width, keys, options, relocation, scaling

@@ -1,7 +1,5 @@
 """Keeps track of what each spec change leaves in the database."""
 
-from __future__ import annotations
-
 from inboxgen.changes.columns import added, kept
 from inboxgen.model import Inbox
 from inboxgen.model.history import History, VersionSource

@@ -1,7 +1,5 @@
 """Changes that are always rejected, because stored markers or generated files depend on the old value."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes.added_names import taken_names

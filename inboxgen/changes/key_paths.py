@@ -1,7 +1,5 @@
 """Detects key columns that would be read from a different part of the message."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes.columns import kept

@@ -4,8 +4,6 @@ A key column has a default only while a unique key without that column is enforc
 default would not conflict with the marker that another instance wrote with a real value.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes import order

@@ -1,7 +1,5 @@
 """The interface that each kind of schema change implements."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from enum import IntEnum, auto

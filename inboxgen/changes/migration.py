@@ -1,7 +1,5 @@
 """The content of a revision, independent of its output format."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 

@@ -3,8 +3,6 @@
 Blank lines separate paragraphs. `inboxgen new` prints the first paragraph, so it must state the deployment order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from inboxgen.dialects import DATABASES

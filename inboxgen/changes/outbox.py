@@ -1,7 +1,5 @@
 """How a spec change affects the messages that wait in the outbox."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from inboxgen.changes.checks import no_rows

@@ -1,7 +1,5 @@
 """What a switch between declared fields and the user's own class means for the messages that are in flight."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from inboxgen.changes.stored_rows import message_pairs

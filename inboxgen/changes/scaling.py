@@ -1,7 +1,5 @@
 """Moving between an ordinary, a partitioned and a distributed table, and the changes that those layouts rule out."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes import order

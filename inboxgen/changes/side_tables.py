@@ -1,7 +1,5 @@
 """Adding a side table to an existing inbox."""
 
-from __future__ import annotations
-
 from inboxgen.changes.conflicts import table_conflict
 from inboxgen.dialects.ownership import ChecksOwnership
 from inboxgen.model import Inbox, SideTable

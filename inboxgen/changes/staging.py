@@ -4,8 +4,6 @@ Old and new code need different column names, so they cannot share one table nam
 a view under its original name provides the old column names.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes.columns import renamed

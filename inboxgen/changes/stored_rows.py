@@ -1,7 +1,5 @@
 """How a spec change affects dead letters, open claims and entity versions that are already stored."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

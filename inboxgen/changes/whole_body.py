@@ -1,7 +1,5 @@
 """Specs from before release 0.4, in which `from: whole_body` reads a field of that name."""
 
-from __future__ import annotations
-
 from inboxgen.changes.rejections import rejection
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.model import Inbox, MessageField

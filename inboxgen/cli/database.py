@@ -1,13 +1,10 @@
 """Connect to the database of a `--url` option, and report failures without the password."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re
 from collections.abc import Callable
 from pathlib import Path
-from typing import TypeVar
 
 import click
 import sqlalchemy as sa
@@ -17,8 +14,6 @@ from inboxgen.dialects.drivers import DRIVERS
 from inboxgen.model import Dialect
 from inboxgen.runtime.database_urls import UnusableURL, checked_url
 from inboxgen.runtime.shell import quote
-
-_T = TypeVar("_T")
 
 _CONNECT_SECONDS = 10
 # The drivers that would otherwise wait minutes for a host that does not answer.
@@ -36,7 +31,7 @@ class DatabaseError(click.ClickException):
     """The database cannot be opened or queried (exit code 2)."""
 
 
-def with_connection(url_text: str, work: Callable[[sa.Connection], _T]) -> _T:
+def with_connection[T](url_text: str, work: Callable[[sa.Connection], T]) -> T:
     """Call `work` with a connection, also for an async driver, and roll back what it has not committed.
 
     Raises DatabaseError for an unusable URL, and for a database error that `work` does not handle.
@@ -55,7 +50,7 @@ def with_connection(url_text: str, work: Callable[[sa.Connection], _T]) -> _T:
         needs_selector = os.name == "nt" and url.get_dialect().driver == "psycopg"
         loop_factory = asyncio.SelectorEventLoop if needs_selector else None
         with asyncio.Runner(loop_factory=loop_factory) as runner:
-            result: _T = runner.run(sa.util.greenlet_spawn(_connect_and_run, url, work))
+            result: T = runner.run(sa.util.greenlet_spawn(_connect_and_run, url, work))
         return result
     return _connect_and_run(url, work)
 
@@ -78,7 +73,7 @@ def driver_message(error: Exception, url: sa.URL) -> str:
     return " ".join(message.split())
 
 
-def _connect_and_run(url: sa.URL, work: Callable[[sa.Connection], _T]) -> _T:
+def _connect_and_run[T](url: sa.URL, work: Callable[[sa.Connection], T]) -> T:
     # The query string is omitted because it can hold a password too.
     shown = url.set(query={}).render_as_string(hide_password=True)
     try:

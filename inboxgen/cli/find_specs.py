@@ -8,8 +8,6 @@ parent within the project.
 # Unlike Path's methods, these functions do not raise for a long name, and do not take "" for ".".
 # ruff: noqa: PTH112, PTH113
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path

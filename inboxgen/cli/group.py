@@ -1,7 +1,5 @@
 """The classes of the command group and its subcommands. Those load on demand, to keep help and completion fast."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Mapping

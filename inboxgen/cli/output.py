@@ -1,7 +1,5 @@
 """Print results to stdout and messages to stderr."""
 
-from __future__ import annotations
-
 import errno
 import io
 import os

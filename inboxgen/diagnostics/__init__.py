@@ -1,7 +1,5 @@
 """Diagnostics about a spec or a repository, and the exceptions that carry them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 

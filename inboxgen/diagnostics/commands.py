@@ -1,7 +1,5 @@
 """Print file operations and sequences of commands for this system's shells."""
 
-from __future__ import annotations
-
 from pathlib import PureWindowsPath
 
 from inboxgen.runtime import shell

@@ -1,7 +1,5 @@
 """Read the explanations. Each topic has a Markdown file, and each diagnostic code a section of the manual."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from importlib.resources import files

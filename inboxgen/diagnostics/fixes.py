@@ -1,7 +1,5 @@
 """Fixes that carry the `inboxgen new` commands that they suggest."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from itertools import chain

@@ -1,7 +1,5 @@
 """Read the manual. A page's name is its path in the repository, such as docs/sends.md."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from pathlib import Path

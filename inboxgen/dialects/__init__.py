@@ -1,7 +1,5 @@
 """The registry of supported databases."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from types import MappingProxyType
 

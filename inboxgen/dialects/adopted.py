@@ -1,7 +1,5 @@
 """Queries for rows that another application wrote, which may not stand for processed messages."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterator

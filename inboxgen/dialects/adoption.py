@@ -3,8 +3,6 @@
 A problem query returns one sentence for each problem, in the column `problem`.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import dataclass

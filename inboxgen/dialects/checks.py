@@ -1,7 +1,5 @@
 """Describe an inbox to the runtime's checks, for the generated `probe` command and for `inboxgen verify`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

@@ -3,8 +3,6 @@
 python-tds is missing because SQLAlchemy has no dialect for it (https://docs.sqlalchemy.org/en/21/dialects/).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from types import MappingProxyType

@@ -3,8 +3,6 @@
 The marks are control characters, which a spec cannot contain.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

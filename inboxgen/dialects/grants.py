@@ -1,7 +1,5 @@
 """The privileges that the consumers and the maintenance commands require."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 

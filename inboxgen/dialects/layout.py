@@ -1,7 +1,5 @@
 """Line breaks and indentation for SQL. Only whitespace between tokens changes."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 

@@ -1,7 +1,5 @@
 """Conversion of spec values to stored key values and SQL literals."""
 
-from __future__ import annotations
-
 import hashlib
 from uuid import UUID
 

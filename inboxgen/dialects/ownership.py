@@ -15,8 +15,6 @@ An interrupted run or `create_all()` may have created the object, so it counts a
 - the marker table, only on MySQL and MariaDB and not in a standalone inbox: its definition and comment, with no rows.
 """
 
-from __future__ import annotations
-
 import re
 from abc import abstractmethod
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Build the SQL that selects the markers to purge, and the checks of the purge job."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from dataclasses import replace

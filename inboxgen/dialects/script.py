@@ -1,7 +1,5 @@
 """How a database refuses a step, and how its command-line client runs a migration."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Build the queries that read the source table of `seed` in pages."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

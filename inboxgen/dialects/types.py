@@ -1,7 +1,5 @@
 """Generic SQLAlchemy column types. The binary type has no length, so the runtime enforces it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from sqlalchemy import BigInteger, DateTime, LargeBinary, String, Text, Uuid

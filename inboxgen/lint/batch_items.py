@@ -1,7 +1,5 @@
 """Find out what code does with a batch's items: all that it was given, and the new ones that the claim returns."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Check a `claim_*_batch` block, and adapt the reports of the rules for a single claim to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 

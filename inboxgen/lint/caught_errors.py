@@ -1,7 +1,5 @@
 """Decide without a path whether later code could learn of a caught error, or a rollback repairs the failure."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache

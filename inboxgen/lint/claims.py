@@ -1,7 +1,5 @@
 """Check the code between a claim and its commit, and the response that follows."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator
 from dataclasses import replace

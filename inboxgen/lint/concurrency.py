@@ -1,7 +1,5 @@
 """Find calls that hand the session to a thread or a task."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Recognize library calls that have an effect outside the database."""
 
-from __future__ import annotations
-
 import ast
 import re
 

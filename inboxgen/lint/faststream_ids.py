@@ -1,7 +1,5 @@
 """Recognize the `message_id` that FastStream makes up for a Kafka, Redis or NATS message."""
 
-from __future__ import annotations
-
 import ast
 import re
 

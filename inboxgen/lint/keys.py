@@ -1,7 +1,5 @@
 """Find calls of `MessageKey` that do not fit its fields, or that pass an id that is unsafe as a key."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator
 from pathlib import Path

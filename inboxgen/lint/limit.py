@@ -1,7 +1,5 @@
 """Limit the work on one function or claim. It is counted in steps, so that every run stops at the same point."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.diagnostics import Location

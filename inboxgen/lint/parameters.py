@@ -1,7 +1,5 @@
 """Resolve what a function's parameters declare: their types, and their FastAPI dependencies."""
 
-from __future__ import annotations
-
 import ast
 import re
 

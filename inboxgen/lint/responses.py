@@ -1,7 +1,5 @@
 """Find the HTTP error responses that a function can return."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Iterator

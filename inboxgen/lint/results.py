@@ -1,7 +1,5 @@
 """Check that the results of `claim_*` and `publish` calls are awaited and used."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator
 from dataclasses import replace

@@ -3,8 +3,6 @@
 `service_session` joins such later sessions, so its code is not checked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from inboxgen.lint import database

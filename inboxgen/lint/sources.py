@@ -1,7 +1,5 @@
 """Read and parse the application's Python files, and find the files that they import."""
 
-from __future__ import annotations
-
 import ast
 import io
 import platform

@@ -1,7 +1,5 @@
 """Find the calls that may run the application's code, but that the tracer could not follow."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterable, Iterator

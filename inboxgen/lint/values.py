@@ -1,7 +1,5 @@
 """What the tracer knows about the values in a handler, and the calls that it records."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """How each broker names a consumer. Deployed groups have the default names, so their derivation must never change."""
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass
 

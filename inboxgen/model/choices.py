@@ -1,7 +1,5 @@
 """Enumerations for the spec's options."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 

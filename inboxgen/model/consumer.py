@@ -1,7 +1,5 @@
 """The consumers and the messages that they handle."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import timedelta
 

@@ -1,7 +1,5 @@
 """What `verify` expects to find in a database."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.model.inbox import Inbox

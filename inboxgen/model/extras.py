@@ -1,7 +1,5 @@
 """The optional parts of a standalone package, and the advice for adding one."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 from inboxgen.model.inbox import Inbox

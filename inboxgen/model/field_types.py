@@ -1,7 +1,5 @@
 """The built-in types of message fields. docs/reference/development.md has the steps for adding one."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The names and values that earlier versions of a spec have left in the database, as recorded in the lock file."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 

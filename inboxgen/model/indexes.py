@@ -1,7 +1,5 @@
 """The non-unique indexes, with the table and column names of one inbox."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass
 
 from inboxgen.model.inbox import Inbox

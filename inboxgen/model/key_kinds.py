@@ -1,7 +1,5 @@
 """The kinds of column that a key can have, with what is the same on every database."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from inboxgen.model.table import Kind

@@ -1,7 +1,5 @@
 """Message types and their fields."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Iterable
 from dataclasses import dataclass

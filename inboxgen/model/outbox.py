@@ -1,7 +1,5 @@
 """What an inbox's application publishes, and where the relay sends it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """The names of hash partitions and their indexes. They are stored in databases, so these rules must not change."""
 
-from __future__ import annotations
-
 from inboxgen.model.inbox import Inbox
 from inboxgen.names import MAX_IDENTIFIER_BYTES, shorten, snake_case
 

@@ -3,8 +3,6 @@
 Changing a key path changes what a duplicate is, so every existing tree would have to confirm it (R624).
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Where a producer puts a message's key, type and content, and how much one delivery may contain."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The existing table that a new inbox is seeded from."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

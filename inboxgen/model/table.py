@@ -1,7 +1,5 @@
 """The inbox's tables, with every database name resolved."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 from typing import ClassVar

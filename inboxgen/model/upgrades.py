@@ -4,8 +4,6 @@ Lock files store the keys of both registries, so never rename one. A tree keeps 
 needs it. To delete one, add its key to `_RETIRED` in `repository/lock/file.py`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum, auto
 

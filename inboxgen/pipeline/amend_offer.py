@@ -1,7 +1,5 @@
 """Offer `--amend` for a rejected change of an inbox that may never have been deployed."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes.adoption import was_adopted

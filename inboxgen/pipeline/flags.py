@@ -1,7 +1,5 @@
 """The options of a run, under their names on the command line."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

@@ -1,7 +1,5 @@
 """Add the handler's move to R603's fix, so that following it does not end in R409."""
 
-from __future__ import annotations
-
 from posixpath import dirname
 
 from inboxgen.changes.consumers import as_renamed, rename_rejection

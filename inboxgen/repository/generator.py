@@ -1,7 +1,5 @@
 """Hash the parts of inboxgen that affect its output, without importing them."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Ask Git about the user's files. Without Git or a repository, it ignores nothing and has no version of anything."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 Handlers are parsed, never imported. Decorators, type aliases and imported handlers are left to a type checker.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 from collections.abc import Iterable, Mapping

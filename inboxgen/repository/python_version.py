@@ -1,7 +1,5 @@
 """Read which versions of Python a project declares."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import NamedTuple

@@ -4,8 +4,6 @@ A file that cannot be read never passes for an empty one. `read_text` stops the 
 what is generated or whether that is safe. `search_text` names the file in a warning, and is for all others.
 """
 
-from __future__ import annotations
-
 import os
 import tokenize
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Validates `app`, the import paths of the application's own objects."""
 
-from __future__ import annotations
-
 from inboxgen.model.inbox import App
 from inboxgen.runtime.application.factory_call import literal_arguments
 from inboxgen.spec.messages import check_import_path

@@ -1,7 +1,5 @@
 """Validation of the `batch` consumer option."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

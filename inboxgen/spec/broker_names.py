@@ -1,7 +1,5 @@
 """Validation of the consumers' `broker_name` settings."""
 
-from __future__ import annotations
-
 from inboxgen.model import Inbox
 from inboxgen.model.broker_names import NAME_RULES
 from inboxgen.spec.report import Report

@@ -1,7 +1,5 @@
 """Rejects the options that cannot apply with `transaction: caller`."""
 
-from __future__ import annotations
-
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.standalone import UNIVERSAL_APP_KEYS
 

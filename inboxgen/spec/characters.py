@@ -1,7 +1,5 @@
 """Characters that are invisible or look like ASCII, as web pages, word processors and input methods produce them."""
 
-from __future__ import annotations
-
 import unicodedata
 from functools import cache
 

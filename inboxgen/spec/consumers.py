@@ -1,7 +1,5 @@
 """Builds message types and consumers, and validates their names and options."""
 
-from __future__ import annotations
-
 from inboxgen.model import Batch, Consumer, Effect, IgnoreOlder, Message, Naming, OnUnknown
 from inboxgen.names import snake_case
 from inboxgen.spec import shape

@@ -1,7 +1,5 @@
 """Builds the dead-letter table and determines the retry limits."""
 
-from __future__ import annotations
-
 from dataclasses import fields
 from datetime import timedelta
 

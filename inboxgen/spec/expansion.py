@@ -3,8 +3,6 @@
 A few lines can describe millions of fields, because a message can contain another one several times.
 """
 
-from __future__ import annotations
-
 import sys
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Validation of `extra_columns`, which the marker stores and the key ignores."""
 
-from __future__ import annotations
-
 from inboxgen.model import KeyType
 from inboxgen.spec import options, shape
 from inboxgen.spec.keys import parse_type

@@ -1,7 +1,5 @@
 """Validation of `from` in `extra_columns`."""
 
-from __future__ import annotations
-
 from inboxgen.model import Inbox, MessageField
 from inboxgen.model.message import with_nested
 from inboxgen.model.producer import split_path

@@ -1,7 +1,5 @@
 """Decides whether `new` can complete a spec that has no `inbox`. The hints must agree with `new` on that."""
 
-from __future__ import annotations
-
 import os
 import re
 import stat

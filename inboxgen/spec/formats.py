@@ -3,8 +3,6 @@
 The patterns also appear in the JSON Schema, so they use only syntax common to Python, Rust and ECMAScript.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import timedelta
 

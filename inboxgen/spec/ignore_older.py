@@ -1,7 +1,5 @@
 """Validation of the entity and version fields of `ignore_older`."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from inboxgen.model import ENTITY_FIELDS, VERSION_FIELDS, Message

@@ -1,7 +1,5 @@
 """Validation of the size limits of a delivery."""
 
-from __future__ import annotations
-
 from inboxgen.model.producer import DEFAULT_LIMITS, Limits
 from inboxgen.spec.formats import size
 from inboxgen.spec.report import Report

@@ -1,7 +1,5 @@
 """Validation of `handles` as a list, for applications that build each message themselves."""
 
-from __future__ import annotations
-
 import math
 
 import yaml

@@ -1,7 +1,5 @@
 """Builds the message types, and validates their names and fields."""
 
-from __future__ import annotations
-
 import keyword
 import re
 from dataclasses import replace

@@ -4,8 +4,6 @@ The checks read the model, so they also apply to the spec in a lock file. A conf
 stored data has the name: that of a column, table or index, or the type of the published messages.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Values are JSON. Defaults are omitted so that adding a model field does not change existing lock files.
 """
 
-from __future__ import annotations
-
 import json
 from dataclasses import asdict, fields
 from functools import cache, lru_cache

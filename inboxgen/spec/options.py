@@ -1,7 +1,5 @@
 """The extra columns and tables that consumer options require."""
 
-from __future__ import annotations
-
 from inboxgen.model import CLAIM_FIELDS, KeyType, Kind
 from inboxgen.spec import shape
 

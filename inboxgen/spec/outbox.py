@@ -1,7 +1,5 @@
 """Validates `outbox`, and builds its settings and its table."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

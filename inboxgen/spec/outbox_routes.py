@@ -1,7 +1,5 @@
 """Validates `outbox.publishes`: the messages, their destinations and their keys."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 

@@ -1,7 +1,5 @@
 """Rejects consumer options that need to know the fields of a user's own message class."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from inboxgen.model import Consumer, Message

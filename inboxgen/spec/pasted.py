@@ -4,8 +4,6 @@ Such a character is legal in a comment and in many values, and the error that it
 spec is validated again with ASCII in place of all of them. A character is reported if restoring it adds an error.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections import Counter

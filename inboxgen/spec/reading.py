@@ -1,7 +1,5 @@
 """Reads a spec file, and reports I/O errors, invalid encodings and invisible characters."""
 
-from __future__ import annotations
-
 import codecs
 import re
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Validation of routing by message type: `handles` as a mapping, and `ignore`."""
 
-from __future__ import annotations
-
 import re
 
 from inboxgen.model import Message, Route

@@ -1,7 +1,5 @@
 """Validates `table.partition` and `table.distribute`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

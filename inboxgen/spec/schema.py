@@ -1,7 +1,5 @@
 """Generates the published JSON Schema from the spec models."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue

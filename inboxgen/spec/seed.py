@@ -1,7 +1,5 @@
 """Validates the `seed` section."""
 
-from __future__ import annotations
-
 import re
 
 from inboxgen.model import KeyColumn, Table

@@ -1,7 +1,5 @@
 """What a spec accepts at each path, read from the models in `shape`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from functools import cache, cached_property
 from types import UnionType

@@ -1,7 +1,5 @@
 """Validation of a consumer's `tombstones`."""
 
-from __future__ import annotations
-
 from inboxgen.model import Message, Producer
 from inboxgen.model.message import with_nested
 from inboxgen.model.producer import split_path

@@ -1,7 +1,5 @@
 """Formats a setting as YAML for a diagnostic."""
 
-from __future__ import annotations
-
 import math
 import re
 from typing import Any

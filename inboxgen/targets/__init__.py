@@ -1,7 +1,5 @@
 """Rendering of all output files, as a pure function of the spec, the lock file and Alembic's heads."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from inboxgen.changes.broker_names import reject_shared_names

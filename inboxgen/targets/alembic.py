@@ -1,7 +1,5 @@
 """The Alembic environment that a first run can create from templates/alembic/."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 

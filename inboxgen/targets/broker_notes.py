@@ -1,7 +1,5 @@
 """The notes that `inboxgen new` prints about broker settings."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes.broker_names import changed_name_notes, task_order_notes

@@ -1,7 +1,5 @@
 """The history of a tree, according to its lock file and the current spec."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """Record which revisions change the unique key, so that `probe` and `verify` can name one that is pending."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes.columns import kept

@@ -1,7 +1,5 @@
 """The notes that `inboxgen new` prints about the message key."""
 
-from __future__ import annotations
-
 from inboxgen.model import Dialect, Inbox, Kind
 
 

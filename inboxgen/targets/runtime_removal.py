@@ -1,7 +1,5 @@
 """Reject a change to `runtime: none` while the stored data still needs the runtime."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes.rejections import rejection

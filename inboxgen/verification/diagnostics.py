@@ -1,7 +1,5 @@
 """Report drift and the results of the checks as diagnostics."""
 
-from __future__ import annotations
-
 from pathlib import PurePosixPath
 
 import sqlalchemy as sa

@@ -1,7 +1,5 @@
 """Run the checks that the generated `probe` command has, without a generated package."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 

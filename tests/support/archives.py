@@ -44,8 +44,6 @@ def pack(folder, archive):
 
 def unpack(archive, folder):
     with tarfile.open(archive) as tar:
-        # Python has extraction filters from 3.11.4 on.
-        tar.extraction_filter = getattr(tarfile, "data_filter", None)
         tar.extractall(folder)
 
 

@@ -1,7 +1,5 @@
 """`inboxgen schema`."""
 
-from __future__ import annotations
-
 import click
 
 from inboxgen.cli.group import Subcommand

@@ -1,7 +1,5 @@
 """Warn, once for each set of tables, of an inbox that Alembic's autogenerate cannot match with its model."""
 
-from __future__ import annotations
-
 from inboxgen.model import Inbox
 from inboxgen.model.choices import BUILT_IN_SCHEMAS
 from inboxgen.model.partitions import table_prefix

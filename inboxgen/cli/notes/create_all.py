@@ -1,7 +1,5 @@
 """The warning for a revision whose `create_all()` conflicts with `app.metadata`."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.diagnostics.report import printable

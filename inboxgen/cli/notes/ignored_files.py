@@ -3,8 +3,6 @@
 `new` and `regenerate` warn. `check` does not look for ignored files.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from inboxgen.diagnostics.report import printable

@@ -1,7 +1,5 @@
 """Warn of a package that seems to have moved without its spec."""
 
-from __future__ import annotations
-
 from inboxgen.diagnostics import Location, Notice
 from inboxgen.repository.history.orphans import valid_locks
 from inboxgen.repository.plan.decisions import Action

@@ -1,7 +1,5 @@
 """The notes for a project whose Python is older than the generated code needs, or newer than inboxgen's."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

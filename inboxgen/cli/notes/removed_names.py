@@ -1,7 +1,5 @@
 """List the public names that a run removes. Handlers are imported late, so their imports fail only at a delivery."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Mapping
 

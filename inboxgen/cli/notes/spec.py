@@ -1,7 +1,5 @@
 """Say how a spec was understood, so that its author can notice a mistake before deploying it."""
 
-from __future__ import annotations
-
 from inboxgen.diagnostics.report import printable
 from inboxgen.model import Inbox, Table, Uniqueness
 from inboxgen.model.message import nested_in

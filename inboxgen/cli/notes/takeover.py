@@ -1,7 +1,5 @@
 """Warn when generated code starts to receive the messages of an inbox that the application has called itself."""
 
-from __future__ import annotations
-
 from inboxgen.diagnostics.report import printable
 from inboxgen.model import Inbox
 from inboxgen.repository.plan.planner import Plan

@@ -1,7 +1,5 @@
 """Report on an unchanged inbox. This imports little, so that such a run is quick."""
 
-from __future__ import annotations
-
 from inboxgen.cli.notes.ignored_files import ignored_files_warning
 from inboxgen.cli.output import print_message, print_result, print_warnings
 from inboxgen.diagnostics.report import up_to_date

@@ -3,8 +3,6 @@
 The settings are written into the spec, so that later runs depend neither on the file's name nor on any detection.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from inboxgen.cli.output import print_message, print_result

@@ -1,7 +1,5 @@
 """The starter spec that `inboxgen init --producer` writes."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from textwrap import fill

@@ -1,7 +1,5 @@
 """Create the spec file for `init` and `adopt`."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import click

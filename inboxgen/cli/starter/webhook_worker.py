@@ -1,7 +1,5 @@
 """Give a first spec a webhook worker, if its provider needs one."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """What a step that names one of the package's commands says about its database."""
 
-from __future__ import annotations
-
 from inboxgen.model import Inbox
 
 

@@ -1,7 +1,5 @@
 """Find the consumers that an edit adds, for the steps that connect each to its messages."""
 
-from __future__ import annotations
-
 from inboxgen.model import Inbox
 from inboxgen.model.consumer import Consumer
 

@@ -1,7 +1,5 @@
 """The steps that fit an inbox to the conventions of the project's own env.py."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The privileges that the new revisions ask for, which no migration grants."""
 
-from __future__ import annotations
-
 from inboxgen.dialects.steps import BEFORE_MIGRATING
 from inboxgen.repository.plan.planner import Plan
 

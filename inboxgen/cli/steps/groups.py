@@ -1,7 +1,5 @@
 """Where the Kafka, NATS or Redis group of an added consumer starts. Only the user knows which messages it needs."""
 
-from __future__ import annotations
-
 from inboxgen.cli.steps.consumers import added_consumers
 from inboxgen.model import Inbox
 from inboxgen.repository.plan.planner import Plan

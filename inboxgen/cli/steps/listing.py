@@ -1,7 +1,5 @@
 """Number the manual steps of a run, under one or two headings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from enum import Enum

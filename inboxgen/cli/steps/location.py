@@ -1,7 +1,5 @@
 """The advice for a new package in a directory from which the application is not imported."""
 
-from __future__ import annotations
-
 import posixpath
 
 from inboxgen.diagnostics.fixes import Rerun

@@ -1,7 +1,5 @@
 """The edits that a changed `package` requires."""
 
-from __future__ import annotations
-
 from inboxgen.model import Inbox
 from inboxgen.repository.configure.old_import import import_change, old_import
 from inboxgen.repository.plan.planner import Plan

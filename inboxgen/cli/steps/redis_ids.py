@@ -1,7 +1,5 @@
 """The upgrade of a Redis inbox whose stored markers can hold shortened ids."""
 
-from __future__ import annotations
-
 from inboxgen.model import Inbox, Kind
 from inboxgen.repository.plan.planner import Plan
 

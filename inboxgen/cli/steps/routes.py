@@ -1,7 +1,5 @@
 """The step that connects a webhook's provider to the routes of added consumers."""
 
-from __future__ import annotations
-
 from inboxgen.cli.steps.consumers import added_consumers
 from inboxgen.model import Inbox
 

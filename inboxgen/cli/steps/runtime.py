@@ -3,8 +3,6 @@
 No command names the distribution without its source, because inboxgen does not own that name on any index.
 """
 
-from __future__ import annotations
-
 import json
 from importlib.metadata import distributions
 from pathlib import PurePosixPath

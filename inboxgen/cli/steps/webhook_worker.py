@@ -1,7 +1,5 @@
 """The steps that keep a webhook's stored requests from waiting for a worker that nobody runs."""
 
-from __future__ import annotations
-
 from inboxgen.cli.steps.consumers import added_consumers
 from inboxgen.model import Inbox
 

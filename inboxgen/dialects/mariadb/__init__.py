@@ -1,7 +1,5 @@
 """MariaDB, defined by its differences from MySQL."""
 
-from __future__ import annotations
-
 from inboxgen.dialects.database import ColumnTypes
 from inboxgen.dialects.mysql import MySQL
 from inboxgen.model import Dialect

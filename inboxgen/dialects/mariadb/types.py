@@ -1,7 +1,5 @@
 """Column types for MariaDB: MySQL's types with NO PAD collations, in which trailing spaces are significant."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from sqlalchemy.types import TypeEngine

@@ -1,7 +1,5 @@
 """SQL Server."""
 
-from __future__ import annotations
-
 from uuid import UUID
 
 from inboxgen.dialects.database import ColumnTypes

@@ -1,7 +1,5 @@
 """Adoption on SQL Server. Each check must be its own batch, because a missing column fails a whole batch."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.dialects.adoption import BINARY_KINDS, MAX_PROBLEMS, AdoptsTable, Problems, Value

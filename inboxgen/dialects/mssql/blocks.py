@@ -1,7 +1,5 @@
 """Control flow and dynamic SQL in T-SQL."""
 
-from __future__ import annotations
-
 from inboxgen.dialects.layout import QUOTED_WIDTH, indented, message_lines, wrap
 from inboxgen.dialects.mssql.catalog import unicode
 

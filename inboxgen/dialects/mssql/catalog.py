@@ -1,7 +1,5 @@
 """System catalog queries for SQL Server."""
 
-from __future__ import annotations
-
 from inboxgen.dialects.catalog import Lookup, Queries
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.fragments import fragment

@@ -5,8 +5,6 @@ build therefore runs between two transactions. See
 https://learn.microsoft.com/sql/relational-databases/indexes/guidelines-for-online-index-operations.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.dialects.mssql.blocks import IndexBuild, refuse_if

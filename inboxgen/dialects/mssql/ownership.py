@@ -1,7 +1,5 @@
 """Conflict queries for SQL Server."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.dialects.alter import AltersInPlace, Names

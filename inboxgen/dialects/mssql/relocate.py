@@ -1,7 +1,5 @@
 """Renaming or moving the table on SQL Server, with a synonym or view for the previous release."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.dialects.alter import TABLE_PRIVILEGES, Names

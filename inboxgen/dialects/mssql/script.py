@@ -1,7 +1,5 @@
 """Checks and SQL files on SQL Server. A file is one batch and one transaction, which any error rolls back."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import groupby, takewhile

@@ -3,8 +3,6 @@
 Keys use a binary collation. Comparisons still ignore trailing spaces in strings and trailing zeros in binary values.
 """
 
-from __future__ import annotations
-
 from typing import Any, cast
 
 from sqlalchemy import BINARY, NVARCHAR, VARBINARY, VARCHAR, BigInteger, String, Uuid

@@ -1,7 +1,5 @@
 """MySQL, which is also the base for MariaDB."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 from uuid import UUID
 

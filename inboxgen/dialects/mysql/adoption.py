@@ -1,7 +1,5 @@
 """Adoption on MySQL and MariaDB. Claims would not fail without the key, so a refusal must never be recorded."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.dialects.adoption import BINARY_KINDS, Problems, Value

@@ -1,7 +1,5 @@
 """System catalog queries for MySQL and MariaDB. Their triggers cannot silently discard a row, so none are checked."""
 
-from __future__ import annotations
-
 import re
 
 from inboxgen.dialects.catalog import Lookup, Queries

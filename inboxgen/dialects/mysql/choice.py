@@ -1,7 +1,5 @@
 """Conditional statements for MySQL and MariaDB, which have no IF outside stored programs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.dialects.layout import QUOTED_WIDTH, continued_literal, indented, wrap

@@ -1,7 +1,5 @@
 """Checks and SQL files on MySQL and MariaDB. DDL cannot be rolled back, so a refusal replaces the statement."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.dialects.fragments import fragment, variable

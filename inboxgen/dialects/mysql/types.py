@@ -3,8 +3,6 @@
 MariaDB's native UUID type is avoided because it rejects ids that do not conform to RFC 4122.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from sqlalchemy import BINARY, VARBINARY, BigInteger, String, Text, UniqueConstraint

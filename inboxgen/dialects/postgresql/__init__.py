@@ -1,7 +1,5 @@
 """PostgreSQL."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from inboxgen.dialects.database import ColumnTypes

@@ -1,7 +1,5 @@
 """Adoption on PostgreSQL. The second check shares its transaction with the update of Alembic's version."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.dialects.adoption import MAX_PROBLEMS, AdoptsTable, Problems, Value

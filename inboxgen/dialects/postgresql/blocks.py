@@ -1,7 +1,5 @@
 """PL/pgSQL blocks, which make a condition and its step one statement."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.dialects.layout import continued_literal, indented

@@ -6,8 +6,6 @@ writes to distributed tables, so every table of the inbox must be registered.
 Lock files hash the text of the statements that `distribute` returns, so it must not change.
 """
 
-from __future__ import annotations
-
 from inboxgen.dialects.database import Database
 from inboxgen.dialects.layout import exists
 from inboxgen.dialects.literals import text

@@ -1,7 +1,5 @@
 """Conflict queries for PostgreSQL, where tables, views, sequences and indexes share one namespace."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Hash partitions on PostgreSQL, and the schema changes that must handle each partition separately."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.dialects.alter import Names

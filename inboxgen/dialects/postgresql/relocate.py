@@ -1,7 +1,5 @@
 """Renaming or moving the table on PostgreSQL, with a compatibility view for the previous release."""
 
-from __future__ import annotations
-
 from inboxgen.dialects.alter import TABLE_PRIVILEGES, Names
 from inboxgen.dialects.grants import operator_step
 from inboxgen.dialects.layout import indented

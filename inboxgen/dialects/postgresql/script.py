@@ -1,7 +1,5 @@
 """Checks and SQL files on PostgreSQL. Statements share a transaction unless they cannot run in one."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import groupby
 

@@ -4,8 +4,6 @@ Everything happens in one transaction under an exclusive lock. A waiting writer 
 and finds the copy with every marker.
 """
 
-from __future__ import annotations
-
 from inboxgen.dialects.fragments import fragment
 from inboxgen.dialects.layout import indented
 from inboxgen.dialects.literals import text

@@ -1,7 +1,5 @@
 """Column types for PostgreSQL. The "C" collation compares strings byte by byte."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from sqlalchemy import BigInteger, Uuid

@@ -1,7 +1,5 @@
 """SQLite."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from inboxgen.dialects.database import ColumnTypes

@@ -1,7 +1,5 @@
 """Adoption on SQLite. Writers are locked out until the commit, so one check is enough."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.dialects.adoption import BINARY_KINDS, MAX_PROBLEMS, AdoptsTable, Problems, Value

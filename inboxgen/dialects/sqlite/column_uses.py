@@ -3,8 +3,6 @@
 It reads a name in double quotes as a string once the column is gone, and ignores the columns that a trigger writes.
 """
 
-from __future__ import annotations
-
 import glob
 import re
 from collections.abc import Sequence

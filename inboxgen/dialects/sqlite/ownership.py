@@ -1,7 +1,5 @@
 """Conflict queries for SQLite. A revision is one transaction, so only `create_all()` can have done one of its steps."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.dialects.alter import RebuildsTable

@@ -1,7 +1,5 @@
 """Checks and SQL files on SQLite. It has no conditional DDL, so the client must stop at the first error."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from inboxgen.dialects.fragments import fragment, variable

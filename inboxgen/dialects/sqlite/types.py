@@ -1,7 +1,5 @@
 """Column types for SQLite. String keys need text affinity, which a column declared UUID or DATETIME lacks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from sqlalchemy import Integer

@@ -1,7 +1,5 @@
 """Find the user's revisions whose `create_all()` would create the tables that `app.metadata` declares."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterable, Iterator
 from pathlib import Path

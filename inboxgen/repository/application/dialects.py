@@ -1,7 +1,5 @@
 """Find the databases that an application and its tests use."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable
 from typing import NamedTuple

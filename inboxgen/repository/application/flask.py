@@ -1,7 +1,5 @@
 """Find the Flask applications and factories that initialize a Flask-SQLAlchemy extension."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import defaultdict

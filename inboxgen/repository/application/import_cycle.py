@@ -1,7 +1,5 @@
 """Find a circular import between the package and the module of `app.metadata`, without executing either."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Find the value of the spec's `app.metadata` among the application's module-level definitions."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Find the values of the spec's `app` key among the application's module-level assignments."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import defaultdict

@@ -1,7 +1,5 @@
 """Infer a starter spec's settings from the application's files, without importing them."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """Compute the edits of `new --configure`. Each function returns its input if it cannot edit it safely."""
 
-from __future__ import annotations
-
 import ast
 import re
 import tomllib

@@ -1,7 +1,5 @@
 """Find where env.py adds the inbox under an outdated section or database, and compute the correction."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from copy import deepcopy

@@ -3,8 +3,6 @@
 Alembic applies that hook to the database's tables but not to the models, so the inbox seems not to exist yet.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator
 

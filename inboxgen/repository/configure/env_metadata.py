@@ -3,8 +3,6 @@
 Autogenerate emits `drop_table` for every table that is not in the target metadata, which would delete all markers.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

@@ -1,7 +1,5 @@
 """The code that adds the inbox to Alembic's `target_metadata`, for the inbox's history and database only."""
 
-from __future__ import annotations
-
 import ast
 import json
 from collections.abc import Mapping, Sequence

@@ -1,7 +1,5 @@
 """Find and change an import of the package by a name that a changed `package` has replaced."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Support `--amend` by rolling the lock file back to its state before the last generated revision."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from pathlib import PurePosixPath
@@ -66,7 +64,7 @@ def amended(
         protected=lock.earlier.head,
         features=replace(lock.features, upgraded=lock.earlier.upgraded),
         entries=entries,
-        pending_revisions=tuple(map(PendingRevision, own, parents)),
+        pending_revisions=tuple(map(PendingRevision, own, parents, strict=False)),
     )
 
 

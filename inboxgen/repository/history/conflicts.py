@@ -1,7 +1,5 @@
 """Detect conflicts with other files: lost lock files, another spec's table, and handlers at an old path."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 

@@ -4,8 +4,6 @@ A lock file's paths are relative to the spec's directory. That directory is not 
 moved as a whole. When files are missing, it is inferred from where they are now.
 """
 
-from __future__ import annotations
-
 import os
 import posixpath
 from collections import defaultdict

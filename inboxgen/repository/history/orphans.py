@@ -1,7 +1,5 @@
 """Pair a spec that has moved to another directory with the lock file that it left behind."""
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Check that the spec names the database and the history that the inbox's revisions belong to."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection
 from dataclasses import replace

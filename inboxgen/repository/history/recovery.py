@@ -3,8 +3,6 @@
 Version control may not have these files, because a first revision is often amended before any commit.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ The lock file keeps the path that a revision was generated at, because that name
 works with the current paths, and translates them back when it records the result.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Recognize the generated revisions to which the user has given ids of their own, such as `0041`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import replace

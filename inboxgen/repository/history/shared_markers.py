@@ -1,7 +1,5 @@
 """Detect two specs of one project that write the same markers, so that each would skip the other's messages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 

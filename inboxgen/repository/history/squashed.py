@@ -1,7 +1,5 @@
 """Support `--squashed` by updating the lock file after the user has squashed their Alembic revisions."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Find the comments in Python source, which its syntax tree omits."""
 
-from __future__ import annotations
-
 import io
 import tokenize
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Find the `_core` folder among a tree's files, and anything in it that does not belong there."""
 
-from __future__ import annotations
-
 import posixpath
 from collections.abc import Collection, Iterable, Iterator
 

@@ -7,8 +7,6 @@ is compared first, because it needs no parsing.
 Fingerprints are stored in lock files, so the normalized forms must not change.
 """
 
-from __future__ import annotations
-
 import ast
 import hashlib
 import re

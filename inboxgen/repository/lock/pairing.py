@@ -1,7 +1,5 @@
 """Recognize inboxgen's lock files, and find the spec of each, even if the lock file is damaged."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

@@ -4,8 +4,6 @@ Existing scripts stay, and users may delete them. `purge.sql` and `seed.sql` are
 the setting, scripts resume only if none was skipped or deleted in between, because a gap would skip a change.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import PurePosixPath

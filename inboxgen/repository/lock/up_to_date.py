@@ -1,7 +1,5 @@
 """Check quickly whether a tree is up to date, without loading YAML, SQLAlchemy or the templates."""
 
-from __future__ import annotations
-
 import re
 from pathlib import PurePosixPath
 

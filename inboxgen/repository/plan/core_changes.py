@@ -1,7 +1,5 @@
 """Set the changes to the copied modules apart, so that the commands can report them in one line."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -3,8 +3,6 @@
 The first matching row applies. The values of `Wanted` and `Recorded` include the lock file's keywords.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import StrEnum
 

@@ -1,7 +1,5 @@
 """Format a plan as a unified diff, with the SQL first."""
 
-from __future__ import annotations
-
 import difflib
 import io
 from collections.abc import Iterator, Sequence

@@ -1,7 +1,5 @@
 """Detect an environment that runs each revision once per database, and passes the name to `upgrade()`."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Locate the Alembic environment, including those that the application configures in code."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

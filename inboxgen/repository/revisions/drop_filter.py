@@ -1,7 +1,5 @@
 """Decide from the revisions' text alone whether one may drop the inbox, so that most checks need not parse any."""
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path, PurePosixPath

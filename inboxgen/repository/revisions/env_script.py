@@ -1,7 +1,5 @@
 """Search the user's env.py for the package. Every `check` does this, so the fixes are in `env_metadata`."""
 
-from __future__ import annotations
-
 import ast
 import re
 

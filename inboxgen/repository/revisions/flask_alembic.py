@@ -1,7 +1,5 @@
 """Recognize Flask-Alembic, which has no env.py and keeps its revisions directly in the script directory."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Recognize a generated revision by its content, because the user may rename the file."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

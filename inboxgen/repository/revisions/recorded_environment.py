@@ -1,7 +1,5 @@
 """Find the Alembic environment of a generated inbox from its lock file, without loading its spec."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.diagnostics import RepositoryError

@@ -1,7 +1,5 @@
 """Choose among the sections of an INI file that share one env.py."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The fix for a message's field that needs another name, although the JSON may keep the present one."""
 
-from __future__ import annotations
-
 from inboxgen.spec.writing import yaml_line
 
 _MAX_PRINTED_LENGTH = 200

@@ -1,7 +1,5 @@
 """Finds the setting that is nearest to an unknown name."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from inboxgen.spec.hints.typos import misspelled

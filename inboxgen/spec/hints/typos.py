@@ -1,7 +1,5 @@
 """Suggestions by spelling. Only a near typo gets one, because a merely similar word usually means something else."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from difflib import SequenceMatcher, get_close_matches
 

@@ -4,8 +4,6 @@ A word is *accepted* only if it has one possible meaning. A word with a likely m
 rejected, and the error names the setting. Both kinds match in any letter case, with or without separators.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from functools import lru_cache

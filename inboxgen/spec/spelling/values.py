@@ -1,7 +1,5 @@
 """Translates one choice, type or duration."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container
 from typing import Any

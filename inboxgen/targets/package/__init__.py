@@ -1,7 +1,5 @@
 """Chooses the modules of the generated package, and renders each from its template and context."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, Any
 
 from inboxgen.brokers import client_of

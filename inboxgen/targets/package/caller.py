@@ -1,7 +1,5 @@
 """The modules of a package with `transaction: caller`, and the contexts of `package/caller/`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """The context of `package/classifier.py.j2`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Copy the modules of `inboxgen/runtime/` that a generated package imports into its `_core/` folder."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from functools import cache

@@ -1,7 +1,5 @@
 """The context of `package/dead_letters.py.j2`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The context of `decoding.py.j2`, of the parts that it includes, and of `decoder.py.j2`."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from functools import cached_property

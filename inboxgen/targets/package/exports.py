@@ -1,7 +1,5 @@
 """The context of `package/__init__.py.j2`: the package's public names."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.model import Inbox

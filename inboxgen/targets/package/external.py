@@ -1,7 +1,5 @@
 """The context of `package/external.py.j2`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The context of the handler skeletons in `package/handlers/`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.model import Batch, Consumer

@@ -1,7 +1,5 @@
 """The context of the templates that wire the Kafka worker."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from inboxgen.model import Consumer

@@ -1,7 +1,5 @@
 """The context of `package/key.py.j2` and `package/standalone/_types.py.j2`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.dialects import databases_of

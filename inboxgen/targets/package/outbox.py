@@ -1,7 +1,5 @@
 """The context of `package/outbox.py.j2`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.model import FIELD_TYPES, Inbox, Message, MessageField, OutboxSettings

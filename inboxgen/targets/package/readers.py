@@ -1,7 +1,5 @@
 """Source code that follows a path in a delivery, and that builds a message from the values."""
 
-from __future__ import annotations
-
 import dataclasses
 import keyword
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The context of `package/runtime.py.j2`, and of the other templates that describe the inbox to the runtime."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Source code for a random `MessageKey`, used by the generated test and the live probe."""
 
-from __future__ import annotations
-
 from inboxgen.model import KEY_KINDS, Inbox, KeyColumn
 
 _UUID_HEX_LENGTH = 32

@@ -1,7 +1,5 @@
 """The names that every template of the generated package can use."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.dialects import DATABASES, databases_of

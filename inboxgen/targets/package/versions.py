@@ -1,7 +1,5 @@
 """The context of `package/versions.py.j2`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from hashlib import sha256
 

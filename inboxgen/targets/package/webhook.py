@@ -1,7 +1,5 @@
 """The modules that receive webhooks, and their contexts."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

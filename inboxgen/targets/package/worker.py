@@ -1,7 +1,5 @@
 """The contexts of the templates that wire the worker and its command `run`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import ceil
 

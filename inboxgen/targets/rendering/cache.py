@@ -1,7 +1,5 @@
 """A content-addressed cache on disk. A missing, damaged or read-only cache costs time, and is never an error."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import stat

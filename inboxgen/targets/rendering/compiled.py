@@ -1,7 +1,5 @@
 """A disk cache for compiled templates, because compiling them is a large part of a run."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 from tempfile import gettempdir

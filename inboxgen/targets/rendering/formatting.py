@@ -3,8 +3,6 @@
 Neither tool reads the user's configuration, and neither is loaded when the result is cached.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -4,8 +4,6 @@ A template opts in with the tag `{% derive_sync %}`. Only its literal text is re
 of a Jinja expression is never changed, which protects the user's names and lets a template write `{{ "await" }}`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 

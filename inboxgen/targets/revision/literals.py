@@ -1,7 +1,5 @@
 """SQL as Python string literals for `op.execute`."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 

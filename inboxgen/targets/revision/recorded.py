@@ -1,7 +1,5 @@
 """The database state that the lock file records: the unsettled change, and the schemas of removed dialects."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from dataclasses import replace

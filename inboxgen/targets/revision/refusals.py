@@ -1,7 +1,5 @@
 """The ways in which a failed check raises its error. templates/revision/reason.j2 gets the reason out of each."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

@@ -1,7 +1,5 @@
 """The comment above each statement in `statements.sql`. It says when the statement runs, and what its results mean."""
 
-from __future__ import annotations
-
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
 from inboxgen.targets.sql.statements import reads_in_transaction
 

@@ -1,7 +1,5 @@
 """Generate `purge.sql`, the equivalent of the `purge` command for a database scheduler."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from textwrap import indent

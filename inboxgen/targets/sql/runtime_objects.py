@@ -1,7 +1,5 @@
 """Builds the runtime's objects for one dialect, as the generated package does, so that their SQL can be shown."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from types import SimpleNamespace
 from typing import Any

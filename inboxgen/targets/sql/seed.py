@@ -1,7 +1,5 @@
 """Generate `seed.sql`, the statements that the `seed` command executes."""
 
-from __future__ import annotations
-
 from sqlalchemy import bindparam, insert, literal_column, select
 
 from inboxgen.dialects import databases_of

@@ -1,7 +1,5 @@
 """Choose the SQL files that a tree gets, from its spec and the scripts that its lock file lists."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.model import FileKind, Inbox, RenderedFile

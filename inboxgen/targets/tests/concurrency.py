@@ -1,7 +1,5 @@
 """The generated concurrency test, in which two processes receive the same message."""
 
-from __future__ import annotations
-
 import posixpath
 from dataclasses import dataclass
 from pathlib import PurePosixPath

@@ -96,15 +96,17 @@ def importing_runtime_names(package: str, files: dict[str, str]) -> str:
 
 
 def test_mypy_strict(mypy_cache: str, tmp_path: Path) -> None:
-    for example in RUNNABLE:
+    examples = [example for example in EXAMPLES if inbox(example).python == (3, 11)]
+    for example in examples:
         module = inbox(example).module
         files = {f"{module}/{path}": text for path, text in text_files(source_folder(example) / module).items()}
         files[f"uses_{module}.py"] = importing_runtime_names(module, files)
         files |= text_files(tree(example) / "tests")
         write(tmp_path, sharing_the_runtime(example, files))
-    for number, script in enumerate({file.read_text() for file in migrations(RUNNABLE)}):
+    for number, script in enumerate({file.read_text() for file in migrations(examples)}):
         (tmp_path / f"migration_{number}.py").write_text(script)  # they all have the same module names
-    check("-m", "mypy", "--strict", "--cache-dir", mypy_cache, ".", cwd=tmp_path, MYPYPATH=str(ROOT))
+    options = "--strict", "--python-version", "3.11", "--cache-dir", mypy_cache
+    check("-m", "mypy", *options, ".", cwd=tmp_path, MYPYPATH=str(ROOT))
 
 
 def migrations(examples: Iterable[str]) -> list[Path]:

@@ -346,6 +346,8 @@ def test_text_that_looks_like_a_mistake_is_accepted_once_it_is_escaped(url, esca
 @pytest.mark.parametrize(("project", "line"), SYNC_PLACES)
 def test_async_fallback_lets_a_sync_inbox_use_an_async_driver(project, line, folder_of, closed):
     result = run(folder_of(project), line, f"postgresql+asyncpg://app:{SECRET}@{closed}/shop?async_fallback=true")
-    # SQLAlchemy 2.0 tries to connect. 2.1 removed the option, and reports its own error.
-    assert_reported(result, REFUSED if sqlalchemy.__version__.startswith("2.0.") else "async_fallback|greenlet")
+    # SQLAlchemy 2.0 starts to connect, with an implicit event loop that Python 3.14 has removed.
+    # 2.1 removed the option, and reports its own error.
+    has_option = sqlalchemy.__version__.startswith("2.0.")
+    assert_reported(result, "no current event loop" if has_option else "async_fallback|greenlet")
     assert "synchronous driver" not in result[1]

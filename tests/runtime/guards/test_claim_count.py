@@ -81,10 +81,12 @@ def other_sqlalchemy(config: pytest.Config) -> Path:
     return other_versions.installed(config, "sqlalchemy-2.0", "sqlalchemy>=2.0.40,<2.1")
 
 
-def measure_with(folder: Path, asked: dict[str, tuple[str, str, bool]]) -> subprocess.CompletedProcess[str]:
+def measure_with(
+    folder: Path, asked: dict[str, tuple[str, str, bool]], python: str = sys.executable
+) -> subprocess.CompletedProcess[str]:
     """Measure the drivers in a process that imports SQLAlchemy from `folder`."""
     return subprocess.run(
-        [sys.executable, "-m", "tests.runtime.guards.claim_counts"],
+        [python, "-m", "tests.runtime.guards.claim_counts"],
         input=json.dumps(asked),
         capture_output=True,
         text=True,
@@ -107,16 +109,27 @@ def test_claim_counts_on_sqlalchemy_20(pytestconfig: pytest.Config, isolated_on:
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(sys.version_info >= (3, 13), reason="this SQLAlchemy predates Python 3.13")
 def test_claim_counts_on_the_oldest_sqlalchemy(
     pytestconfig: pytest.Config, isolated_on: Callable[..., Counter]
 ) -> None:
-    folder = other_versions.installed(
-        pytestconfig, f"sqlalchemy-{OLDEST_SQLALCHEMY}", f"sqlalchemy=={OLDEST_SQLALCHEMY}"
-    )
-    done = measure_with(folder, {name: arguments(name, isolated_on) for name in DRIVERS_FOR_OLDEST_SQLALCHEMY})
+    python = other_versions.oldest_python()  # This SQLAlchemy cannot be imported from Python 3.13 on.
+    requirements = f"sqlalchemy=={OLDEST_SQLALCHEMY}", "psycopg[binary]", "psycopg2-binary", "pymysql"
+    folder = other_versions.installed(pytestconfig, "oldest-sqlalchemy", *requirements, python=python)
+    done = measure_with(folder, {name: arguments(name, isolated_on) for name in DRIVERS_FOR_OLDEST_SQLALCHEMY}, python)
     assert done.returncode == 0, done.stderr
     counts = {name: expected(DRIVERS[name][0]) for name in DRIVERS_FOR_OLDEST_SQLALCHEMY}
     assert json.loads(done.stdout) == {"sqlalchemy": OLDEST_SQLALCHEMY, "counts": counts}
-    done = measure_with(folder, {"psycopg": arguments("psycopg", isolated_on)})
+    done = measure_with(folder, {"psycopg": arguments("psycopg", isolated_on)}, python)
     assert "AtomicityError: the driver psycopg requires SQLAlchemy 2.0.40 or later" in done.stderr
+
+
+@pytest.mark.slow
+def test_claim_counts_on_the_oldest_python(pytestconfig: pytest.Config, isolated_on: Callable[..., Counter]) -> None:
+    python = other_versions.oldest_python()
+    oldest = "sqlalchemy[asyncio]==2.0.40", "psycopg==3.2.0", "psycopg-binary==3.2.0"
+    requirements = *oldest, "asyncpg", "aiosqlite==0.20.0", "pymysql"
+    folder = other_versions.installed(pytestconfig, "oldest-python", *requirements, python=python)
+    drivers = "psycopg", "psycopg-async", "asyncpg", "sqlite3", "aiosqlite", "pymysql"
+    done = measure_with(folder, {name: arguments(name, isolated_on) for name in drivers}, python)
+    assert done.returncode == 0, done.stderr
+    assert json.loads(done.stdout)["counts"] == {name: expected(DRIVERS[name][0]) for name in drivers}

@@ -167,12 +167,10 @@ def test_returning_the_connection_to_the_pool_is_rejected(counter: Counter, way:
 
 
 def test_sqlite3_autocommit_attribute_is_checked(in_memory: Counter) -> None:
-    """Python 3.11's sqlite3 has no `autocommit`, so the attribute is simulated."""
-
-    class Modern(sqlite3.Connection):
+    class Autocommitting(sqlite3.Connection):
         autocommit = True
 
-    engine = _engine(Modern)
+    engine = _engine(Autocommitting)
     in_memory.package.models.Base.metadata.create_all(engine)
     shop.metadata.create_all(engine)
     assert replace(in_memory, engine=engine).deliver().status == "AtomicityError"

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -45,13 +44,11 @@ def test_begin_from_an_engine_event_is_accepted(counter: Counter, statement: str
     assert counter.deliver(sessions=sessions) == DUPLICATE
 
 
-if sys.version_info >= (3, 12):  # sqlite3.connect gained `autocommit` in 3.12
-
-    @pytest.mark.parametrize(("autocommit", "allowed"), [(False, True), (True, False)])
-    def test_autocommit_modes_of_python_312(counter: Counter, autocommit: bool, allowed: bool) -> None:
-        sessions = sessionmaker(create_engine(counter.engine.url, connect_args={"autocommit": autocommit}))
-        assert counter.deliver(sessions=sessions) == (PROCESSED if allowed else rolled_back())
-        assert counter.deliver() == (DUPLICATE if allowed else PROCESSED)
+@pytest.mark.parametrize(("autocommit", "allowed"), [(False, True), (True, False)])
+def test_autocommit_modes_of_sqlite3(counter: Counter, autocommit: bool, allowed: bool) -> None:
+    sessions = sessionmaker(create_engine(counter.engine.url, connect_args={"autocommit": autocommit}))
+    assert counter.deliver(sessions=sessions) == (PROCESSED if allowed else rolled_back())
+    assert counter.deliver() == (DUPLICATE if allowed else PROCESSED)
 
 
 def test_begin_event_with_legacy_transaction_control_is_accepted(counter: Counter) -> None:

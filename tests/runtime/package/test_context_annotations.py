@@ -20,9 +20,7 @@ consumers: [credit]
 api: {api}
 app: {{context: '{module}:delivery'}}
 """
-# Annotations are lazy by default from Python 3.14 on.
-LAZY = "" if sys.version_info >= (3, 14) else "from __future__ import annotations"
-APPLICATION = """{future}
+APPLICATION = """
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Annotated
 
@@ -38,8 +36,8 @@ def delivery(consumer: {annotation}):
     yield
 """
 MODULES = {
-    "type_checking_import": APPLICATION.format(future=LAZY, annotation="Name | None"),
-    "computed_annotation": APPLICATION.format(future="", annotation="Annotated[str | None, dict(**LIMITS)]"),
+    "type_checking_import": APPLICATION.format(annotation="Name | None"),
+    "computed_annotation": APPLICATION.format(annotation="Annotated[str | None, dict(**LIMITS)]"),
 }
 
 

@@ -1,7 +1,5 @@
 """Select the modules that wire the generated command line, and build their template contexts."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from inboxgen.model import Dialect, Inbox

@@ -1,7 +1,5 @@
 """The context of `package/operations/dead_letters.py.j2`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.targets.package.deliveries import DispatchContext

@@ -1,7 +1,5 @@
 """The context of `operations/decode.py.j2`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.model.producer import PROPERTIES

@@ -1,7 +1,5 @@
 """The context of `operations/probe.py.j2`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields
 
 from inboxgen.dialects import databases_of

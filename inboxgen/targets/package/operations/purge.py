@@ -1,7 +1,5 @@
 """The context of `operations/purge.py.j2`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.dialects.adopted import may_be_adopted

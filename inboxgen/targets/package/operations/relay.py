@@ -1,7 +1,5 @@
 """The context of the template that wires the command `relay`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.brokers import Client, relay_client

@@ -1,7 +1,5 @@
 """The contexts of a standalone `models.py`, and of the modules that it imports."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox

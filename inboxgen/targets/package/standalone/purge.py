@@ -1,7 +1,5 @@
 """The context of `package/standalone/_purge.py.j2`."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.dialects import databases_of

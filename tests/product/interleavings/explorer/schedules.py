@@ -22,7 +22,7 @@ def format_table(names, steps, labels):
         cell = step.action.value + label.replace("|", "/")[:_LABEL_WIDTH]
         rows.append([cell if name == step.actor else "" for name in names])
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
-    return "\n".join(f"| {' | '.join(map(str.ljust, row, widths))} |" for row in rows)
+    return "\n".join(f"| {' | '.join(map(str.ljust, row, widths, strict=True))} |" for row in rows)
 
 
 def parse_table(table):
