@@ -7,8 +7,7 @@ install_windows_python() {
   export WINEPATH='C:\py;C:\py\Scripts;C:\py\Library\bin'
   # Wine would otherwise download Mono and Gecko, and write desktop menus.
   export WINEDLLOVERRIDES='mscoree=;mshtml=;winemenubuilder.exe='
-  local home=$WINEPREFIX/drive_c/py packages=(binutils wine wine64) as_root=() version
-  version=$(<.python-version)
+  local home=$WINEPREFIX/drive_c/py packages=(binutils wine wine64) as_root=()
   windows_packages=$home/Lib/site-packages
 
   if ! dpkg --status "${packages[@]}" >/dev/null 2>&1; then
@@ -23,12 +22,9 @@ install_windows_python() {
   WINEDLLOVERRIDES+=';mountmgr.sys='
 
   micromamba create --yes --quiet --prefix "$home" --platform win-64 \
-    --override-channels --channel conda-forge "python=$version"
+    --override-channels --channel conda-forge "python=$(<.python-version)"
   # A query of WMI crashes Wine 8.0. Python does without the module.
   rm "$home/DLLs/_wmi.pyd"
-  # micromamba puts pure-Python packages where Linux expects them.
-  cp -r "$home/lib/python$version/site-packages/." "$windows_packages"
-  rm -r "${home:?}/lib"
 
   # Wine 8.0 lacks the random number function that ruff and pydantic import.
   printf 'EXPORTS\nProcessPrng = advapi32.SystemFunction036\n' >"$WINEPREFIX/random.def"

@@ -42,6 +42,6 @@ def shell():
         variables[UV_VARIABLES_BY_PIP_SETTING[name]] = value
 
     def run_line(line, folder, **extra_variables):
-        return run(["sh", "-ec", line], folder, PIP_PYTHON=str(folder / ".venv"), **variables, **extra_variables)
+        return run(["sh", "-ec", line], folder, PIP_PYTHON=str(folder / ".venv"), **(variables | extra_variables))
 
     return run_line

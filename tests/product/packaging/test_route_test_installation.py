@@ -10,6 +10,7 @@ import pytest
 
 import inboxgen
 from tests.product.packaging.tools import COMMIT, PYPROJECT
+from tests.support.other_versions import oldest_python
 from tests.support.pages import section, snippets
 
 GUIDE_COMMANDS = "".join(snippets("route-test.md", "sh") + snippets("reference/route-test.md", "sh")).splitlines()
@@ -60,15 +61,16 @@ def git_url(shell, checkout):
 
 @pytest.fixture
 def in_project(shell, checkout, git_url, tmp_path, monkeypatch):
-    """Return a function that runs a command line in a project that pins the oldest SQLAlchemy 2."""
+    """Return a function that runs a command line in a project on the oldest Python and SQLAlchemy 2."""
     # CI's constraints have a newer one.
     for variable in {"PIP_CONSTRAINT", "UV_CONSTRAINT"} & os.environ.keys():
         constraints = tmp_path / f"{variable}.txt"
         constraints.write_text(re.sub(r"(?im)^sqlalchemy\b.*", "", Path(os.environ[variable]).read_text()))
         monkeypatch.setenv(variable, str(constraints))
     (tmp_path / "pyproject.toml").write_text(PYPROJECT)
-    shell(f"uv add {OLDEST_SQLALCHEMY}", tmp_path)
-    return partial(shell, folder=tmp_path, INBOXGEN_CHECKOUT=str(checkout), INBOXGEN_URL=git_url)
+    variables = {"INBOXGEN_CHECKOUT": str(checkout), "INBOXGEN_URL": git_url, "UV_PYTHON": oldest_python()}
+    shell(f"uv add {OLDEST_SQLALCHEMY}", tmp_path, **variables)
+    return partial(shell, folder=tmp_path, **variables)
 
 
 def guide_command(installer, source):
@@ -122,7 +124,10 @@ def test_uv_rebuilds_it_after_the_checkout_changes(in_project, checkout, tmp_pat
 @pytest.mark.parametrize(
     ("removed", "kept_module"), [("inboxgen", "inboxgen_testing"), ("inboxgen-testing", "inboxgen.testing")]
 )
-def test_uninstalling_one_keeps_the_other(in_project, uninstall, removed, kept_module, tmp_path):
+def test_uninstalling_one_keeps_the_other(shell, checkout, uninstall, removed, kept_module, tmp_path):
+    # inboxgen itself needs a newer Python than the other tests' project has.
+    (tmp_path / "pyproject.toml").write_text(PYPROJECT)
+    in_project = partial(shell, folder=tmp_path, INBOXGEN_CHECKOUT=str(checkout))
     in_project(guide_command("uv", "CHECKOUT"))
     in_project('uv pip install --python .venv --no-deps "$INBOXGEN_CHECKOUT"')
     kept_folder = kept_module.partition(".")[0] + "/"
