@@ -42,6 +42,7 @@ channel.start_consuming()
 # Each message is delivered twice.
 PRINT_IDS = """
 import asyncio
+import itertools
 import json
 
 from faststream import AckPolicy, FastStream
@@ -50,11 +51,13 @@ from faststream.rabbit import RabbitBroker, RabbitMessage, RabbitQueue
 import settings
 
 broker = RabbitBroker(settings.URL)
+# `redelivered` can be set at the first call, because FastStream requeues a message that arrives while it starts.
+fails = itertools.cycle([True, False])
 
 @broker.subscriber(RabbitQueue(settings.SOURCE, declare=False), ack_policy=AckPolicy.NACK_ON_ERROR)
 async def receive(message: RabbitMessage):
     print("ids:", json.dumps([message.raw_message.message_id, message.message_id]))
-    if not message.raw_message.redelivered:
+    if next(fails):
         raise LookupError
 
 asyncio.run(FastStream(broker).run())

@@ -17,8 +17,11 @@ FAILURES = 5  # By default, the middleware makes three attempts.
 
 TASKS = """
 import asyncio
+import logging
 
 from taskiq import SimpleRetryMiddleware
+
+logging.basicConfig(level=logging.INFO)  # taskiq does not configure a process that the fork server starts.
 
 {broker}
 broker.add_middlewares({middleware})

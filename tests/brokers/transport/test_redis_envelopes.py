@@ -4,9 +4,11 @@ import asyncio
 import json
 import random
 from importlib import import_module
+from unittest.mock import patch
 
 import pytest
 from faststream.redis import BinaryMessageFormatV1
+from faststream.redis.parser.binary import BinaryWriter
 from sqlalchemy import text
 
 from inboxgen.runtime.brokers.redis.faststream_envelope import unwrap
@@ -25,8 +27,19 @@ def envelope(body, headers):
     return asyncio.run(BinaryMessageFormatV1.encode(message=body, reply_to="", headers=headers, correlation_id="c"))
 
 
-def send(stream, message_id, **content):
-    stream.client.xadd(stream.name, {"__data__": envelope({"id": message_id, **content}, {"message_id": message_id})})
+def old_envelope(body, headers):
+    """Encode as FastStream did before 0.7.9, which gave the length of a `str` in characters."""
+
+    def write_string(writer, string):
+        writer.write_short(len(string))
+        writer.write(string.encode() if isinstance(string, str) else string)
+
+    with patch.object(BinaryWriter, "write_string", write_string):
+        return envelope(body, headers)
+
+
+def send(stream, message_id, encode=old_envelope, **content):
+    stream.client.xadd(stream.name, {"__data__": encode({"id": message_id, **content}, {"message_id": message_id})})
 
 
 @pytest.mark.parametrize(
@@ -51,8 +64,9 @@ def test_json_envelope_of_faststream_0_5():
     assert unwrap(b'{"data": "{}", "headers": {"message_id": "m"}}') == (b"{}", {"message_id": "m"})
 
 
+@pytest.mark.parametrize("encode", [envelope, old_envelope])
 @pytest.mark.parametrize("convert", [str, str.encode])
-def test_headers_are_read_whole(convert):
+def test_headers_are_read_whole(convert, encode):
     choices = random.Random(0)
 
     def word():
@@ -60,13 +74,13 @@ def test_headers_are_read_whole(convert):
 
     for _ in range(200):
         headers = {f"{number}{word()}": word() for number in range(choices.randrange(4))}
-        body, found = unwrap(envelope(b"\x00body", {convert(name): convert(value) for name, value in headers.items()}))
+        body, found = unwrap(encode(b"\x00body", {convert(name): convert(value) for name, value in headers.items()}))
         assert (body, found) == (b"\x00body", {"correlation_id": "c", **headers})
 
 
 def test_damaged_envelope_is_not_guessed_at():
     whole = envelope(b"", {"message_id": "Köln"})
-    mixed = envelope(b"", {"message_id": "Köln", "city": "Köln".encode()})
+    mixed = old_envelope(b"", {"message_id": "Köln", "city": "Köln".encode()})
     for damaged in (mixed, *(whole[:size] for size in range(10, len(whole)))):
         with pytest.raises(ValueError, match="headers"):
             unwrap(damaged)
@@ -75,8 +89,9 @@ def test_damaged_envelope_is_not_guessed_at():
 def test_worker_applies_each_id_and_the_whole_body(engine):
     ids = ["Köln-1001", "Köln-1002", "é", "plain"]
     with place() as stream:
-        for message_id in ids * 2:
-            send(stream, message_id)
+        for message_id in ids:
+            send(stream, message_id, old_envelope)
+            send(stream, message_id, envelope)
         stream.send({"id": "m", "data": json.dumps({"id": "inner"})})
         service = Service(engine, stream)
         with service(package(*QUICK, spec=SPEC)):

@@ -1,7 +1,7 @@
 """Reads the envelope in which FastStream's producers combine a body and headers.
 
 FastStream's own parser takes any JSON object with a string `data` for an envelope,
-and cuts off the end of a header that is not ASCII.
+and cuts off the end of an older producer's header that is not ASCII.
 """
 
 import json
@@ -41,7 +41,7 @@ def _is_json_envelope(document: Any) -> bool:
 def _read_headers(block: bytes) -> dict[str, object]:
     """Read the headers with the unit of length in which they fill their block.
 
-    FastStream gives the length of a `str` in characters, and of `bytes` in bytes.
+    The unit is bytes, but before 0.7.9, FastStream counted a `str` in characters.
     """
     for encoding in ("latin-1", "utf-8"):  # Latin-1 has one character for each byte
         strings = _split(block, encoding)
