@@ -20,7 +20,7 @@ def oldest_python():
 
 def installed(config, name, *requirements, python=sys.executable):
     """Return a directory with `requirements` and their dependencies. It is kept in pytest's cache under `name`."""
-    folder = config.cache.mkdir(name)
+    folder = config.cache.mkdir(f"{name}-{sys.implementation.cache_tag}")
     if not any(folder.glob("*.dist-info")):
         pip = [sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-compile"]
         unpinned = {key: value for key, value in os.environ.items() if key != "PIP_CONSTRAINT"}
