@@ -25,6 +25,8 @@ install_windows_python() {
     --override-channels --channel conda-forge "python=$(<.python-version)"
   # A query of WMI crashes Wine 8.0. Python does without the module.
   rm "$home/DLLs/_wmi.pyd"
+  # Wine 8.0 also lacks CopyFile2, without which shutil copies the file itself.
+  echo 'import _winapi; del _winapi.CopyFile2' >"$windows_packages/sitecustomize.py"
 
   # Wine 8.0 lacks the random number function that ruff and pydantic import.
   printf 'EXPORTS\nProcessPrng = advapi32.SystemFunction036\n' >"$WINEPREFIX/random.def"
