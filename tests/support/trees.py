@@ -24,8 +24,6 @@ SPECS = Path(__file__).parents[2] / "examples"
 SPEC_PATHS = spec_paths(SPECS)
 EXAMPLES = tuple(name for name in SPEC_PATHS if "-" not in name)
 """The first specs. One with a name of the form `FIRST-EDIT` is a later edit of another."""
-RUNNABLE = tuple(name for name in EXAMPLES if load(SPEC_PATHS[name]).python <= sys.version_info[:2])
-"""The examples whose code this Python can run: only ruff, black and pyright read the syntax of a newer one."""
 
 
 @cache

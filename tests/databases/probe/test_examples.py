@@ -14,9 +14,9 @@ from tests.databases.probe.conftest import is_healthy, probed
 from tests.runtime.content.shop import ASYNC_DRIVERS
 from tests.support.command_line import Call
 from tests.support.sql_reader import parse
-from tests.support.trees import RUNNABLE, inbox, package
+from tests.support.trees import EXAMPLES, inbox, package
 
-OPERATED = [example for example in RUNNABLE if inbox(example).has_cli]
+OPERATED = [example for example in EXAMPLES if inbox(example).has_cli]
 CASES = [(example, dialect) for example in OPERATED for dialect in inbox(example).dialects]
 # The examples with `app` import an application that does not exist here.
 LIVE_CASES = [(example, on) for example, on in CASES if on is not Dialect.MSSQL and not inbox(example).app]

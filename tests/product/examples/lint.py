@@ -35,8 +35,7 @@ def main() -> int:
         options = ["--isolated", "--no-cache", "--no-respect-gitignore", f"--select={RULES}"]
         options += [f"--target-version=py3{inbox.python[1]}", f"--config=src=['{inbox.package.parent}']"]
         exit_codes.append(subprocess.call([sys.executable, "-m", "ruff", "check", *options], cwd=folder))
-        if inbox.python <= sys.version_info[:2]:
-            sources += [folder / inbox.package, *folder.glob("tests/*.py"), *folder.glob("migrations/versions/*.py")]
+        sources += [folder / inbox.package, *folder.glob("tests/*.py"), *folder.glob("migrations/versions/*.py")]
     if sources and not arguments.no_mypy:
         mypy = [sys.executable, "-m", "mypy", "--strict", "--config-file="]
         environment = os.environ | {"MYPYPATH": str(runtime_folder())}

@@ -21,10 +21,10 @@ from tests.product.examples.concurrency_test_runner import (
 from tests.support.matrix import FULL_MATRIX
 from tests.support.pages import blocks, section, snippets
 from tests.support.servers import MARIADB_DRIVER, MYSQL_DRIVER, POSTGRESQL_DRIVER
-from tests.support.trees import RUNNABLE, generate, inbox
+from tests.support.trees import EXAMPLES, generate, inbox
 
 # A standalone package has another generated test, with other names and skips.
-WITH_RUNTIME = [example for example in RUNNABLE if not inbox(example).standalone]
+WITH_RUNTIME = [example for example in EXAMPLES if not inbox(example).standalone]
 # Together, these have each database, API and key type. bytes_key runs in test_concurrent_runs_on_one_database.
 WITHOUT_SERVER = ["async_api", "bigint_key", "ef_core", "library"]
 ON_POSTGRESQL = ["async_api", "external", "kafka"]

@@ -23,7 +23,7 @@ from tests.support.generated import ROOT
 from tests.support.library import runtime_folder
 from tests.support.matrix import FULL_MATRIX
 from tests.support.shared_folders import shared_root
-from tests.support.trees import EXAMPLES, RUNNABLE, inbox, text_files, tree
+from tests.support.trees import EXAMPLES, inbox, text_files, tree
 
 CORE_IMPORT = re.compile(r"from ([\w.]*\._core|inboxgen_runtime)\b")
 WITH_OWN_CORE = ("smallest", "caller_async", "each")
@@ -176,18 +176,18 @@ def test_black_changes_nothing() -> None:
 def test_every_module_imports_without_a_warning(tmp_path: Path) -> None:
     modules = [
         ".".join((inbox(example).module, *file.relative_to(source_folder(example)).with_suffix("").parts[1:]))
-        for example in RUNNABLE
+        for example in EXAMPLES
         for file in (source_folder(example) / inbox(example).module).rglob("*.py")
     ]
     # Each example's own modules import their part of the runtime. One copy of a module is enough for the rest.
     names = list({name.rpartition("._core.")[2]: name for name in modules}.values())
-    folders = [ROOT, *map(source_folder, RUNNABLE), runtime_folder()]
+    folders = [ROOT, *map(source_folder, EXAMPLES), runtime_folder()]
     environment = {"PYTHONPATH": paths(folders), "GITHUB_WEBHOOK_SECRET": "test"}
     check("-W", "error", "-c", IMPORT_MODULES, tmp_path, *names, cwd=shared_root(), **environment)
 
 
 def test_generated_code_does_not_import_inboxgen() -> None:
-    for file in distinct_modules(map(tree, RUNNABLE)):
+    for file in distinct_modules(map(tree, EXAMPLES)):
         assert "inboxgen" not in set(imported(ast.parse(file.read_bytes()))), file
 
 

@@ -9,7 +9,7 @@ import pytest
 
 from inboxgen.runtime.aio.worker.flavor import stop_on_signal
 from tests.product.examples.selection import covering_modules
-from tests.support.trees import RUNNABLE, tree
+from tests.support.trees import EXAMPLES, tree
 
 UNIX_ONLY = re.compile(
     r"""
@@ -60,7 +60,7 @@ def test_detection(code):
 
 
 def test_no_unconditional_unix_name():
-    files = covering_modules(map(tree, RUNNABLE))
+    files = covering_modules(map(tree, EXAMPLES))
     assert [(file, name) for file in files for name in unguarded_names(ast.parse(file.read_bytes()))] == []
 
 
