@@ -12,8 +12,7 @@ install_into() {
       options+=("--$name=$value")
     fi
   done
-  # uWSGI's build changes its environment while other threads start the compiler, which can then fail to start.
-  CPUCOUNT=1 UV_HTTP_TIMEOUT=300 uv pip install --quiet --python "$environment" --system-certs "${options[@]}" "${@:2}"
+  UV_HTTP_TIMEOUT=300 uv pip install --quiet --python "$environment" --system-certs "${options[@]}" "${@:2}"
 }
 
 # Debian 12 has no package for micromamba.
