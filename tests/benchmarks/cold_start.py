@@ -3,8 +3,6 @@
 Run: python -m tests.benchmarks.cold_start [runs]
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import shutil

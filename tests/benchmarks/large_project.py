@@ -18,8 +18,6 @@ FUNCTIONS_PER_MODULE = 15
 SPEC = "inbox: orders\nruntime: none\ndialects: [postgresql]\nconsumers: [credit]\n"
 # As in an application, most imports recur in other modules, and some do not.
 IMPORTS = """\
-from __future__ import annotations
-
 import logging
 from datetime import UTC, datetime
 from decimal import Decimal

@@ -3,8 +3,6 @@
 Run: python -m tests.benchmarks.lint [runs]
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from statistics import median

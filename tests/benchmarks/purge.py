@@ -3,8 +3,6 @@
 Run: python -m tests.benchmarks.purge [markers] [server ...]
 """
 
-from __future__ import annotations
-
 import importlib
 import sys
 import time

@@ -3,8 +3,6 @@
 Run: python -m tests.benchmarks.round_trips
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable, Iterator

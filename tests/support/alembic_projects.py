@@ -1,7 +1,5 @@
 """Build a user's repository with an Alembic environment and the first inbox revision."""
 
-from __future__ import annotations
-
 import io
 import os
 import re

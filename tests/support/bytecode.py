@@ -4,8 +4,6 @@ The tests write no bytecode next to their sources, so thousands of processes wou
 a generated package. This cache is keyed by content, so it serves every copy of a module and is never stale.
 """
 
-from __future__ import annotations
-
 import _imp
 import hashlib
 import marshal

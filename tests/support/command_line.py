@@ -1,7 +1,5 @@
 """Run `python -m <package>` in this process."""
 
-from __future__ import annotations
-
 import importlib
 import json
 from argparse import Namespace

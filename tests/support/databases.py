@@ -1,7 +1,5 @@
 """Fresh databases with the tables of a generated package and of the shop."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path

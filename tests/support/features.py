@@ -3,8 +3,6 @@
 With `api: async`, a result must be awaited.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from inspect import iscoroutinefunction
 from types import ModuleType

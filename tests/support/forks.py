@@ -1,7 +1,5 @@
 """Subprocesses for replicas, seeding and Alembic, forked from a server that has done the slow imports."""
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import shlex

@@ -5,8 +5,6 @@ lacks, so a spec is read as in a project that has the runtime: it gets `runtime:
 its own values.
 """
 
-from __future__ import annotations
-
 import atexit
 import hashlib
 import importlib

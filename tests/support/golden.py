@@ -1,7 +1,5 @@
 """Golden files: compared folder by folder, and rewritten by `pytest --update-golden` except in CI."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from difflib import unified_diff

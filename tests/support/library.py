@@ -3,8 +3,6 @@
 This module must not import inboxgen: see tests/runtime/without_generator/.
 """
 
-from __future__ import annotations
-
 import shutil
 import sys
 from importlib import import_module

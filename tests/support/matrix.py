@@ -7,8 +7,6 @@ are glob patterns for the ids of cases that must also run, as in `reduced_matrix
 Set INBOXGEN_TEST_FULL_MATRIX=1 to run every case.
 """
 
-from __future__ import annotations
-
 import os
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """Let mypy analyze the libraries once per test run. That takes longer than checking most generated packages."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

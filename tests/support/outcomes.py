@@ -1,7 +1,5 @@
 """Read the outcome of a `consume_*` call, whether it returns or raises."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import ModuleType
 from typing import Any

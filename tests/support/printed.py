@@ -1,7 +1,5 @@
 """Copy a command out of a message and run it, as a user would."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import os

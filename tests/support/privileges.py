@@ -1,7 +1,5 @@
 """Drop root temporarily, for tests of file permissions."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

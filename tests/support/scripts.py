@@ -1,7 +1,5 @@
 """Extract the statements from generated SQL files, without their error handling."""
 
-from __future__ import annotations
-
 import re
 
 from inboxgen.model import MYSQL_DIALECTS, Dialect

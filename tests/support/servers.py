@@ -9,8 +9,6 @@ SQL Server is used only if `INBOXGEN_TEST_MSSQL_URL` is set, with the driver in 
 `.ci/services` starts neither Citus nor Galera. `NO_CITUS` and `NO_GALERA` name the variables that their tests need.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Folders that are built once per test run and shared between xdist workers."""
 
-from __future__ import annotations
-
 import atexit
 import os
 import shutil

@@ -1,7 +1,5 @@
 """The business tables. Credits have no unique key, so double processing is visible. Order numbers are unique."""
 
-from __future__ import annotations
-
 from types import ModuleType
 from typing import Any
 

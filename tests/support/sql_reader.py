@@ -3,8 +3,6 @@
 sqlglot is used only for parsing. Transpiling with it can change the meaning of a unique index.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Generate each example's tree in an empty repository, once per run."""
 
-from __future__ import annotations
-
 import contextlib
 import importlib
 import io

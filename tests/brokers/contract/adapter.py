@@ -1,7 +1,5 @@
 """The interface between the contract cases and a transport. `adapters/redis.py` is the reference implementation."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext

@@ -1,7 +1,5 @@
 """Run each contract case against every adapter in `adapters/`."""
 
-from __future__ import annotations
-
 import pkgutil
 from contextlib import ExitStack, closing
 from fnmatch import fnmatch

@@ -16,8 +16,6 @@ An external handler has no session, so its only effect is the recorded call.
 The test and its workers communicate through files, which survive rollbacks, crashes and database outages.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

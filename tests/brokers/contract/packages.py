@@ -1,7 +1,5 @@
 """The generated packages that the workers run."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """A deployed service as the cases see it: a source of messages, worker processes and a database."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """A blocking interface to generated workers, both sync and async."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 import inspect

@@ -1,7 +1,5 @@
 """A Celery worker for the generated tasks, and a producer for its queue."""
 
-from __future__ import annotations
-
 import importlib
 import json
 import socket

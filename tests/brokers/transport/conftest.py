@@ -1,7 +1,5 @@
 """Fixtures that provide a RabbitMQ queue, a database, and a worker thread."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """A TCP proxy that injects network faults."""
 
-from __future__ import annotations
-
 import socket
 from collections.abc import Iterator
 from contextlib import closing, contextmanager, suppress

@@ -3,8 +3,6 @@
 Each input line is a JSON object with the arguments of `start` or of `poll`. Each output line is the JSON result.
 """
 
-from __future__ import annotations
-
 import atexit
 import gc
 import json

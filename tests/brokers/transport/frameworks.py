@@ -1,7 +1,5 @@
 """Helpers for the frameworks that own the worker process."""
 
-from __future__ import annotations
-
 import json
 import os
 import time

@@ -1,7 +1,5 @@
 """Create and inspect temporary RabbitMQ queues."""
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterator

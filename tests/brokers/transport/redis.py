@@ -1,7 +1,5 @@
 """Create and inspect temporary Redis streams."""
 
-from __future__ import annotations
-
 import json
 import os
 import time

@@ -1,7 +1,5 @@
 """Scenarios for the broker-specific tests that run a worker in a thread."""
 
-from __future__ import annotations
-
 from tests.brokers.transport.conftest import Service
 from tests.brokers.transport.workers import wait_until
 

@@ -1,7 +1,5 @@
 """Run moto's SQS server in a subprocess, and create temporary queues on it."""
 
-from __future__ import annotations
-
 import json
 import os
 import socket

@@ -3,8 +3,6 @@
 Run: python -m tests.brokers.transport.stress --messages 2000 --workers 4
 """
 
-from __future__ import annotations
-
 import argparse
 import random
 import signal

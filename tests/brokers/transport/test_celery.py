@@ -1,7 +1,5 @@
 """Celery's task options, retries and chains. `tests/brokers/contract` covers what all transports share."""
 
-from __future__ import annotations
-
 import importlib
 import json
 import os

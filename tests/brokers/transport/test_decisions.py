@@ -1,7 +1,5 @@
 """The worker's decision for each row of `inboxgen explain outcomes`."""
 
-from __future__ import annotations
-
 import importlib
 import logging
 import sqlite3

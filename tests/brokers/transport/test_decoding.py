@@ -1,7 +1,5 @@
 """Decoding is strict. Errors name the invalid field and never include its value."""
 
-from __future__ import annotations
-
 import importlib
 import json
 from datetime import UTC, date, datetime

@@ -1,7 +1,5 @@
 """Dramatiq's limits, callbacks and pipelines. `tests/brokers/contract` covers what all transports share."""
 
-from __future__ import annotations
-
 import importlib
 import logging
 import subprocess

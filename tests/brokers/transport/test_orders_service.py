@@ -1,7 +1,5 @@
 """The demo in docs/brokers/rabbitmq.md."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

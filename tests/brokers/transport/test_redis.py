@@ -1,7 +1,5 @@
 """The Redis worker's configuration errors and supported entry formats."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import json

@@ -1,7 +1,5 @@
 """The handlers and generated packages of the transport tests."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """Workers of a generated package, in processes of their own."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

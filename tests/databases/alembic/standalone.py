@@ -1,7 +1,5 @@
 """Standalone inboxes whose first revisions differ, and the catalog that a database has for one."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from sqlalchemy import URL, text

@@ -1,7 +1,5 @@
 """`new` warns when the user's next autogenerate would drop the inbox, and gives the fix for env.py."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

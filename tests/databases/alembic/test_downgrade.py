@@ -1,7 +1,5 @@
 """A downgrade does not drop the inbox while a message could still be redelivered."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from pathlib import Path
 

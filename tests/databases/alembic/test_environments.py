@@ -1,7 +1,5 @@
 """The first revision upgrades, passes `alembic check` and downgrades in every kind of environment."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from shlex import quote

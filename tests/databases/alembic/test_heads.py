@@ -1,7 +1,5 @@
 """How the parent of an inbox revision is chosen among the user's revisions."""
 
-from __future__ import annotations
-
 import pytest
 
 from inboxgen.diagnostics import RepositoryError

@@ -1,7 +1,5 @@
 """A revision executes and prints exactly its own SQL, for the server that it is connected to."""
 
-from __future__ import annotations
-
 import io
 import os
 import re

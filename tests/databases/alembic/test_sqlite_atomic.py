@@ -1,7 +1,5 @@
 """A revision killed on SQLite is rolled back completely, however the engine is configured for transactions."""
 
-from __future__ import annotations
-
 import sqlite3
 from pathlib import Path
 

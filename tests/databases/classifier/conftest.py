@@ -1,7 +1,5 @@
 """Fixtures that provide rendered classifiers and shared databases."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 import pytest

@@ -1,7 +1,5 @@
 """A common interface to every driver, raw or through SQLAlchemy, in autocommit mode."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 from collections.abc import Awaitable, Callable, Iterator

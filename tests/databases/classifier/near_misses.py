@@ -1,7 +1,5 @@
 """Exceptions that differ as little as possible from one with another fault, each with its own fault's name."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from sqlalchemy import exc

@@ -1,7 +1,5 @@
 """Render the classifier of an inbox as an importable package."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """Provoke deadlocks, lock timeouts and connection failures on any server."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 
 from sqlalchemy import URL

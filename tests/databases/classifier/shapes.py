@@ -4,8 +4,6 @@ The driver's own class is used if it is installed, and otherwise a class with th
 If a driver changes the form of its errors, add the new form and keep the old one.
 """
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Callable
 from functools import partial

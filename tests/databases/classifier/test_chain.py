@@ -1,7 +1,5 @@
 """Which exceptions in a chain the classifier inspects, and which it ignores."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import urllib.error

@@ -1,7 +1,5 @@
 """Every error code that the classifier knows, with its documentation, tested on constructed exceptions."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

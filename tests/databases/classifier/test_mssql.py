@@ -1,7 +1,5 @@
 """Classification of SQL Server driver errors, on constructed exceptions and without a server."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """Classification of real MariaDB and MySQL errors, on every driver, raw and through SQLAlchemy."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from functools import cache

@@ -1,7 +1,5 @@
 """The generated classifier passes linters, and is limited to the spec's dialects and drivers."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Classification of real SQLite errors, on both drivers, raw and through SQLAlchemy."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

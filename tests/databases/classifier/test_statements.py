@@ -1,7 +1,5 @@
 """The classifier recognizes exactly the statements that the generated runtime executes."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from pathlib import Path

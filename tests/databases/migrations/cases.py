@@ -1,7 +1,5 @@
 """The spec changes to migrate, with the settings for the old and new replicas of each."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Generate chains of specs that differ by one change each, and migrate databases along them."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

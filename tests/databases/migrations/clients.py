@@ -1,7 +1,5 @@
 """Run scripts in the databases' command-line clients with their default settings, and inject failures."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Two deliberately unsafe migrations, which prove that the harness detects messages applied twice."""
 
-from __future__ import annotations
-
 import shutil
 import time
 from collections.abc import Callable

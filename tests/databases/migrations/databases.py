@@ -1,7 +1,5 @@
 """A database with two users: the owner, who migrates, and the runtime user, who has minimal privileges."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field

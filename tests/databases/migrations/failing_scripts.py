@@ -1,7 +1,5 @@
 """Make each step of a migration script fail in turn."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from tests.databases.migrations.clients import broken

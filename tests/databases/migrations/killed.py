@@ -1,7 +1,5 @@
 """Kill a revision after each of its statements, and run it again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import count, pairwise, product

@@ -1,7 +1,5 @@
 """Detect that a session waits for a table lock, and commit a write during that wait."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor

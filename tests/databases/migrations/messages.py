@@ -1,7 +1,5 @@
 """Numbered messages for the replicas, and their keys in each release."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 from uuid import UUID

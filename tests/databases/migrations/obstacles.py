@@ -1,7 +1,5 @@
 """For each check of a revision, a row that it must find, and the ways to run that revision."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from inboxgen.dialects import DATABASES

@@ -1,7 +1,5 @@
 """Produce the output of `alembic upgrade --sql` for a case."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Insert duplicates continuously while a revision runs."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Start and control replica processes, and total their reports."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from collections.abc import Iterable, Mapping

@@ -1,7 +1,5 @@
 """Generate one directory per release of a case: before the change, after it, and after each `--settled`."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import shutil

@@ -1,7 +1,5 @@
 """Fill an inbox with markers and their effects, using a release's generated package."""
 
-from __future__ import annotations
-
 import importlib
 import sys
 from typing import Any

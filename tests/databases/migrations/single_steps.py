@@ -1,7 +1,5 @@
 """Run the steps of a migration as an SQL file, without a generated repository."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from inboxgen.dialects.steps import Steps

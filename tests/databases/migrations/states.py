@@ -1,7 +1,5 @@
 """Describe a database's schema, rows and Alembic version, so that tests can compare them."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass
 

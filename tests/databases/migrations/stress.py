@@ -3,8 +3,6 @@
 Run: python -m tests.databases.migrations.stress [--rows N] [--case NAME]... [--engine NAME]...
 """
 
-from __future__ import annotations
-
 import argparse
 import tempfile
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 An online rebuild on MySQL fails with error 1062 if any duplicate insert is rejected while it runs.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from itertools import count, pairwise

@@ -1,7 +1,5 @@
 """Any chain of upgrades produces the last spec's schema, and the downgrades restore the first."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager
 from functools import partial

@@ -4,8 +4,6 @@ These tests read the statements, because most test runs can have neither server.
 accepts a check. In an expected text, `...` stands for any part of one statement.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 Other modules test each check in depth, on one change. These tables have a row for each other place that uses it.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass, replace
 from pathlib import Path

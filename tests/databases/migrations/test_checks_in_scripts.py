@@ -1,7 +1,5 @@
 """With each client's default settings, a refused script loses nothing and is not recorded as applied."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The harness detects unsafe migrations."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Recovery on PostgreSQL when CREATE INDEX CONCURRENTLY is interrupted or finds duplicates."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

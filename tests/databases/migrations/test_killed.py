@@ -1,7 +1,5 @@
 """A revision killed at any statement can be rerun, and duplicates are rejected throughout."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Offline SQL exists for every dialect, and has the same effect as an online migration."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 psql continues after an error. mysql stops, and so does sqlite3 after `.bail on`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """SQL Server scripts are atomic under every kind of failure, in a client that continues after an error."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Run SQL Server scripts on `INBOXGEN_TEST_MSSQL_URL`, with a client that continues after an error."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """After a DBA runs a SQL file, the `alembic stamp` command in its header brings Alembic up to date."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

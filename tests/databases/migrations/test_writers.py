@@ -3,8 +3,6 @@
 On few rows here; `python -m tests.databases.migrations.stress` does the same on many, and there and back.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

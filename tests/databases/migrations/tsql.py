@@ -6,8 +6,6 @@ same level does) and ends the batch. No error inside EXEC bypasses CATCH, and no
 batch. SET takes effect when it is executed.
 """
 
-from __future__ import annotations
-
 import operator
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Simulate a rolling deployment, with old and new replicas consuming before, during and after each revision."""
 
-from __future__ import annotations
-
 import time
 from collections import Counter
 from dataclasses import dataclass, field

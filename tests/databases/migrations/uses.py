@@ -1,7 +1,5 @@
 """The changes whose revisions use checks, and their migrations."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from inboxgen.changes import detect

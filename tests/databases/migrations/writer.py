@@ -4,8 +4,6 @@ All replicas get the same messages in each time window, in different orders. A r
 so a slow machine makes fewer deliveries instead of taking longer.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import random

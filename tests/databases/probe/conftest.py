@@ -1,7 +1,5 @@
 """Fixtures that provide an inbox to damage and repair, and a database user with only the consumer grants."""
 
-from __future__ import annotations
-
 from argparse import Namespace
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager

@@ -1,7 +1,5 @@
 """Statements that damage a marker table, and the databases that they apply to."""
 
-from __future__ import annotations
-
 KEY = "ix_inbox_message_id_consumer"
 FAMILY = ("mariadb", "mysql")
 EVERY = ("postgresql", *FAMILY, "sqlite")

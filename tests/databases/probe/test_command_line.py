@@ -1,7 +1,5 @@
 """The text output and errors of `probe`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`probe` finds no fault in any example. Its SQL Server queries are only parsed here."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

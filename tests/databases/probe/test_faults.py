@@ -1,7 +1,5 @@
 """Each fault is created on a real database, reported by `probe`, and repaired by the suggested statement."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

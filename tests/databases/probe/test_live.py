@@ -1,7 +1,5 @@
 """`probe --live` runs alongside consumers, finds faults that the catalog does not show, and leaves no rows."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`probe` reports faults in connection settings and privileges."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Deliver messages on SQL Server through an async package."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Test benches: each driver on the stand-in server, and a real server if one is configured."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from functools import cache, partial

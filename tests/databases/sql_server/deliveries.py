@@ -1,7 +1,5 @@
 """Deliver messages on SQL Server with valid and faulty handlers, and inspect what was committed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, field

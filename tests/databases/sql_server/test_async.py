@@ -1,7 +1,5 @@
 """Deliveries through aioodbc, whose cursors SQLAlchemy wraps in an adapter."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Batches on SQL Server: the server counts the claims, and one marker verifies the whole transaction."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

@@ -1,7 +1,5 @@
 """On SQL Server, failures are counted, and a committed success deletes the failure record."""
 
-from __future__ import annotations
-
 from importlib import import_module
 from typing import Any
 

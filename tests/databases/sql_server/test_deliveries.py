@@ -3,8 +3,6 @@
 They run on the stand-in server, and on a real one if INBOXGEN_TEST_MSSQL_URL is set.
 """
 
-from __future__ import annotations
-
 import pytest
 from sqlalchemy import event
 from sqlalchemy.orm import Session

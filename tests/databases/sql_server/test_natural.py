@@ -1,7 +1,5 @@
 """For a consumer without markers on SQL Server, the guard checks only the transaction count."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

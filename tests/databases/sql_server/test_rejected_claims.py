@@ -1,7 +1,5 @@
 """Claims that IGNORE_DUP_KEY or a trigger discards on SQL Server, with and without SET NOCOUNT."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.databases.sql_server.deliveries import DUPLICATE, NEW, NOCOUNT_SETTINGS, REFUSED, Bench, DeliveryResult

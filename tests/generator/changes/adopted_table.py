@@ -1,7 +1,5 @@
 """Create a hand-written marker table, and a repository that adopts it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Run an adoption's scripts in psql, mysql and sqlite3."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

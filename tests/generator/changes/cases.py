@@ -1,7 +1,5 @@
 """The tested spec changes. Each is a directory of numbered specs in `tests/fixtures/changes`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from pathlib import Path

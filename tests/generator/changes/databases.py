@@ -1,7 +1,5 @@
 """Per-test databases, with the drivers that run the generated revisions."""
 
-from __future__ import annotations
-
 import pytest
 from sqlalchemy import URL
 

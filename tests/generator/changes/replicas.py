@@ -1,7 +1,5 @@
 """Deliver messages with the code of one release, on either runtime."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

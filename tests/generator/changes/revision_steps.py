@@ -1,7 +1,5 @@
 """Run a revision in this process, and make one of its statements fail."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import ModuleType
 

@@ -1,7 +1,5 @@
 """Adoption of an existing table, which aborts if the table has duplicates or does not match the spec."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

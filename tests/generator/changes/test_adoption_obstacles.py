@@ -3,8 +3,6 @@
 Real claims confirm that each case is harmful or harmless.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """An edit with several changes that are all "migrate first" generates consecutive revisions."""
 
-from __future__ import annotations
-
 import random
 import sqlite3
 from collections.abc import Collection, Iterator

@@ -1,7 +1,5 @@
 """The dead-letter table is not dropped while it holds the only copy of a message."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

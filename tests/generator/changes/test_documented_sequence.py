@@ -1,7 +1,5 @@
 """The example `three_consumers.yaml` gets its two later edits, and is then settled."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

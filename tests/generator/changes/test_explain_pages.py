@@ -1,7 +1,5 @@
 """The commands that the R6xx errors print, and the snippets on their explain pages, resolve them."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A key column changes type in the two steps that R608 describes: add the new column, then remove the old one."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

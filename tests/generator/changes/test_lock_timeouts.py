@@ -1,7 +1,5 @@
 """A revision waits only briefly for a lock, so that writers do not queue behind it for long."""
 
-from __future__ import annotations
-
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Old and new code deliver messages alternately while a change is unsettled."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A migration aborts if a name that it needs is in use, and uniqueness stays enforced throughout."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

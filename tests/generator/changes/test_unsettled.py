@@ -1,7 +1,5 @@
 """While a change is unsettled, its transition keys may be removed from the spec but not altered."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every change upgrades, downgrades and upgrades a populated database, and then passes `alembic check`."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

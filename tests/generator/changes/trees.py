@@ -1,7 +1,5 @@
 """The files that each example change adds or modifies, generated once per test run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Run a repository's Alembic commands, and check the resulting schema."""
 
-from __future__ import annotations
-
 import re
 import sqlite3
 from contextlib import closing

@@ -1,7 +1,5 @@
 """`--amend` replaces the last generated revision, unless another revision depends on it."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

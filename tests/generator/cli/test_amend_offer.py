@@ -1,7 +1,5 @@
 """A rejected change offers `--amend` only while the inbox's one revision creates its table."""
 
-from __future__ import annotations
-
 import pytest
 from sqlalchemy import NullPool, create_engine, inspect
 

@@ -1,7 +1,5 @@
 """A handler can be a package, which Python imports in preference to a module with the same name."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The next steps that `new` prints: the deployment order, and the handlers left to write."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

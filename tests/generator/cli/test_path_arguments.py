@@ -1,7 +1,5 @@
 """Path arguments as Windows and macOS pass them: unexpanded, in another case, or on another drive."""
 
-from __future__ import annotations
-
 import ntpath
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What must happen before a migration or a deployment: a producer sends a new field, and a named schema exists."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

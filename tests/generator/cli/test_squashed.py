@@ -1,7 +1,5 @@
 """`--squashed` continues from the revision that replaced the generated ones."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The commands that are printed for cmd.exe and PowerShell. These tests run on every system."""
 
-from __future__ import annotations
-
 import pytest
 
 from inboxgen.cli.steps import runtime as runtime_steps

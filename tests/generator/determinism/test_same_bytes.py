@@ -1,7 +1,5 @@
 """Output depends only on the spec, not on the process, the environment, the directory or the file's encoding."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """Normalize SQL, so that an executed statement can be compared with a generated file."""
 
-from __future__ import annotations
-
 import re
 
 from tests.support.scripts import without_defaults

@@ -5,8 +5,6 @@ The chosen files cover every template branch that any example or example change 
 Run: python -m tests.generator.golden_files.reselect
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from unittest.mock import patch
 

@@ -4,8 +4,6 @@ The names are the inbox's, the revision's id, and those that distinguish MariaDB
 Paths are relative to tests/snapshots/. *Links* map the path of each omitted file to the path of the stored one.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 

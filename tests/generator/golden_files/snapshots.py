@@ -1,7 +1,5 @@
 """Which generated files have a snapshot, and whether it is in golden/ or in tests/snapshots/."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from functools import cache

@@ -1,7 +1,5 @@
 """Most examples execute the same statements, so each distinct one is stored once for each dialect."""
 
-from __future__ import annotations
-
 import textwrap
 from collections import defaultdict
 from collections.abc import Mapping

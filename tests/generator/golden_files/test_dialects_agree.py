@@ -3,8 +3,6 @@
 The expected types are repeated here on purpose, so that a change to the generator's type mapping is noticed.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

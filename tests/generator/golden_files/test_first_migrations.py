@@ -1,7 +1,5 @@
 """A first migration that has no snapshot repeats SQL that has one."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

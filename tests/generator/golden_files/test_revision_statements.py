@@ -1,7 +1,5 @@
 """A revision executes the statements of its SQL files, and MySQL can show the whole of each refusal."""
 
-from __future__ import annotations
-
 import io
 import re
 from pathlib import Path

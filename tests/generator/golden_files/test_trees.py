@@ -1,7 +1,5 @@
 """The snapshots in golden/ and tests/snapshots/ match what the examples and the example changes generate."""
 
-from __future__ import annotations
-
 import shutil
 
 import pytest

@@ -1,7 +1,5 @@
 """Compiled templates are cached, and a damaged or unusable cache is never an error."""
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Imports are pruned, and formatting one definition at a time equals formatting the whole file."""
 
-from __future__ import annotations
-
 import subprocess
 from functools import lru_cache
 from itertools import product

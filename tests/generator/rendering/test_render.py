@@ -1,7 +1,5 @@
 """Rendering, and the filters that turn values into Python literals."""
 
-from __future__ import annotations
-
 import ast
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """Helpers for loading specs in tests."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The example specs, the invalid examples and the starter spec."""
 
-from __future__ import annotations
-
 import re
 from contextlib import chdir
 from pathlib import Path

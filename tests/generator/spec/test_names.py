@@ -1,7 +1,5 @@
 """Derived names, name overrides and reserved names."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

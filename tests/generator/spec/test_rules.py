@@ -1,7 +1,5 @@
 """Semantic rules for keys, drivers, retention, leases and paths, and the normal form."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The JSON Schema agrees with the loader and documents every key."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """YAML parsing: scalars, source positions, encodings and malformed input."""
 
-from __future__ import annotations
-
 import json
 import os
 import sys

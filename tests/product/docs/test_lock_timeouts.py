@@ -1,7 +1,5 @@
 """Check that the documented lock timeout settings work with each driver."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import re

@@ -1,7 +1,5 @@
 """Run the generated concurrency test in a repository with handlers, sample messages and a migrated database."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

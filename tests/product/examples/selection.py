@@ -1,7 +1,5 @@
 """Choose the generated modules to check with tools that are too slow to read every example."""
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Iterable

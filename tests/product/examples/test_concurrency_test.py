@@ -1,7 +1,5 @@
 """Run each example's generated concurrency test as a user would: with pytest, and without inboxgen."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The generated concurrency test must fail for each defect in the package, a handler or the database."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

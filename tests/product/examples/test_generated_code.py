@@ -1,7 +1,5 @@
 """The generated code of every example passes strict linters and type checkers."""
 
-from __future__ import annotations
-
 import ast
 import json
 import os

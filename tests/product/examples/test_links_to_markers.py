@@ -1,7 +1,5 @@
 """An application model can reference a marker and be used by a handler, in any import order."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Architecture rules: a layer imports only from the layers below it, and every template is used."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """`app.metadata` declares the inbox's tables on the application's metadata."""
 
-from __future__ import annotations
-
 import logging
 import re
 import sys

@@ -5,8 +5,6 @@ The processes are forked from one parent to save import time. Each prints the ou
 Run: python -m tests.runtime.batches.concurrent_workers PACKAGE URL BATCH [messages] [processes] [rounds]
 """
 
-from __future__ import annotations
-
 import gc
 import importlib
 import json

@@ -1,7 +1,5 @@
 """Provide a sync and an async shop on each database."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import cache

@@ -1,7 +1,5 @@
 """Helpers that make a batch compete with other transactions for markers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from threading import Barrier, BrokenBarrierError, Thread

@@ -1,7 +1,5 @@
 """Handlers that misbehave for one message of a batch."""
 
-from __future__ import annotations
-
 from sqlalchemy import event
 from sqlalchemy.orm import Session
 

@@ -1,7 +1,5 @@
 """Deliver batches to a generated package, and inspect the committed effects and markers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence

@@ -1,7 +1,5 @@
 """Concurrent, overlapping batches apply every message exactly once, even if a process dies."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A handler that fails or breaks atomicity fails its own message, and the rest of the batch is processed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """When another consumer holds one message past the lock timeout, the batch waits only once."""
 
-from __future__ import annotations
-
 import pytest
 from sqlalchemy import event
 from sqlalchemy.orm import sessionmaker

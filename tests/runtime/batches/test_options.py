@@ -1,7 +1,5 @@
 """Consumer options behave the same in a batch as for single messages."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """In a batch with duplicates, repeated keys and a failure, each message gets its own outcome."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from random import Random
 

@@ -1,7 +1,5 @@
 """When the table rejects claims, only messages that have a marker are reported as duplicates."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

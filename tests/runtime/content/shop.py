@@ -1,7 +1,5 @@
 """Deliver messages to a generated package with fingerprints and stored results."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """A redelivery with the same content gets the stored result. One with different content is a MISMATCH."""
 
-from __future__ import annotations
-
 import json
 import logging
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Equal field values have the same canonical form, and different values do not."""
 
-from __future__ import annotations
-
 import hashlib
 from collections import OrderedDict
 from datetime import UTC, date, datetime, timedelta, timezone

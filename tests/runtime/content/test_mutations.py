@@ -1,7 +1,5 @@
 """Removing any fingerprint or result safeguard from the generated code gives a redelivery the wrong result."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Callable

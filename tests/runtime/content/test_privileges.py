@@ -1,7 +1,5 @@
 """If the database user cannot store results, the missing privilege is logged and the message is retried."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """An externally stored payload is fetched for the handler, and counts as part of the message's content."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 import json

@@ -1,7 +1,5 @@
 """`new` warns exactly when a field change invalidates stored fingerprints or results."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Fixtures that provide a dead-letter `Harness` on every database, sync and async."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import cache

@@ -1,7 +1,5 @@
 """Bring a dead letter into a state: dead, mismatched, old, or changed during its replay."""
 
-from __future__ import annotations
-
 from datetime import timedelta
 from importlib import import_module
 

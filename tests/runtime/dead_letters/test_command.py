@@ -1,7 +1,5 @@
 """The `dead-letters` command."""
 
-from __future__ import annotations
-
 import json
 from collections import namedtuple
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Failure counting with concurrent deliveries and crashing workers."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Failures are counted until the message is dead-lettered. Transient errors are not counted."""
 
-from __future__ import annotations
-
 import json
 from datetime import UTC, datetime
 from decimal import Decimal

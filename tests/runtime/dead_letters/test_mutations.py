@@ -1,7 +1,5 @@
 """Mutation tests: removing a safeguard from the generated code must make its test fail."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

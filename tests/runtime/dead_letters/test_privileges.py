@@ -1,7 +1,5 @@
 """The grants in `schema.sql` are sufficient. If one is missing, the message stays with the broker."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from uuid import uuid4

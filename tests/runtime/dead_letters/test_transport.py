@@ -1,7 +1,5 @@
 """The generated worker records failures in the table, and acknowledges a message once it is dead-lettered."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from importlib import import_module
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Fixtures that provide an inbox with external consumers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import cache

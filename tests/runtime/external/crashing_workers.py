@@ -3,8 +3,6 @@
 They are forked from one parent to save import time.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import signal

@@ -1,7 +1,5 @@
 """Deliver messages to external consumers, and record their calls in a ledger."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable
 from dataclasses import dataclass

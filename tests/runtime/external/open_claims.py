@@ -1,7 +1,5 @@
 """Leave claims open, as failed handlers and crashed workers do."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Outcomes when external work fails, outlasts its lease, or is claimed by another worker."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable

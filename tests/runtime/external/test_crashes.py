@@ -1,7 +1,5 @@
 """A worker that is killed at any step, or stalls past its lease, loses no message and hides no call."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """The documented grants suffice to claim, complete and sweep. Without UPDATE, no external call is made."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """The sweep resolves each expired claim once, even with concurrent sweeps, and never blocks."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """Making a consumer external needs an intermediate release. Without it, a message can be lost."""
 
-from __future__ import annotations
-
 import importlib
 import shutil
 from collections.abc import Callable

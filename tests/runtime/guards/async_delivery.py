@@ -1,7 +1,5 @@
 """Deliver messages through the async runtime of a generated package."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Handlers that catch database errors, with and without savepoints."""
 
-from __future__ import annotations
-
 from contextlib import nullcontext, suppress
 from threading import Event, Thread
 

@@ -1,7 +1,5 @@
 """Measure the claim's row count on each driver. Also runs as a subprocess under another SQLAlchemy version."""
 
-from __future__ import annotations
-
 import asyncio
 import importlib
 import json

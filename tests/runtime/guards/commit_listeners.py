@@ -1,7 +1,5 @@
 """Deliver messages in applications whose listeners act around the commit."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from sqlalchemy import Connection, event, text

@@ -1,7 +1,5 @@
 """Fixtures that provide shared databases, and private ones whose schema a test may alter."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import cache

@@ -1,7 +1,5 @@
 """Deliver messages to a generated package in this process, and inspect what was committed."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from types import ModuleType

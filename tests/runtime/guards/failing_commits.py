@@ -1,7 +1,5 @@
 """Make a commit fail, with a terminated connection or a busy database."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable
 

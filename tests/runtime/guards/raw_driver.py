@@ -1,7 +1,5 @@
 """Ways to end a transaction without SQLAlchemy's knowledge. They also work inside `AsyncSession.run_sync`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

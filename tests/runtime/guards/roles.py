@@ -1,7 +1,5 @@
 """Database users that have only the privileges that a test grants."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from types import ModuleType

@@ -1,7 +1,5 @@
 """Sessions on other drivers, on autocommit engines and on several databases."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Deliver messages on a session or a connection that other code also uses."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from uuid import uuid4

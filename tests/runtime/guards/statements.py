@@ -1,7 +1,5 @@
 """Each database's statements that end a transaction, and similar ones that do not."""
 
-from __future__ import annotations
-
 EVERYWHERE = [
     "COMMIT",
     "commit work",

@@ -1,7 +1,5 @@
 """Changes to the marker table that make it reject or discard a claim."""
 
-from __future__ import annotations
-
 from tests.runtime.guards.delivery import PROCESSED, Counter, DeliveryResult, rolled_back
 
 REFUSED = rolled_back("RefusedWithoutMarker")

@@ -1,7 +1,5 @@
 """The async runtime has the same guards as the sync one, and also handles cancellation."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from contextlib import suppress

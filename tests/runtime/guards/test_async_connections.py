@@ -1,7 +1,5 @@
 """The async runtime on a connection that is shared, or returned to the pool early."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

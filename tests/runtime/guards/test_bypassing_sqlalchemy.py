@@ -1,7 +1,5 @@
 """A handler ends the transaction without SQLAlchemy, and continues in a new one that has no marker."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

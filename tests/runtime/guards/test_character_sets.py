@@ -1,7 +1,5 @@
 """Message ids stay distinct when the connection's character set is narrower than the key column's."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from typing import Any
 from uuid import uuid4

@@ -1,7 +1,5 @@
 """On every driver, the claim counts one row for a new message, and zero or a key violation for a duplicate."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

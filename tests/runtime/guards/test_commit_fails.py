@@ -1,7 +1,5 @@
 """When COMMIT fails or its result is unknown, the error is raised and the marker decides on redelivery."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from uuid import uuid4

@@ -1,7 +1,5 @@
 """The guard checks that depend on the driver, run on every driver."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """A handler that ends the transaction is rejected, and nothing of its delivery is committed."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

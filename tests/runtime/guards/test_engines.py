@@ -1,7 +1,5 @@
 """Engine and session configurations that would break atomicity are rejected, and others work."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Any exception from the handler is propagated, and the delivery is rolled back."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Exceptions that a signal handler raises inside a driver call, such as a task queue's soft time limit."""
 
-from __future__ import annotations
-
 import gc
 import random
 import signal

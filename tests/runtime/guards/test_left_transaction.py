@@ -1,7 +1,5 @@
 """A handler continues to write after its driver has left the marker's transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any

@@ -1,7 +1,5 @@
 """Remove each safety check from the generated code, and verify that the scenario it protects then fails."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial

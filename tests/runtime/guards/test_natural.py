@@ -1,7 +1,5 @@
 """A consumer without markers runs its handler on every delivery, in one atomic transaction."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any

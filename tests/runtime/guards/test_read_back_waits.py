@@ -1,7 +1,5 @@
 """On MySQL and MariaDB, reading a marker can time out or deadlock, with the same outcomes as a claim."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from importlib import import_module
 

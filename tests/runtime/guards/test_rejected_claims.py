@@ -1,7 +1,5 @@
 """When the table rejects the marker of a new message, the delivery fails and is never a DUPLICATE."""
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Callable
 

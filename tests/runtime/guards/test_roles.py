@@ -1,7 +1,5 @@
 """Deliveries work for a role with only INSERT and SELECT on the inbox."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from threading import Thread
 

@@ -3,8 +3,6 @@
 Some drivers fail on ROLLBACK if the server has already ended the transaction.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 

@@ -1,7 +1,5 @@
 """Compare each driver's round trips with the table in docs/reference/runtime-performance.md."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

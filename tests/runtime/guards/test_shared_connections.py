@@ -1,7 +1,5 @@
 """Deliveries whose session or connection is shared through a factory, a pool or another delivery."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """SQLite transactions begun by the driver's legacy mode, an engine event, or Python 3.12's `autocommit`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any

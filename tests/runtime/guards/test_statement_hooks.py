@@ -1,7 +1,5 @@
 """The guards when the application executes or rewrites statements itself, or patches the engine's dialect."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A handler that continues after a database error is rejected, unless it rolled back to a savepoint."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """When many threads share few connections, each guard sees only the events of its own delivery."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections import Counter as Tally
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """A missing table or privilege is a transient error, which is logged once with the required GRANT."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """The guards with unusual uses of SQLAlchemy: listeners, lazy handlers, shared connections and other drivers."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Generator, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The guards accept ordinary handlers."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Versions are compared in the marker's transaction, and entity ids are compared byte by byte."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

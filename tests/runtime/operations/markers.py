@@ -1,7 +1,5 @@
 """Create, count and purge markers of a given age."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from types import ModuleType
 from typing import Any

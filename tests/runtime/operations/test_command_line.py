@@ -1,7 +1,5 @@
 """Commands report errors as one line and an exit code, without a traceback or a password."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Purge scans the primary key on every database and needs no other index. Its SQL file deletes the same rows."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The purge deletes only expired markers, skips locked rows, and can be interrupted at any time."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Mutation tests: removing any rule from the generated purge makes a test fail."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

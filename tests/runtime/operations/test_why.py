@@ -1,7 +1,5 @@
 """For every message state, `why` reports whether the message was applied and what happens next."""
 
-from __future__ import annotations
-
 import importlib
 import re
 import shlex

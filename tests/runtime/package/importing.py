@@ -1,7 +1,5 @@
 """Import a generated package, and remove its process-wide listeners afterwards."""
 
-from __future__ import annotations
-
 import importlib
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Valid and invalid values for each key type."""
 
-from __future__ import annotations
-
 from decimal import Decimal
 from enum import IntEnum, StrEnum
 from typing import Any

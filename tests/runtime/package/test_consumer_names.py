@@ -1,7 +1,5 @@
 """A consumer's name cannot collide with a name in the generated package."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The generator and the runtime agree about each database and driver."""
 
-from __future__ import annotations
-
 import pytest
 
 from inboxgen.dialects import DATABASES

@@ -1,7 +1,5 @@
 """A key value that a driver or database would alter is rejected, and the error gives the fix."""
 
-from __future__ import annotations
-
 import re
 from types import ModuleType
 from typing import Any

@@ -1,7 +1,5 @@
 """With a table per tenant, the session factory selects the schema for both the claim and the marker lookup."""
 
-from __future__ import annotations
-
 from types import ModuleType
 from uuid import uuid4
 

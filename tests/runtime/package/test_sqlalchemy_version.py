@@ -1,7 +1,5 @@
 """A package fails clearly if the installed SQLAlchemy is too old for it or for its driver."""
 
-from __future__ import annotations
-
 import importlib.util
 import sys
 

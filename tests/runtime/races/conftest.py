@@ -1,7 +1,5 @@
 """Fixtures that provide consumer processes and shared databases. Each test uses its own message ids."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack

@@ -1,7 +1,5 @@
 """Make the instance that holds a claim fail while others wait for it."""
 
-from __future__ import annotations
-
 import time
 
 from tests.runtime.races.conftest import Race

@@ -3,8 +3,6 @@
 A delivery with `hold` pauses in its handler, after its writes, until it is told to commit or raise.
 """
 
-from __future__ import annotations
-
 import importlib
 import json
 import re

@@ -1,7 +1,5 @@
 """Start consumer processes, send them commands, and receive their events."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """When two messages compete for a business key, the violation is a handler error and never a duplicate."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from uuid import uuid4
 

@@ -1,7 +1,5 @@
 """An instance that times out waiting for another applies nothing, and can process the redelivery."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.runtime.races.conftest import Race

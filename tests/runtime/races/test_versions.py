@@ -1,7 +1,5 @@
 """When instances receive an entity's versions in any order, the newest is the last to take effect."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from uuid import uuid4
 

@@ -1,7 +1,5 @@
 """When instances race for a message and the first commits, the effect is applied once."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.runtime.races.conftest import Race

@@ -1,7 +1,5 @@
 """Deliver versioned entity changes from concurrent instances."""
 
-from __future__ import annotations
-
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from random import Random

@@ -1,7 +1,5 @@
 """Metrics, spans and logs agree with the database, and OpenTelemetry is optional."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sys

@@ -1,7 +1,5 @@
 """Apache Kafka. Workers log in with SASL, so that ACLs can reject their requests."""
 
-from __future__ import annotations
-
 import random
 from contextlib import ExitStack, closing, contextmanager, suppress
 from time import sleep

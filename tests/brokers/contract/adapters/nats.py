@@ -1,7 +1,5 @@
 """NATS JetStream, on a private server because the cases change permissions and size limits."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing, contextmanager
 from typing import ClassVar

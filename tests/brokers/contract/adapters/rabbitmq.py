@@ -1,7 +1,5 @@
 """RabbitMQ 3 and 4, on private nodes because the cases change users, size limits and alarms."""
 
-from __future__ import annotations
-
 from contextlib import closing, contextmanager, nullcontext, suppress
 from queue import SimpleQueue
 from typing import ClassVar

@@ -1,7 +1,5 @@
 """Redis streams, on a private server because the cases change users and size limits."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import socket

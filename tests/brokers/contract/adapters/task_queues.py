@@ -1,7 +1,5 @@
 """Celery and Dramatiq, whose own workers call the transport."""
 
-from __future__ import annotations
-
 import json
 from contextlib import closing, contextmanager, nullcontext
 from importlib import import_module
