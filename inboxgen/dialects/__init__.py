@@ -1,7 +1,6 @@
 """The registry of supported databases."""
 
 from collections.abc import Collection, Mapping
-from types import MappingProxyType
 
 from inboxgen.dialects.alter import AltersInPlace, RebuildsTable
 from inboxgen.dialects.mariadb import MariaDB
@@ -11,7 +10,7 @@ from inboxgen.dialects.postgresql import PostgreSQL
 from inboxgen.dialects.sqlite import SQLite
 from inboxgen.model import Dialect
 
-DATABASES: Mapping[Dialect, AltersInPlace | RebuildsTable] = MappingProxyType(
+DATABASES: Mapping[Dialect, AltersInPlace | RebuildsTable] = frozendict(
     {database.dialect: database for database in (PostgreSQL(), SQLite(), SQLServer(), MySQL(), MariaDB())}
 )
 

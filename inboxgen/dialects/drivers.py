@@ -5,7 +5,6 @@ python-tds is missing because SQLAlchemy has no dialect for it (https://docs.sql
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from types import MappingProxyType
 
 from inboxgen.model import Api, Dialect, Inbox
 
@@ -43,7 +42,7 @@ _SQLITE = (Dialect.SQLITE,)
 _MSSQL = (Dialect.MSSQL,)
 _MYSQL_AND_MARIADB = (Dialect.MYSQL, Dialect.MARIADB)
 
-DRIVERS: Mapping[str, Driver] = MappingProxyType(
+DRIVERS: Mapping[str, Driver] = frozendict(
     {
         driver.name: driver
         for driver in (

@@ -48,7 +48,7 @@ def test_color_needs_a_terminal_and_can_be_disabled(
     changed: Path, inboxgen: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     assert "\x1b" not in inboxgen("diff", "orders.yaml").out
-    monkeypatch.setattr("inboxgen.cli.output.has_color", lambda err=False: True)
+    monkeypatch.setattr("inboxgen.cli.commands.diff.has_color", lambda err=False: True)
     assert "\x1b[32m+COLUMNS = 'id extra'\x1b[0m" in inboxgen("diff", "orders.yaml").out
 
 
