@@ -3,6 +3,7 @@
 import os
 import subprocess
 import sys
+import zlib
 
 from tests.conftest import missing
 
@@ -20,7 +21,8 @@ def oldest_python():
 
 def installed(config, name, *requirements, python=sys.executable):
     """Return a directory with `requirements` and their dependencies. It is kept in pytest's cache under `name`."""
-    folder = config.cache.mkdir(f"{name}-{sys.implementation.cache_tag}")
+    checksum = zlib.crc32(repr((python, sys.version, requirements)).encode())
+    folder = config.cache.mkdir(f"{name}-{checksum:x}")
     if not any(folder.glob("*.dist-info")):
         pip = [sys.executable, "-m", "pip", "--python", python, "install", "--quiet", "--no-compile"]
         unpinned = {key: value for key, value in os.environ.items() if key != "PIP_CONSTRAINT"}

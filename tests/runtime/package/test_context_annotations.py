@@ -1,4 +1,4 @@
-"""The annotations of `app.context` cannot fail a delivery. `.ci/versions` also runs this on the newest Python."""
+"""The annotations of `app.context` cannot fail a delivery."""
 
 import asyncio
 import sys
@@ -36,6 +36,7 @@ def delivery(consumer: {annotation}):
     yield
 """
 MODULES = {
+    "future_import": "from __future__ import annotations\n" + APPLICATION.format(annotation="Name | None"),
     "type_checking_import": APPLICATION.format(annotation="Name | None"),
     "computed_annotation": APPLICATION.format(annotation="Annotated[str | None, dict(**LIMITS)]"),
 }

@@ -1,31 +1,41 @@
-"""The guard tests pass with `runtime: library`."""
+"""The guard tests pass with `runtime: library`.
 
-from contextlib import suppress
-from multiprocessing import Pipe
+A guard test gets the runtime's modules from `runtime_module`, and undoes its patches. If it needs the generator or
+edits `_core/`, list it here.
+"""
 
-from tests.runtime.without_generator import guard_run
-from tests.support.generated import ASYNC, SYNC, package_sources
+from tests.runtime.without_generator import only_library
+from tests.support.generated import ASYNC, SYNC
 from tests.support.library import LIBRARY
 
-
-def render_on_request(connection):
-    """Render library packages until the other process exits, and return their specs."""
-    specs = set()
-    with suppress(EOFError):
-        while True:
-            spec, legacy = connection.recv()
-            specs.add(spec)
-            connection.send(package_sources(f"{spec}\n{LIBRARY}", legacy))
-    return specs
+GUARDS = "tests/runtime/guards"
+OTHER_DRIVERS = ("mysql", "mariadb", "asyncmy", "pg8000", "psycopg2")
+IGNORED_MODULES = (
+    "test_binary_text_lists.py",  # MySQL only
+    "test_character_sets.py",  # MySQL only
+    "test_claim_count.py",  # installs other versions of SQLAlchemy
+    "test_mutations.py",  # edits the copied runtime
+    "test_read_back_waits.py",  # MySQL only
+    "test_unlisted_database.py",  # chooses the runtime itself
+)
+IGNORED_TESTS = (
+    # These edit the copied runtime.
+    "test_mutation_changes_the_outcomes",
+    "test_version_stored_outside_the_transaction_would_lose_the_message",
+    # These import the generator's own runtime.
+    "test_topics_are_stored_apart_from_their_offsets",
+    "test_two_workers_cannot_each_add_the_first_topic",
+    "test_the_epoch_identifies_the_topic_of_a_dead_letter_without_a_topic_id",
+    "test_a_context_manager_does_not_hide_a_missing_table_from_the_generated_tests",
+    # These have no runtime.
+    "test_a_standalone_package_takes_as_many_for_a_new_message",
+    "test_only_a_standalone_package_raises_a_translated_lock_timeout[standalone]",
+)
 
 
 def test_the_guard_tests_pass(deployment, tmp_path):
-    own_end, other_end = Pipe()
-    with other_end:
-        descriptor = other_end.fileno()
-        options = ["--quiet", "--tb=short", f"--basetemp={tmp_path}"]
-        process = deployment.start("-m", guard_run.__name__, str(descriptor), *options, pass_fds=[descriptor])
-    with process, own_end:
-        specs = render_on_request(own_end)
-    assert process.returncode == 0, "see pytest's report in the captured output"
+    ignored = [f"--ignore={GUARDS}/{module}" for module in IGNORED_MODULES]
+    arguments = [GUARDS, *ignored, "-p", only_library.__name__]
+    left_out = OTHER_DRIVERS + IGNORED_TESTS
+    specs = deployment.run_tests(*arguments, left_out=left_out, scratch=tmp_path, settings=LIBRARY)
     assert {SYNC, ASYNC} <= specs
