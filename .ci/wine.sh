@@ -1,6 +1,17 @@
 # shellcheck shell=bash
 # The functions with which .ci/run starts Windows CPython under Debian's Wine.
 
+# conda-forge has no newer Python for Windows.
+WINDOWS_PYTHON=3.14
+
+# Copy the checkout to the new folder $1, and adapt the copy to that Python, which has no `lazy import`.
+copy_checkout_for_windows() {
+  mkdir "$1"
+  tar --create --exclude=./.venv --exclude=./.git --exclude=__pycache__ . | tar --extract --directory "$1"
+  find "$1/inboxgen" -name '*.py' -exec sed --in-place --regexp-extended 's/^lazy (from|import) /\1 /' {} +
+  sed --in-place "s/^requires-python = .*/requires-python = \">=$WINDOWS_PYTHON\"/" "$1/pyproject.toml"
+}
+
 # Install Wine, and Python in the new prefix $1. Sets `windows_packages` to the folder for its packages.
 install_windows_python() {
   export WINEPREFIX=$1 WINEDEBUG=-all LC_ALL=C.UTF-8
@@ -22,7 +33,7 @@ install_windows_python() {
   WINEDLLOVERRIDES+=';mountmgr.sys='
 
   micromamba create --yes --quiet --prefix "$home" --platform win-64 \
-    --override-channels --channel conda-forge "python=$(<.python-version)"
+    --override-channels --channel conda-forge "python=$WINDOWS_PYTHON"
   # A query of WMI crashes Wine 8.0. Python does without the module.
   rm "$home/DLLs/_wmi.pyd"
   # Wine 8.0 also lacks CopyFile2, without which shutil copies the file itself.
