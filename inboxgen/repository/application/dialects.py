@@ -22,7 +22,7 @@ _URL = re.compile(
     """,
     re.VERBOSE,
 )
-_DIALECT_IMPORT = re.compile(r"^(?:from|import) sqlalchemy\.dialects(?:\.| import )(\w+)", re.MULTILINE)
+_DIALECT_IMPORT = re.compile(r"^(?:lazy )?(?:from|import) sqlalchemy\.dialects(?:\.| import )(\w+)", re.MULTILINE)
 _COMMENT_LINE = re.compile(r"^[ \t]*[#;].*", re.MULTILINE)
 
 

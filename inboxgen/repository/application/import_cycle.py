@@ -21,7 +21,7 @@ def circular_import(inbox: Inbox, repository: Repository) -> Location | None:
 
 @dataclass
 class _Importer:
-    """Follows the unconditional top-level imports in Python's order."""
+    """Follows the unconditional top-level imports in Python's order, except lazy ones."""
 
     inbox: Inbox
     repository: Repository
@@ -45,10 +45,10 @@ class _Importer:
 
     def _failures_in(self, path: str, package: str) -> Iterator[Location]:
         for statement in parse_or_empty(search_text(self.repository.locate(path))).body:
-            if isinstance(statement, ast.Import):
+            if isinstance(statement, ast.Import) and not statement.is_lazy:
                 for alias in statement.names:
                     yield from self.failures(alias.name)
-            elif isinstance(statement, ast.ImportFrom):
+            elif isinstance(statement, ast.ImportFrom) and not statement.is_lazy:
                 parent = package.rsplit(".", statement.level - 1)[0] if statement.level else ""
                 source = ".".join(filter(None, (parent, statement.module)))
                 for alias in statement.names:

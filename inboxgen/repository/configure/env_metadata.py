@@ -116,7 +116,7 @@ def _missing_without_script(
     if old := old_import(text, module, old_names):
         return diagnostic(location, "", import_change(old, module))
     if import_suffices:
-        if re.search(rf"\bimport [\w.]*\b{package_name}\.models\b", text):
+        if re.search(rf"(?<!lazy )\bimport [\w.]*\b{package_name}\.models\b", text):
             return None
         return diagnostic(location, "", f"add `{models_import(module)}` where your code imports its models")
     if extension:

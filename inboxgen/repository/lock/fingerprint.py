@@ -57,7 +57,11 @@ def same_code(known: str, path: str, text: str) -> bool:
     text_hash, code_hash, _ = _split(known)
     if sha256(text) == text_hash:
         return True
-    return bool(code_hash) and _short_hash(_normalized_code(_extension(path), text)) == code_hash
+    if not code_hash:
+        return False
+    code = _normalized_code(_extension(path), text)
+    # Before Python 3.15, the syntax tree of an import had no `is_lazy`.
+    return code_hash in (_short_hash(code), _short_hash(code.replace("is_lazy=0", "")))
 
 
 def compare_comments(known: str, path: str, text: str) -> Comments:
@@ -110,7 +114,8 @@ def _imported_names(module: ast.Module) -> Iterator[str]:
     for node in module.body:
         if isinstance(node, ast.Import | ast.ImportFrom):
             origin = f"{'.' * node.level}{node.module}" if isinstance(node, ast.ImportFrom) else ""
-            yield from (f"{origin} {alias.name} {alias.asname}" for alias in node.names)
+            keyword = "lazy " if node.is_lazy else ""
+            yield from (f"{keyword}{origin} {alias.name} {alias.asname}" for alias in node.names)
 
 
 def _serialize(node: ast.AST) -> str:

@@ -14,7 +14,7 @@ from inboxgen.repository.revisions.flask_alembic import extension_module
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.spec.paths import absolute, folders_up_to_root, relative
 
-_IMPORTS_ALEMBIC = re.compile(r"^\s*(from|import) alembic\b", re.MULTILINE)
+_IMPORTS_ALEMBIC = re.compile(r"^\s*(?:lazy )?(?:from|import) alembic\b", re.MULTILINE)
 _DEFINES_PARENT = re.compile(r"^down_revision\s*[:=].*", re.MULTILINE)
 
 

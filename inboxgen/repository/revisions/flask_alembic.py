@@ -7,7 +7,7 @@ from inboxgen.repository.project import project_folders, source_files
 from inboxgen.repository.reading import search_text
 from inboxgen.spec.paths import absolute
 
-_IMPORTS_EXTENSION = re.compile(r"^\s*(from|import) flask_alembic\b", re.MULTILINE)
+_IMPORTS_EXTENSION = re.compile(r"^\s*(?:lazy )?(?:from|import) flask_alembic\b", re.MULTILINE)
 
 
 def extension_module(root: Path) -> Path | None:
