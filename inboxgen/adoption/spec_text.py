@@ -201,7 +201,7 @@ def comment(text: str, prefix: str = "# ") -> list[str]:
 
 def bullets(items: Iterable[str]) -> list[str]:
     """Format items as a list in a YAML comment."""
-    return [line for item in items for line in comment(item, "# - ")]
+    return [*comment(item, "# - ") for item in items]
 
 
 def scalar(text: str, *, in_braces: bool = False) -> str:

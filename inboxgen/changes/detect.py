@@ -69,7 +69,7 @@ def detect(old: Inbox, new: Inbox) -> Change | None:
 def split(old: Inbox, new: Inbox) -> tuple[Change, ...]:
     """Return the consecutive changes that lead from `old` to `new`. Raises RepositoryError if there is no such way."""
     kinds = _applicable(old, new)
-    if errors := [diagnostic for kind in kinds for diagnostic in kind.find_rejections(old, new)]:
+    if errors := [*kind.find_rejections(old, new) for kind in kinds]:
         raise RepositoryError(errors)
     switches = old.uniqueness is not new.uniqueness
     # A change of the key's columns builds the new key with the new `uniqueness`, but a rename keeps the old key.

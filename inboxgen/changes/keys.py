@@ -167,7 +167,7 @@ def _longer_key_conflicts(
     inbox: Inbox, columns: tuple[KeyColumn, ...], key: DedupKey, database: AltersInPlace
 ) -> list[str]:
     """Return the conflict queries for adding `columns`, and a key that has them."""
-    conflicts = [query for column in columns for query in key_column_conflicts(inbox, column, database)]
+    conflicts = [*key_column_conflicts(inbox, column, database) for column in columns]
     return [*conflicts, *database.key_conflicts(inbox, key)]
 
 
@@ -175,7 +175,7 @@ def _shorter_key_conflicts(
     inbox: Inbox, columns: tuple[KeyColumn, ...], key: DedupKey, database: AltersInPlace
 ) -> list[str]:
     """Return the conflict queries for adding a key without `columns`, and their defaults."""
-    conflicts = [query for column in columns for query in database.default_conflicts(inbox, column)]
+    conflicts = [*database.default_conflicts(inbox, column) for column in columns]
     return [*conflicts, *database.key_conflicts(inbox, key)]
 
 

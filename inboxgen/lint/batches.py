@@ -34,7 +34,7 @@ def check_block(claim: Claim) -> Iterator[Violation]:
 
 def adapted(claim: Claim, violations: Iterable[Violation]) -> Iterator[Violation]:
     """Replace the fixes for a single claim that would repeat or lose some of a batch's messages."""
-    around_block = {catcher for site in claim.call.context for catcher in recovery.catchers(site)}
+    around_block = {*recovery.catchers(site) for site in claim.call.context}
     for violation in violations:
         if violation.code in _SKIPPING_FIXES and violation.site not in around_block:
             yield replace(violation, fix=_RAISE)

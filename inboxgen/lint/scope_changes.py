@@ -50,7 +50,7 @@ class OpenTransaction:
         self._before_commit = paths.flow.leading_to(paths.commits, is_claim)
         ends = {step for step in paths.ends if step.call and not self._has_other_session(step.call)}
         self._pending = paths.flow.reachable(paths.starts, ends.__contains__)
-        after_end = [successor for step in self._pending & ends for successor in step.successors]
+        after_end = [*step.successors for step in self._pending & ends]
         self._later = paths.flow.reachable(after_end, is_claim)
 
     def contains(self, call: Call) -> bool:
@@ -65,7 +65,7 @@ class OpenTransaction:
             generators = [
                 site for site in call.context if isinstance(site, Caller) and isinstance(site.value, Provider)
             ]
-            steps += [step for site in generators for step in _steps_at(self._pending, site)]
+            steps += [*_steps_at(self._pending, site) for site in generators]
         return not self._before_commit.isdisjoint(steps)
 
     def statements(self) -> list[Site]:

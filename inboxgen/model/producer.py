@@ -67,7 +67,7 @@ class Producer:
 
         Stored fingerprints include a hash of the list, so its format must not change.
         """
-        nested_fields = [field for message in nested_in(fields) for field in message.fields]
+        nested_fields = [*message.fields for message in nested_in(fields)]
         has_json = any(field.element.kind == "json" for field in (*fields, *nested_fields))
         settings = {
             "content": "" if self.content == "body" else self.content,

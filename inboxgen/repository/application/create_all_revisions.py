@@ -40,7 +40,7 @@ def revision_files(root: Path, environments: Iterable[Path]) -> Iterator[Path]:
 
 
 def _calling_lines(revision: ast.Module, table_names: Collection[str]) -> Iterator[int]:
-    nodes = [node for statement in revision.body if not _is_downgrade(statement) for node in ast.walk(statement)]
+    nodes = [*ast.walk(statement) for statement in revision.body if not _is_downgrade(statement)]
     own_metadata = set(_own_metadata_names(nodes))
     restricted = set(_restricted_functions(nodes)) if _selects_other_tables(nodes, table_names) else set()
     for node in nodes:

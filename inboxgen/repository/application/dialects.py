@@ -37,7 +37,7 @@ def detect_dialects(dependencies: Collection[str], texts: Collection[str], tests
     """Return the databases that have a URL in `texts`, or a driver. SQLite is added if `tests` have a URL for it."""
     with_driver = {dialect for dialect, drivers in _DRIVER_PACKAGES.items() if not drivers.isdisjoint(dependencies)}
     with_url = _with_url(texts)
-    imported = {name for text in texts for name in _DIALECT_IMPORT.findall(text)}
+    imported = {*_DIALECT_IMPORT.findall(text) for text in texts}
     confirmed = {dialect for dialect in with_driver if dialect in with_url or dialect in imported}
     # Once the code names its server, other drivers probably serve connectors. SQLite does not settle that: it is
     # often the default for development, while the server's URL is only in the environment.

@@ -49,7 +49,7 @@ def detect_metadata(sources: Mapping[Path, str], names: Mapping[Path, str], scri
 
     On another metadata than Alembic's, autogenerate would drop the inbox's table.
     """
-    definitions = [found for path, text in sources.items() for found in _definitions(path, names[path], text)]
+    definitions = [*_definitions(path, names[path], text) for path, text in sources.items()]
     if any("sqlmodel" in text and _SQLMODEL_TABLE.search(text) for text in sources.values()):
         definitions.append(_Definition(_Kind.DECLARATIVE_BASE, "sqlmodel", "SQLModel.metadata"))
     targets = _alembic_targets(definitions, scripts[0]) if len(scripts) == 1 else [] if scripts else definitions

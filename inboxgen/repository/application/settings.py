@@ -167,7 +167,7 @@ def own_sources(project: Path, excluded: list[Path]) -> dict[Path, str]:
 
 def own_tests(project: Path, excluded: list[Path]) -> dict[Path, str]:
     """Read the project's tests, including those inside its packages, with the exceptions of `own_sources`."""
-    collected = [path for folder in pytest_folders(project) for path in source_files(folder)]
+    collected = [*source_files(folder) for folder in pytest_folders(project)]
     return _read_own([*collected, *files_of_tests(project)], excluded)
 
 

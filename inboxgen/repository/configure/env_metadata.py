@@ -152,7 +152,7 @@ def _engine_name_variable(script: ast.Module) -> str:
         return ""
     (name,) = names
     scopes = (node for node in ast.walk(script) if name in _bound_names(node))
-    reached = {value for scope in scopes for value in passed_values(scope, "context.configure", "target_metadata")}
+    reached = {*passed_values(scope, "context.configure", "target_metadata") for scope in scopes}
     return name if reached and reached == set(passed_values(script, "context.configure", "target_metadata")) else ""
 
 

@@ -60,7 +60,7 @@ def with_separated_consumers(inbox: Inbox, lock: Lock, neighbors: list[Neighbor]
     The lock file must not remember the old name. `purge` would then delete the other spec's markers.
     """
     recorded = replace(lock.inbox, history=parse_history(lock.history))
-    shared = _stored_names(recorded) & {name for neighbor in neighbors for name in neighbor.stored_names}
+    shared = _stored_names(recorded) & {*neighbor.stored_names for neighbor in neighbors}
     new_names = {consumer.name: consumer.stored_name for consumer in inbox.consumers}
     consumers, notes = [], []
     for consumer in recorded.consumers:

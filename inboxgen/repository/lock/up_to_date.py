@@ -66,7 +66,7 @@ def _may_have_broken_history(lock: Lock, repository: Repository) -> bool:
     frozen = {PurePosixPath(entry.path) for entry in lock.entries if entry.kind == "frozen"}
     folders = {path.parent for path in frozen if path.suffix == ".py"}
     texts = {folder / name: text for folder in folders for name, text in repository.module_texts(str(folder)).items()}
-    parents = {parent for path in texts.keys() & frozen for parent in _DOWN_REVISION.findall(texts[path])}
+    parents = {*_DOWN_REVISION.findall(texts[path]) for path in texts.keys() & frozen}
     for parent in parents:
         # The search for a substring is much faster than the pattern, and skips most files.
         if not any(parent in text and parent in _REVISION.findall(text) for text in texts.values()):

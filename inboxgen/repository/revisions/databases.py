@@ -30,12 +30,12 @@ class Databases:
 def find_databases(root: Path, config: AlembicConfig, script: ast.Module) -> Databases | None:
     """Return the databases, or None if there is only one. `script` is env.py, or the module of Flask-Alembic."""
     engine_names = passed_values(script, "run_migrations", "engine_name")
-    extension_names = [name for value in passed_values(script, "Alembic", "metadatas") for name in _keys(value)]
+    extension_names = [*_keys(value) for value in passed_values(script, "Alembic", "metadatas")]
     template = read_text(root / config.script_folder / TEMPLATE)
     if not (engine_names or len(extension_names) > 1 or _REQUIRES_ENGINE_NAME.search(template)):
         return None
     names = [*config.databases, *extension_names]
-    constants = [name for value in engine_names for name in _strings(value)]
+    constants = [*_strings(value) for value in engine_names]
     if len(constants) == len(engine_names):
         names += constants
     default = []
@@ -49,7 +49,7 @@ def find_databases(root: Path, config: AlembicConfig, script: ast.Module) -> Dat
 def _names_in_revisions(root: Path, config: AlembicConfig) -> list[str]:
     """Return the names in `upgrade_NAME()`, which the multidb template defines once for each database."""
     paths = sorted(path for folder in config.version_folders for path in (root / folder).glob("*.py"))
-    return [name for path in paths for name in _UPGRADE_OF.findall(search_text(path))]
+    return [*_UPGRADE_OF.findall(search_text(path)) for path in paths]
 
 
 def _flask_binds(script_folder: Path, root: Path) -> Iterator[str]:
@@ -72,7 +72,7 @@ def _flask_binds(script_folder: Path, root: Path) -> Iterator[str]:
 def _keys(value: ast.expr) -> list[str]:
     """Return the keys of a dict display, or nothing unless all of them are string literals."""
     keys = value.keys if isinstance(value, ast.Dict) else []
-    names = [name for key in keys for name in _strings(key)]
+    names = [*_strings(key) for key in keys]
     return names if len(names) == len(keys) else []
 
 

@@ -99,7 +99,7 @@ class DecodingContext:
     @cached_property
     def converters(self) -> set[str]:
         """The converters that the messages' fields use, without the prefix `as_`."""
-        return {name for message in self._messages for name in MessageReader(self.inbox, message).converters}
+        return {*MessageReader(self.inbox, message).converters for message in self._messages}
 
     @property
     def runtime_converters(self) -> list[str]:

@@ -84,7 +84,7 @@ class MessageReader:
     @property
     def converters(self) -> set[str]:
         """The converters that the fields use, without the prefix `as_`."""
-        return {name for field in self.message.fields for name in self._converters(field)}
+        return {*self._converters(field) for field in self.message.fields}
 
     def call(self, content: str) -> str:
         """Return the call of the `_build_*` function."""
