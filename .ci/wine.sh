@@ -4,11 +4,11 @@
 # conda-forge has no newer Python for Windows.
 WINDOWS_PYTHON=3.14
 
-# Copy the checkout to the new folder $1, and adapt the copy to that Python, which has no `lazy import`.
+# Copy the checkout to the new folder $1, and adapt the copy to that Python.
 copy_checkout_for_windows() {
   mkdir "$1"
   tar --create --exclude=./.venv --exclude=./.git --exclude=__pycache__ . | tar --extract --directory "$1"
-  find "$1/inboxgen" -name '*.py' -exec sed --in-place --regexp-extended 's/^lazy (from|import) /\1 /' {} +
+  python .ci/older_python.py "$1/inboxgen" "$1/tests"
   sed --in-place "s/^requires-python = .*/requires-python = \">=$WINDOWS_PYTHON\"/" "$1/pyproject.toml"
 }
 
@@ -36,8 +36,12 @@ install_windows_python() {
     --override-channels --channel conda-forge "python=$WINDOWS_PYTHON"
   # A query of WMI crashes Wine 8.0. Python does without the module.
   rm "$home/DLLs/_wmi.pyd"
-  # Wine 8.0 also lacks CopyFile2, without which shutil copies the file itself.
-  echo 'import _winapi; del _winapi.CopyFile2' >"$windows_packages/sitecustomize.py"
+  cat >"$windows_packages/sitecustomize.py" <<'PYTHON'
+import _winapi, builtins, types
+
+del _winapi.CopyFile2  # Wine 8.0 lacks it too. Without it, shutil copies the file itself.
+builtins.frozendict = lambda items=(): types.MappingProxyType(dict(items))  # new in Python 3.15
+PYTHON
 
   # Wine 8.0 lacks the random number function that ruff and pydantic import.
   printf 'EXPORTS\nProcessPrng = advapi32.SystemFunction036\n' >"$WINEPREFIX/random.def"
