@@ -37,10 +37,12 @@ install_windows_python() {
   # A query of WMI crashes Wine 8.0. Python does without the module.
   rm "$home/DLLs/_wmi.pyd"
   cat >"$windows_packages/sitecustomize.py" <<'PYTHON'
-import _winapi, builtins, types
+import _winapi, ast, builtins, types
 
 del _winapi.CopyFile2  # Wine 8.0 lacks it too. Without it, shutil copies the file itself.
-builtins.frozendict = lambda items=(): types.MappingProxyType(dict(items))  # new in Python 3.15
+# These are new in Python 3.15.
+builtins.frozendict = lambda items=(): types.MappingProxyType(dict(items))
+ast.Import.is_lazy = ast.ImportFrom.is_lazy = 0
 PYTHON
 
   # Wine 8.0 lacks the random number function that ruff and pydantic import.
