@@ -15,7 +15,6 @@ from functools import partial
 from pathlib import Path
 
 from tests.support.archives import SUFFIX, pack, unpack
-from tests.support.releases import COMMITS, PREVIOUS
 from tests.support.shared_folders import shared_folder
 
 CHECKOUT = "checkout"
@@ -78,6 +77,8 @@ def _package_name(runtime, transaction, api):
 
 
 def _unpacked():
+    from tests.support.releases import COMMITS, PREVIOUS  # It imports inboxgen, which `main` must choose first.
+
     commit = COMMITS[PREVIOUS]
     return shared_folder(f"comparison_packages/{commit}", partial(unpack, _archive_of(commit)))
 

@@ -25,8 +25,8 @@ from tests.support.library import RUNTIME_PACKAGE
 # Those of the previous release stay listed. All classes of `messages` are public too.
 SUBMODULE_NAMES = {
     "batches": ["MarkersCommitted"],
+    "consumers": ["Unfinished"],
     "decoding": ["Delivery", "Undecodable"],
-    "errors": ["Fault"],
     "external": ["Claim", "LeaseLost", "NotApplied"],
     "faults": ["Fault"],
     "models": ["AppliedVersion", "Base", "DeadLetter", "Marker", "OutboxRow", "include_in_create_all", "with_inbox"],
@@ -42,7 +42,7 @@ SUBMODULE_NAMES = {
 }
 # The new parameters of this version's deliberate breaks. Each needs its step in docs/upgrading.md. Empty this after
 # recording a release.
-CHANGED_ON_PURPOSE = {"service_session": ["session", "factory"]}
+CHANGED_ON_PURPOSE = {}
 
 
 def of_generator():

@@ -54,6 +54,7 @@ EXAMPLES = [
     "extra_columns_worker",
     "fields",
     "github_flask",
+    "github_worker",
     "ignore_older",
     "kafka",
     "kafka_fallback",

@@ -17,17 +17,8 @@ LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 RELEASED = yaml.load(released_path(recorded(PREVIOUS, "interface.yaml")).read_text(), LOADER)
 
 # The deliberate breaks of this version. Each needs its step in docs/upgrading.md. Empty them after recording a release.
-REMOVED_FROM_GENERATOR = ["spec.on_lock_timeout: return"]
-REMOVED_FROM_PACKAGES = [
-    "errors.Fault*",  # The module was an alias of `faults`.
-    "python -m dead-letters --s",
-    "python -m dead-letters --u",
-]
-# These workers do not check a message's age, so the flag was hidden and had no effect.
-REMOVED_FROM_EXAMPLES = {
-    example: ["python -m run --backfill"]
-    for example in ("fields", "kafka_worker", "outbox", "outbox_async", "rabbitmq", "reference", "routing")
-}
+REMOVED_FROM_GENERATOR = []
+REMOVED_FROM_PACKAGES = []
 
 CLIENTS = {
     "app_async": "dramatiq",
@@ -38,6 +29,7 @@ CLIENTS = {
     "extra_columns_worker": "confluent_kafka",
     "fields": "confluent_kafka",
     "github_flask": "flask",
+    "github_worker": "fastapi",
     "kafka": "confluent_kafka",
     "kafka_worker": "confluent_kafka",
     "outbox": "pika",
@@ -45,21 +37,6 @@ CLIENTS = {
     "sqs_lambda": "boto3",
     "webhook": "fastapi",
 }
-
-
-def with_kind_of_package(spec, names):
-    """Write out an omitted `runtime` and `extras`, as an upgraded project gets them from its lock file.
-
-    The examples were recorded without their lock files, so the released `names` show what the package had.
-    """
-    settings = yaml.load(spec, LOADER)
-    has_runtime = any(name.startswith(("runtime.", "faults.")) for name in names)
-    if "runtime" not in settings:
-        spec += f"\nruntime: {'copy' if has_runtime else 'none'}"
-    if "extras" not in settings and not has_runtime:
-        extras = [extra for extra in ("service_session", "simulate_commits") if {extra, f"testing.{extra}"} & {*names}]
-        spec += f"\nextras: [{', '.join(extras)}]"
-    return spec + "\n"
 
 
 def deliberate_breaks(names, removed):
@@ -78,9 +55,8 @@ def test_generated_package(example):
         pytest.importorskip(CLIENTS[example])
     released = RELEASED["packages"][example]
     names = released["names"]
-    package = generated(with_kind_of_package("\n".join(released["spec"]), names))
-    removed = [*REMOVED_FROM_PACKAGES, *REMOVED_FROM_EXAMPLES.get(example, ())]
-    assert breaks(names, of_package(package)) == deliberate_breaks(names, removed)
+    package = generated("\n".join(released["spec"]) + "\n")
+    assert breaks(names, of_package(package)) == deliberate_breaks(names, REMOVED_FROM_PACKAGES)
 
 
 @pytest.mark.parametrize("name", ["all_tables", "caller", "key_change"])

@@ -1,4 +1,4 @@
-"""A webhook gains or loses its worker as `new` says, while the released code still runs on the same rows."""
+"""A webhook gains, keeps or loses its worker, while the released code still runs on the same rows."""
 
 import importlib
 import os
@@ -9,7 +9,7 @@ import time
 import pytest
 
 from tests.product.upgrades.programs import command, post, replay_all, run, stored_letters
-from tests.support.releases import Tree, recorded, released_tree
+from tests.support.releases import Tree, oldest_and_latest, recorded, recorded_since, released_tree
 
 # The last release without the worker. Its commands take a stored request for an interrupted one.
 EACH = recorded("0.22", "webhook_each")
@@ -104,3 +104,24 @@ def test_removing_the_worker_leaves_no_request_behind(released, url, tree, by):
     code, applied = run(replay_all, package, url)
     assert (code, ids(applied)) == (0, ["a", "b", "c"])
     assert run(stored_letters, package, url) == []
+
+
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.23", "webhook_worker")))
+@pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
+def test_stored_requests_are_applied_by_either_release(released, url, tree):
+    old = released_tree(released)
+    assert run(post, old, url, events("done")) == (204, [])
+    assert run(work, old, url, 0) == events("done")
+    for batch in ("done a b", "b c"):
+        assert run(post, old, url, events(batch)) == (204, [])
+
+    revisions = tree.revisions()
+    tree.generate()
+    assert tree.revisions() == revisions
+    tree.migrate(url, "check")
+    assert ids(run(work, tree.root, url, 0)) == ["a", "b", "c"]
+
+    # During a rolling deployment, the released worker also gets requests that the new route stored.
+    assert run(post, tree.root, url, events("c d")) == (204, [])
+    assert run(work, old, url, 0) == events("d")
+    assert run(stored_letters, tree.root, url) == []

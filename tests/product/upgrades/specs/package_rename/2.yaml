@@ -1,5 +1,6 @@
 inbox: orders
 package: orders_inbox
 dialects: [postgresql, sqlite]
+runtime: copy
 key: {message_id: string(100)}
 consumers: [credit]

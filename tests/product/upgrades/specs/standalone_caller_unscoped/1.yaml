@@ -1,7 +1,7 @@
 inbox: orders
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 runtime: none
-app: {scoped_sessions: false}
+extras: [service_session, simulate_commits]
 transaction: caller
 key: {message_id: string(100)}
 consumers: [credit]

@@ -4,5 +4,6 @@ key: {message_id: string(100)}
 consumers: [credit]
 retention: 30d
 runtime: none
+extras: [service_session, scoped_session, simulate_commits]
 transaction: caller
 extra_columns: {event_type: string(100)}

@@ -4,3 +4,4 @@ key: {message_id: string(100)}
 consumers: [credit]
 retention: 30d
 runtime: none
+extras: [service_session, scoped_session, simulate_commits]

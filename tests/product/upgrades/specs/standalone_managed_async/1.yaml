@@ -1,6 +1,7 @@
 inbox: orders
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 runtime: none
+extras: [service_session, scoped_session, simulate_commits]
 api: async
 key: {message_id: string(100)}
 consumers: [credit]

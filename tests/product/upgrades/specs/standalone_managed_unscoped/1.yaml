@@ -1,7 +1,7 @@
 inbox: orders
 dialects: [postgresql, mssql, sqlite, mysql, mariadb]
 runtime: none
-app: {scoped_sessions: false}
+extras: [service_session, simulate_commits]
 messages:
   OrderChanged: {order_id: string, version: bigint}
 consumers:

@@ -1,5 +1,6 @@
 inbox: orders
 runtime: none
+extras: [service_session, scoped_session, simulate_commits]
 dialect: [postgres, sql-server, sqlite3]
 table_name: processed
 key_columns: {message_id: varchar(80), tenant: text(40)}

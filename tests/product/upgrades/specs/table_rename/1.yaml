@@ -1,4 +1,5 @@
 inbox: orders
 dialects: [postgresql, sqlite, mysql, mariadb]
+runtime: copy
 key: {message_id: string(100)}
 consumers: [credit]
