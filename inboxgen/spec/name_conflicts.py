@@ -18,9 +18,6 @@ from inboxgen.spec.reserved import EXTRA_FIELDS, KEY_FIELDS
 
 _SYSTEM_COLUMNS = ("cmax", "cmin", "ctid", "tableoid", "xmax", "xmin")
 
-# Release 0.22 did not export this name, so a spec that follows its manual may have such a message.
-_NEW_EXPORT = "Unfinished"
-
 
 class Conflict(NamedTuple):
     """A name that is taken. `workaround` replaces `fix` in the warning for an inbox that keeps the name."""
@@ -31,7 +28,6 @@ class Conflict(NamedTuple):
     why: str
     fix: str
     workaround: str = ""
-    is_allowed: bool = False  # even in a new inbox
     is_fatal: bool = False  # even in an existing inbox
 
 
@@ -45,7 +41,7 @@ def check_name_conflicts(inbox: Inbox, report: Report) -> None:
     reported = {(found.location.line, found.location.column) for found in report.diagnostics}
     for conflict in name_conflicts(inbox):
         loc, code, what = conflict.loc, conflict.code, conflict.what
-        if conflict.is_allowed or (what in report.tolerated_codes and not conflict.is_fatal):
+        if what in report.tolerated_codes and not conflict.is_fatal:
             report.warn(code, f"{what} ({conflict.why})", conflict.workaround or conflict.fix)
         elif loc[0] in ("table", "names"):
             report.value(loc, code, what, conflict.why, conflict.fix)
@@ -100,7 +96,6 @@ def _message_conflicts(inbox: Inbox) -> Iterator[Conflict]:
             f"the message hides the package's own `{name}`",
             f"rename it, for example to `{name}Message`",
             f"reach the hidden one with `from {inbox.module}.{modules[name]} import {name}`",
-            is_allowed=name == _NEW_EXPORT,
             is_fatal=name not in published,
         )
 
