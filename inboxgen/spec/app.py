@@ -8,7 +8,7 @@ from inboxgen.spec.shape import Spec
 
 
 def app(spec: Spec, report: Report) -> App | None:
-    """Return the application's settings, or None if the spec has no `app` or only keys that need no runtime."""
+    """Return the application's settings, or None if the spec has no `app` or only `app.metadata`."""
     if spec.app is None:
         return None
     paths = {name: path for name, path in spec.app if isinstance(path, str) and path}
@@ -17,7 +17,7 @@ def app(spec: Spec, report: Report) -> App | None:
     if "(" in paths.get("flask", ""):
         _check_factory_call(report, paths["flask"])
     has_metadata = bool(paths.pop("metadata", None))
-    if not paths and (has_metadata or report.has("app", "scoped_sessions")):
+    if not paths and has_metadata:
         return None
     settings = App(**paths)
     if "." in settings.session_name:

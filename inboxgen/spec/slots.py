@@ -20,7 +20,6 @@ class Slot:
     Attributes:
         path: The value's path, with `*` for a name that the user chooses. A list's items have the list's path.
         keys: The slot of each of our own keys, if the value can be a section.
-        ignored_keys: The same for the keys that are valid but have no effect, which hints never name.
         entries: The slot of every entry, if the value can be a mapping whose names the user chooses.
         items: The slot of every item, if the value can be a list.
         takes_text: Whether the value can be a string. `choices` or `format` can restrict that string.
@@ -29,21 +28,15 @@ class Slot:
     path: tuple[str, ...]
     annotation: Any
     keys: dict[str, Slot] = field(default_factory=dict)
-    ignored_keys: dict[str, Slot] = field(default_factory=dict)
     entries: Slot | None = None
     items: Slot | None = None
     takes_text: bool = False
     choices: tuple[str, ...] = ()
     format: Format | None = None
 
-    @property
-    def valid_keys(self) -> dict[str, Slot]:
-        """The slot of every key that the section accepts."""
-        return self.keys | self.ignored_keys
-
     def child(self, step: str | int) -> Slot | None:
         """Return the slot of a list index or a mapping key, if there is one."""
-        return self.items if isinstance(step, int) else self.valid_keys.get(step, self.entries)
+        return self.items if isinstance(step, int) else self.keys.get(step, self.entries)
 
     def accepts(self, value: object) -> bool:
         """Return whether `value` has a valid form. The semantic rules can still reject it."""
@@ -101,5 +94,4 @@ def _add_forms(slot: Slot, annotation: Any) -> None:
     elif isinstance(annotation, type) and issubclass(annotation, shape.Section):
         for name, info in annotation.model_fields.items():
             key = info.alias or name
-            keys = slot.ignored_keys if info.deprecated else slot.keys
-            keys[key] = _slot((*slot.path, key), info.rebuild_annotation())
+            slot.keys[key] = _slot((*slot.path, key), info.rebuild_annotation())

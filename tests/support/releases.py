@@ -6,6 +6,7 @@ from pathlib import Path
 
 from inboxgen.repository.lock.file import parse_lock
 from tests.support.archives import archive_of, recorded_commits, unpack
+from tests.support.deleted_keys import without_deleted_keys
 from tests.support.matrix import FULL_MATRIX
 from tests.support.repositories import SPEC, Repository
 from tests.support.shared_folders import shared_folder
@@ -125,7 +126,11 @@ class Tree(Repository):
 
     @classmethod
     def copy_of(cls, released, tmp_path):
-        return cls(shutil.copytree(released_tree(released), tmp_path / "tree"))
+        """Copy a released tree, and delete the lines of its spec that an error says to delete."""
+        tree = cls(shutil.copytree(released_tree(released), tmp_path / "tree"))
+        if (spec := without_deleted_keys(tree.spec)) != tree.spec:
+            (tree.root / SPEC).write_text(spec, encoding="utf-8", newline="")
+        return tree
 
     @property
     def spec(self):

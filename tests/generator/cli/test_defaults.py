@@ -1,26 +1,13 @@
 """Every spec has the same defaults, and they never change an existing project's package."""
 
-import re
-
-import jsonschema
 import pytest
-import yaml
 
 from inboxgen.model.extras import Extra, extras_of
-from inboxgen.spec import json_schema
-from tests.generator.spec.specs import findings, load_text
-from tests.support.pages import read_page
 from tests.support.releases import Tree, recorded
 
 UNNAMED = "dialects: [sqlite]\nconsumers: [credit]\nmigrations: none\n"
 SPEC = f"inbox: orders\n{UNNAMED}"
 ADDED_RUNTIME = "note: this edit adds a copy of the runtime to orders_inbox, for "
-IGNORED_SETTINGS = [
-    "on_lock_timeout: raise",
-    "onLockTimeout: Raise",
-    "app: {scoped_sessions: false}",
-    "app: {scoped_sessions: true}",
-]
 
 
 @pytest.fixture
@@ -115,35 +102,3 @@ def test_a_released_project_keeps_its_package(tmp_path, version, name):
     assert tree.inboxgen("regenerate").code == 0
     assert (tree.spec, kind(tree), tree.lock.head) == (spec, before, head)
     assert [tree.inboxgen(*command).code for command in (["check"], ["diff", "orders.yaml"])] == [0, 0]
-
-
-@pytest.mark.parametrize("mode", ["", "transaction: caller\n", "runtime: none\n", "runtime: copy\n"])
-@pytest.mark.parametrize("setting", IGNORED_SETTINGS)
-def test_a_setting_that_the_previous_release_wrote_has_no_effect(tmp_path, mode, setting):
-    assert load_text(tmp_path, f"{SPEC}{mode}{setting}\n") == load_text(tmp_path, SPEC + mode)
-
-
-def test_an_editor_accepts_those_settings():
-    jsonschema.validate(yaml.safe_load(f"{SPEC}on_lock_timeout: raise\napp: {{scoped_sessions: no}}"), json_schema())
-
-
-@pytest.mark.parametrize("mistake", ["on_lock_timeot: raise", "app: {colour: red}", "app: 1", "scoped_sessions: no"])
-def test_no_hint_names_those_settings(tmp_path, mistake):
-    (found,) = findings(tmp_path, f"{SPEC}{mistake}\n")
-    assert not re.search("on_lock_timeout|scoped_sessions", found.fix)
-
-
-@pytest.mark.parametrize("page", ["reference/spec.md", "reference/runtime-spec.md"])
-def test_no_reference_names_those_settings(page):
-    assert not re.search("on_lock_timeout|scoped_sessions", read_page(page))
-
-
-@pytest.mark.parametrize("mode", ["", "transaction: caller\n", "runtime: copy\n"])
-def test_returning_after_a_lock_timeout_is_an_error_whose_step_works(tree, mode):
-    tree.generate(spec=SPEC + mode)
-    before = package_files(tree)
-    answer = tree.new(f"{SPEC}{mode}on_lock_timeout: return\n")
-    assert (answer.code, re.findall(r"error\[(\w+)\]", answer.output)) == (2, ["E205"])
-    assert "fix: delete `on_lock_timeout`; `consume_*` raises after a lock timeout" in answer.output
-    tree.generate(spec=SPEC + mode)
-    assert package_files(tree) == before

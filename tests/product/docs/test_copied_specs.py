@@ -31,4 +31,3 @@ def test_the_spec_is_valid_and_has_no_ignored_setting(text, tmp_path):
     completion = missing_settings(path)  # as the first `new` does, if the spec has no `inbox`
     inbox = load(path, completed=completion.text if completion else "")
     assert inbox.consumers
-    assert not re.search("on_lock_timeout|scoped_sessions", text)

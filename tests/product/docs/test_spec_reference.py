@@ -10,7 +10,6 @@ from tests.support.pages import blocks
 
 PAGE = "\n\n".join(spec_sections())
 RUNTIME_PAGE = "\n\n".join(runtime_spec_sections())
-IGNORED_KEYS = {"on_lock_timeout", "scoped_sessions"}
 
 
 def test_the_opening_spec_is_valid_as_shown(tmp_path):
@@ -22,14 +21,13 @@ def test_the_opening_spec_is_valid_as_shown(tmp_path):
 def test_every_key_has_one_row():
     schema = json_schema()
     keys = [key for definition in (schema, *schema["$defs"].values()) for key in definition["properties"]]
-    documented = [key for key in keys if key not in IGNORED_KEYS]
     tables, _, _ = PAGE.partition("## Value types")
-    assert sorted(re.findall(r"^\| `(\w+)` ", tables + RUNTIME_PAGE, re.MULTILINE)) == sorted(documented)
+    assert sorted(re.findall(r"^\| `(\w+)` ", tables + RUNTIME_PAGE, re.MULTILINE)) == sorted(keys)
 
 
 def test_the_first_page_names_every_top_level_key():
-    # A hint advises removing any setting that this page lacks. That is also right for the ignored one.
-    assert [key for key in json_schema()["properties"] if f"`{key}`" not in PAGE] == ["on_lock_timeout"]
+    # A hint advises removing any setting that this page lacks.
+    assert [key for key in json_schema()["properties"] if f"`{key}`" not in PAGE] == []
 
 
 def test_the_pages_have_no_regular_expression_or_escape():

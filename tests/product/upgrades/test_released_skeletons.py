@@ -8,6 +8,7 @@ import pytest
 from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
+from tests.support.deleted_keys import without_deleted_keys
 from tests.support.generated import Change, generated, package_sources
 from tests.support.releases import find_released, released_path
 
@@ -16,7 +17,7 @@ SKELETONS = sorted(path.parent for path in find_released("skeletons/*/orders.yam
 
 @pytest.mark.parametrize("folder", SKELETONS, ids=lambda folder: "/".join(folder.parts[-3:]))
 def test_every_imported_name_still_exists(folder):
-    package = generated((folder / "orders.yaml").read_text()).__name__
+    package = generated(without_deleted_keys((folder / "orders.yaml").read_text())).__name__
     imported = []
     for path in folder.rglob("*.py"):
         importer = ".".join((package, *path.relative_to(folder).parent.parts))

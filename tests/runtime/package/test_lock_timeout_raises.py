@@ -11,9 +11,7 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.support.databases import SHORT_LOCK_TIMEOUT, database
 from tests.support.generated import generated, package_sources
-from tests.support.repositories import Repository
 
-RAISE = "on_lock_timeout: raise\n"
 BASE = "inbox: orders\ndialects: [sqlite]\nkey: {message_id: string(100)}\n"
 SPEC = BASE + "consumers: [credit]\n"
 LEASED = BASE + "consumers: {credit: {effect: external, lease: 30s}}\nbroker: {kind: rabbitmq, lock_duration: 5m}\n"
@@ -37,8 +35,8 @@ def delivery(package, url, handle, monkeypatch):
 
 @pytest.mark.parametrize(
     "spec",
-    [SPEC + "runtime: none\n", SPEC, SPEC + "runtime: library\n", LEASED, SPEC + RAISE],
-    ids=["none", "copy", "library", "lease", "written setting"],
+    [SPEC + "runtime: none\n", SPEC, SPEC + "runtime: library\n", LEASED],
+    ids=["none", "copy", "library", "lease"],
 )
 def test_a_lock_timeout_raises_a_transient_error(spec, sqlite_url, monkeypatch):
     package = generated(spec)
@@ -47,7 +45,7 @@ def test_a_lock_timeout_raises_a_transient_error(spec, sqlite_url, monkeypatch):
         deliver()
     assert package.classify(raised.value) is package.Verdict.TRANSIENT
     assert [deliver().outcome.name, deliver().outcome.name] == ["PROCESSED", "DUPLICATE"]
-    assert package.Outcome.IN_PROGRESS.value == "in progress"  # Existing callers name it.
+    assert package.Outcome.IN_PROGRESS.value == "in progress"  # A leftover use would otherwise fail after the commit.
 
 
 @pytest.mark.slow
@@ -98,23 +96,3 @@ def test_workers_and_replays_call_the_function_that_does_not_raise():
     for path in ("deliveries.py", "operations/dead_letters.py"):
         assert "attempt_credit(" in sources[path]
         assert "consume_credit" not in sources[path]
-
-
-def test_the_setting_neither_adds_a_revision_nor_changes_its_id(tmp_path):
-    def revisions(name, *specs):
-        tree = Repository(tmp_path / name)
-        tree.root.mkdir()
-        for number, spec in enumerate(specs):
-            assert tree.new(spec + "runtime: none\n", *([] if number else ["--init-alembic"])).code == 0
-        return {path: text for path, text in tree.files().items() if "/versions/" in path}
-
-    assert revisions("added", SPEC, SPEC + RAISE) == revisions("first", SPEC + RAISE) == revisions("without", SPEC)
-
-
-@pytest.mark.parametrize("settings", ["runtime: copy\n", "runtime: none\n", "transaction: caller\nruntime: none\n"])
-def test_the_setting_cannot_make_a_lock_timeout_return(settings, tmp_path):
-    spec = SPEC + settings
-    assert package_sources(spec + RAISE) == package_sources(spec)
-    rejected = Repository(tmp_path).new(spec + "on_lock_timeout: return\n")
-    assert rejected.code != 0
-    assert "delete `on_lock_timeout`" in rejected.output
