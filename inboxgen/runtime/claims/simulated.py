@@ -8,9 +8,6 @@ from ..holds.hold import hold_of
 from ..holds.watch import ENDED
 from ..inbox import Inbox
 
-# The execution option of a connection under `testing.simulate_commits`.
-SIMULATED_OPTION = "inbox_simulates_commits"
-
 
 class SimulatedCommit:
     """Applies the rules of a COMMIT to the RELEASE that takes its place."""

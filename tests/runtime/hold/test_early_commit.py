@@ -3,10 +3,11 @@
 from contextlib import suppress
 
 import pytest
+import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import async_session
 
 from tests.runtime.hold.application import BLOCK, CONSUME, GUARDED_FORMS, awaited, write
-from tests.runtime.hold.drivers import EVERY_DRIVER, POSTGRESQL, SQL_SERVER_DRIVERS, SQLITE, on
+from tests.runtime.hold.drivers import EVERY_DRIVER, MAIN_DRIVERS, POSTGRESQL, SQL_SERVER_DRIVERS, SQLITE, on
 from tests.runtime.hold.limits import REPEATS_WORK, listed_result
 from tests.runtime.hold.mistakes import COMMITS, commit_on_driver
 from tests.runtime.hold.tables import NOTHING
@@ -49,6 +50,22 @@ def test_session_commit_raises_at_the_call_and_again_if_the_work_catches_that(ap
     with pytest.raises(error):
         app.deliver(form, work)
     assert app.stored() == NOTHING
+
+
+@on(*MAIN_DRIVERS)
+@pytest.mark.parametrize("form", GUARDED_FORMS)
+def test_a_listener_of_the_claim_cannot_commit_the_marker(app, form):
+    def commit_each_insert(connection, statement, *_):
+        if getattr(statement, "is_insert", False):
+            connection.commit()
+
+    sa.event.listen(app.connect(), "after_execute", commit_each_insert)
+    with pytest.raises(app.package_of(form).AtomicityError):
+        app.deliver(form)
+    assert app.stored() == NOTHING
+    sa.event.remove(app.engine, "after_execute", commit_each_insert)
+    app.deliver(form)
+    assert app.stored() == ("a", 1)
 
 
 @on(*POSTGRESQL, *SQLITE)
