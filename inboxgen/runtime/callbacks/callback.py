@@ -8,11 +8,11 @@ from inspect import isawaitable, iscoroutine, iscoroutinefunction
 from logging import Logger
 from typing import cast
 
-from sqlalchemy import util
 from sqlalchemy.orm import Session
 
 from ..cancellation import is_being_cancelled
 from ..repeats import filter_tracebacks
+from ..sqlalchemy_internals import wait_for
 from ..text import describe
 from .follow_ups import FollowUps
 
@@ -60,9 +60,7 @@ class Callback:
     def _call(self) -> None:
         result = self._function()
         if self._can_await and isawaitable(result):
-            # This runs in an AsyncSession's greenlet. SQLAlchemy 2.0 has the old name.
-            wait_for = getattr(util, "await_", None) or util.await_only
-            wait_for(result)
+            wait_for(result)  # This runs in an AsyncSession's greenlet.
         elif iscoroutine(result):  # a lambda hid it at registration
             result.close()
             raise TypeError(_CANNOT_AWAIT)
