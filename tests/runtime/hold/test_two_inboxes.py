@@ -78,3 +78,16 @@ def test_inboxes_on_two_engines(app, other):
         claim(other, db, "2")
         write(db)
     assert app.stored() == ("a", 2)
+
+
+@on_sync(*POSTGRESQL)
+def test_handler_claims_and_writes_on_a_second_engine(app, other):
+    second = sa.create_engine(app.engine.url, poolclass=sa.NullPool)
+
+    def work(db):
+        write(db)
+        claim(other, db, "2")
+        write(db.connection(bind_arguments={"mapper": other.Marker}), "b")
+
+    app.deliver(CONSUME, work, sessions=sessionmaker(app.engine, binds={other.Marker: second}))
+    assert app.stored() == ("ab", 2)
