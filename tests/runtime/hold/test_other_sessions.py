@@ -1,9 +1,11 @@
 """A handler of `consume_*` must leave no writes in another session. tests/runtime/applications has more forms."""
 
 from contextlib import suppress
+from dataclasses import dataclass
 
 import pytest
 import sqlalchemy as sa
+from sqlalchemy import orm
 
 from tests.runtime.hold.application import CONSUME, write
 from tests.runtime.hold.drivers import on
@@ -56,6 +58,32 @@ def test_the_routes_earlier_writes_are_allowed(app, rival, change):
         change(other, other.get(Customer, 1))
         app.deliver(CONSUME, lambda db: (other.scalars(sa.select(Customer)).all(), write(db, "z")))
     assert app.stored() == ("z", 1)
+
+
+@dataclass
+class Point:
+    x: int
+    y: int
+
+
+class Shapes(orm.DeclarativeBase):
+    pass
+
+
+class Vertex(Shapes):
+    __tablename__ = "vertex"
+    id: orm.Mapped[int] = orm.mapped_column(primary_key=True)
+    point: orm.Mapped[Point] = orm.composite(orm.mapped_column("x"), orm.mapped_column("y"))
+    position = orm.synonym("point")
+
+
+def test_a_composite_counts_only_if_the_handler_changes_it(app, rival):
+    with rival.session() as other:
+        other.add(vertex := Vertex(point=Point(1, 2)))
+        app.deliver(CONSUME)
+        with rejected(app):
+            app.deliver(CONSUME, lambda _db: setattr(vertex, "position", Point(1, 3)), "2")
+    assert app.stored() == ("a", 1)
 
 
 def test_a_committed_write_and_a_service_are_allowed(app, rival):
