@@ -22,6 +22,8 @@ class Request:
 
 @contextmanager
 def request(app, form="session", **options):
+    assert app.managed  # Applications import the package before a request begins.
+
     def new_session():
         return app.sessions(**options)
 

@@ -170,6 +170,28 @@ def test_options_that_are_in_effect_are_allowed(app, form, is_default):
     assert app.stored() == ("a", 1)
 
 
+FOR_STATEMENTS = [
+    {"stream_results": True, "max_row_buffer": 2},
+    {"yield_per": 2},
+    {"logging_token": "orders", "compiled_cache": None, "no_parameters": True, "insertmanyvalues_page_size": 2},
+]
+
+
+@on("psycopg", "psycopg2", "pymysql", "sqlite3")
+@EVERY_FORM
+@pytest.mark.parametrize("options", FOR_STATEMENTS, ids=lambda options: next(iter(options)))
+@pytest.mark.reduced_matrix
+def test_options_for_later_statements_apply_after_the_claim(app, form, options):
+    def work(db):
+        write(db)
+        connection = db.connection(execution_options=options)
+        assert options.items() <= connection.get_execution_options().items()
+        assert connection.scalars(sa.select(Customer.id)).all() == [1]
+
+    app.deliver(form, work)
+    assert app.stored() == ("a", 1)
+
+
 @SQLITE
 def test_options_apply_before_the_claim_and_after_the_commit(app):
     with app.session() as db:
