@@ -17,7 +17,8 @@ _NOT_KEYWORDS = re.compile(
 _READ_OR_SAVEPOINT = re.compile(
     r"[( ]*(SELECT|WITH|VALUES|SHOW|SET LOCAL|SAVEPOINT|RELEASE|ROLLBACK)\b"
     # These write only if they run another statement, as in SET NOCOUNT ON EXEC pay.
-    r"|(SET|EXPLAIN|PRAGMA) (?!.*(;.|\b(CREATE|EXEC|EXECUTE|REFRESH|STATEMENT)\b))"
+    r"|(SET|EXPLAIN|PRAGMA) (?!.*\b(CREATE|EXEC|EXECUTE|REFRESH|STATEMENT)\b)"
+    r"(?!.*; ?+(?!(SET|SELECT|PRAGMA) |$))"
     r"|BEGIN( DEFERRED| IMMEDIATE| EXCLUSIVE)?$"
     r"|SAVE TRAN|IF @@TRANCOUNT = 0 BEGIN TRANSACTION$"  # SQL Server's savepoints
 )
