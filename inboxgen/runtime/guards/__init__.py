@@ -1,7 +1,4 @@
-"""Prevent a marker and its effect from being committed separately.
-
-Some modules here register listeners in the whole process. Importing this one does not.
-"""
+"""Prevent a marker and its effect from being committed separately."""
 
 
 # Dead letters store this class's name, and releases match ".guards.AtomicityError".

@@ -19,6 +19,12 @@ _watched: WeakKeyDictionary[Dialect, Logger] = WeakKeyDictionary()
 _affected: WeakSet[Dialect] = WeakSet()
 
 
+def watch_asyncpg() -> None:
+    """Listen on every engine, which `watch_for_lost_statements` then narrows."""
+    event.listen(Engine, "handle_error", _on_error)
+    event.listen(Engine, "do_connect", _on_connect)
+
+
 def watch_for_lost_statements(dialect: Dialect, log: Logger) -> None:
     """Turn recovery on for a delivery's engine. Other engines are left alone."""
     _watched[dialect] = log
@@ -54,7 +60,3 @@ def _is_lost_statement(context: Any) -> bool:
 def _on_connect(dialect: Dialect, _record: object, _args: object, options: Any) -> None:
     if has_lost_statements(dialect):
         options.update(statement_cache_size=0, prepared_statement_cache_size=0)
-
-
-event.listen(Engine, "handle_error", _on_error)
-event.listen(Engine, "do_connect", _on_connect)

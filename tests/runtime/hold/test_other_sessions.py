@@ -23,6 +23,12 @@ WRITES = {
 each_write = pytest.mark.parametrize("change", WRITES.values(), ids=WRITES)
 
 
+@pytest.fixture(autouse=True)
+def listening(app):
+    """Give an idle package its listeners back before the other session begins."""
+    assert app.managed.consume_credit
+
+
 def rejected(app):
     return pytest.raises(app.managed.AtomicityError, match="uncommitted writes in another session")
 

@@ -35,7 +35,8 @@ def temporary_listeners() -> Iterator[None]:
 
         def record(target: Any, *what: Any, **options: Any) -> None:
             listen(target, *what, **options)
-            if target in (Connection, Engine, Session):
+            is_shared = what[1].__module__.endswith(".earlier_work")  # Later packages would not add it again.
+            if target in (Connection, Engine, Session) and not is_shared:
                 listeners.append((target, *what))
 
         patch.setattr(event, "listen", record)
