@@ -3,15 +3,16 @@
 from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any, NoReturn
-from weakref import WeakSet, ref
+from weakref import ref
 
-from sqlalchemy import Connection, Dialect, ExceptionContext, event, exc
+from sqlalchemy import Connection, ExceptionContext, event, exc
 from sqlalchemy.orm import Session, SessionTransaction
 
 from ..classifier import Verdict
 from ..databases.savepoints import parse_savepoint
 from ..definition import InboxDefinition
 from ..errors import AtomicityError
+from ..sqlalchemy_internals import listen_at_any_time
 
 _COMMIT_IN_BLOCK = (
     "commit() was called inside the block. Commit after the block. Run a service that "
@@ -24,7 +25,6 @@ TRANSACTION_ENDED = (
 
 # The references are weak because an exception from a signal handler can skip close().
 _open_guards: set[ref["Guard"]] = set()
-_watched_dialects: WeakSet[Dialect] = WeakSet()
 
 
 class Guard:
@@ -67,9 +67,7 @@ class Guard:
         self._forbid_commits(connection)
         self._listen(connection, "after_cursor_execute", self.after_statement)
         # SQLAlchemy offers this event for an engine, but not for one connection.
-        if connection.dialect not in _watched_dialects:
-            event.listen(connection.dialect, "handle_error", _record_error)
-            _watched_dialects.add(connection.dialect)
+        listen_at_any_time(connection.dialect, "handle_error", _record_error)
         _open_guards.add(ref(self, _open_guards.discard))
 
     def close(self) -> None:

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from threading import Lock
 from typing import Any
 
-from sqlalchemy import Connection, Engine, event
+from sqlalchemy import Connection, Engine
 
-from ..sqlalchemy_internals import listen_first, listeners_of
+from ..sqlalchemy_internals import listen_at_any_time, listen_first, listeners_of
 from .hold import HOLD, hold_of
 
 # Keys in a dialect's attributes, which the other copies of this module see too.
@@ -29,7 +29,7 @@ def watch_engine(connection: Connection) -> None:
         if _IS_WATCHED not in shared:
             for name in ("do_execute", "do_executemany", "do_execute_no_params"):
                 listen_first(connection.dialect, name, _listener(name))
-            event.listen(connection.engine.pool, "reset", _before_reuse)
+            listen_at_any_time(connection.engine.pool, "reset", _before_reuse)
             shared[_IS_WATCHED] = True
 
 

@@ -3,8 +3,9 @@
 import asyncio
 import gc
 import sqlite3
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, suppress
-from threading import Thread
+from threading import Event, Thread
 
 import pytest
 import sqlalchemy as sa
@@ -236,3 +237,33 @@ def test_signal_handler_raises_at_each_call(app, form, work):
         assert app.stored() in ((NOTHING, ("a", 1)) if work is write else (NOTHING,)), signal.__notes__
         assert app.send(form, write) == ((RETURNED,), "a", 1), signal.__notes__
     assert 20 < count < 999
+
+
+@on("psycopg")
+@each_form
+@pytest.mark.parametrize("name", ["reset", "do_execute"])
+def test_the_first_claim_leaves_another_threads_listener_running(app, form, name):
+    engine = app.connect(pool_size=2)
+    engine.connect().close()
+    is_listening, has_claimed = Event(), Event()
+
+    @sa.event.listens_for(engine, name)
+    def wait_for_the_claim(*_):
+        if not is_listening.is_set():
+            is_listening.set()
+            has_claimed.wait(60)
+
+    def query():
+        with engine.connect() as connection:
+            return connection.scalar(sa.select(1))
+
+    invalidations = []  # The pool only logs an error of its reset.
+    sa.event.listen(engine, "invalidate", lambda _driver, _entry, error: invalidations.append(error))
+    with ThreadPoolExecutor() as threads:
+        result = threads.submit(query)
+        assert is_listening.wait(60)
+        try:
+            app.deliver(form)
+        finally:
+            has_claimed.set()
+    assert (result.result(), invalidations) == (1, [])
