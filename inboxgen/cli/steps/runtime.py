@@ -5,14 +5,15 @@ No command names the distribution without its source, because inboxgen does not 
 
 import json
 from importlib.metadata import distributions
-from pathlib import PurePosixPath
+from pathlib import Path, PurePosixPath
 from urllib.parse import urlsplit
 
 from inboxgen.diagnostics.commands import as_lines
 from inboxgen.model import Inbox
 from inboxgen.names import REQUIRES_MODULE, RUNTIME_DISTRIBUTION, RUNTIME_PACKAGE
 from inboxgen.repository.plan.planner import Plan
-from inboxgen.repository.project import project_folders
+from inboxgen.repository.project import dependencies, project_folders, read_section
+from inboxgen.repository.workspaces import Workspace, workspace_of
 from inboxgen.runtime.shell import quote
 from inboxgen.runtime.version import exact_version
 from inboxgen.spec.paths import relative
@@ -39,8 +40,10 @@ def runtime_steps(inbox: Inbox, plan: Plan) -> list[str]:
     previous_checks = [step.old for step in changes if step.old]
     if any(version in check for check in previous_checks):
         return []
-    heading = f"install the runtime {version}, which Alembic and the tests need too. {_where_to_run(inbox, plan)}"
-    steps = ["\n     ".join((heading, *install_instructions()))]
+    repository = plan.repository
+    project = project_folders(repository.locate(str(inbox.package)), repository.root)[-1]
+    heading = f"install the runtime {version}, which Alembic and the tests need too. {_where_to_run(project, plan)}"
+    steps = ["\n     ".join((heading, *install_instructions(project)))]
     if previous_checks:
         steps.append(
             "then delete any wheel and requirement of the previous runtime, "
@@ -49,33 +52,54 @@ def runtime_steps(inbox: Inbox, plan: Plan) -> list[str]:
     return steps
 
 
-def install_instructions() -> list[str]:
-    """Return the lines that say how to add the running inboxgen's runtime to the project in the working directory."""
-    version = exact_version()
-    # uv records the source in a table that other installers ignore. The pin keeps those from installing a
-    # stranger's package, because PyPI accepts no version with a `+`.
-    pin = f"{RUNTIME_DISTRIBUTION}=={version}"
+def install_instructions(project: Path = Path()) -> list[str]:
+    """Return the lines that say how to add the running inboxgen's runtime to a project, from its directory."""
+    project = project.resolve()
+    workspace = workspace_of(project) or Workspace(root=project, members=(project,))
+    others = [item for item in workspace.members if item != project and RUNTIME_DISTRIBUTION in dependencies(item)]
     if git_url := _git_url():
         requirement = f"{RUNTIME_DISTRIBUTION} @ {git_url}"
         return [
             f"with pip: pip install {quote(requirement)}",
-            f"with uv:  uv add {quote(requirement)} {pin}",
+            *_labelled("with uv:  ", *_uv_add(requirement, project, others)),
             f"With pip, also add this line to requirements.txt: {requirement}",
         ]
     # Installing the folder itself would record its path, which exists only on this machine.
     source = quote(RUNTIME.as_posix())
-    path = f"{WHEEL_FOLDER}/{RUNTIME_PACKAGE}-{version}-py3-none-any.whl"
-    wheel = f"./{path}"
+    wheel = f"{RUNTIME_PACKAGE}-{exact_version()}-py3-none-any.whl"
+    path = f"{WHEEL_FOLDER}/{wheel}"
+    shared_folder = _path_from(project, workspace.root / WHEEL_FOLDER)
+    shared_wheel = f"./{path}" if workspace.root == project else f"{shared_folder}/{wheel}"
+    outdated = [member for member in others if _wheel_of(member) != workspace.root / path]
     return [
-        *_labelled("with pip: ", f"pip wheel --no-deps --wheel-dir {WHEEL_FOLDER} {source}", f"pip install {wheel}"),
+        *_labelled("with pip: ", f"pip wheel --no-deps --wheel-dir {WHEEL_FOLDER} {source}", f"pip install ./{path}"),
         *_labelled(
             "with uv:  ",
-            f"uv build --wheel --no-create-gitignore --out-dir {WHEEL_FOLDER} {source}",
-            f"uv add {wheel} {pin}",
+            f"uv build --wheel --no-create-gitignore --out-dir {shared_folder} {source}",
+            *_uv_add(shared_wheel, project, outdated),
         ),
         # pip-compile makes a plain path absolute, but keeps a `file:` URL relative.
         f"Commit the wheel. With pip, also add this line to requirements.txt: file:{path}",
     ]
+
+
+def _uv_add(source: str, project: Path, others: list[Path]) -> list[str]:
+    """Return the commands that give `project`, and other members of its workspace, the runtime from `source`."""
+    # uv records the source in a table that other installers ignore. The pin keeps those from installing a
+    # stranger's package, because PyPI accepts no version with a `+`.
+    requirements = f"{quote(source)} {RUNTIME_DISTRIBUTION}=={exact_version()}"
+    # The workspace cannot be locked until all of them agree.
+    updates = [f"uv add --frozen --project {quote(_path_from(project, other))} {requirements}" for other in others]
+    return [*updates, f"uv add {requirements}"]
+
+
+def _wheel_of(project: Path) -> Path | None:
+    source = read_section(project / "pyproject.toml", f"tool.uv.sources.{RUNTIME_DISTRIBUTION}") or {}
+    return (project / str(source["path"])).resolve() if "path" in source else None
+
+
+def _path_from(project: Path, target: Path) -> str:
+    return target.relative_to(project, walk_up=True).as_posix()
 
 
 def _labelled(label: str, *commands: str) -> list[str]:
@@ -83,9 +107,8 @@ def _labelled(label: str, *commands: str) -> list[str]:
     return [label + first, *(" " * len(label) + line for line in others)]
 
 
-def _where_to_run(inbox: Inbox, plan: Plan) -> str:
+def _where_to_run(project: Path, plan: Plan) -> str:
     repository = plan.repository
-    project = project_folders(repository.locate(str(inbox.package)), repository.root)[-1]
     shown = repository.shown(relative(repository.root, project))
     return "Run one of these:" if shown == "." else f"In {quote(shown)}, run one of these:"
 

@@ -1,6 +1,7 @@
 """When the steps for `runtime: library` are printed, and which source they name. product/packaging runs them."""
 
 import json
+import re
 
 import pytest
 
@@ -93,3 +94,40 @@ def test_adding_the_runtime_names_its_newer_sqlalchemy(steps_for):
     steps_for(caller.replace("copy", "none"))
     assert "make sure that SQLAlchemy is 2.0.40 or later" in steps_for(caller)
     assert "SQLAlchemy" not in steps_for(caller.replace("[credit]", "[credit, email]"))
+
+
+@pytest.fixture
+def page_in_workspace(page_for, tmp_path, monkeypatch):
+    """Return a function that gives that page in one folder of a workspace. `plain` does not depend on the runtime."""
+    for name in (".", "apps/first", "apps/second", "apps/excluded", "apps/plain", "unlisted"):
+        (tmp_path / name).mkdir(parents=True, exist_ok=True)
+        required = "sqlalchemy" if name == "apps/plain" else "inboxgen-runtime==0.1"
+        (tmp_path / name / "pyproject.toml").write_text(f'[project]\ndependencies = ["{required}"]\n')
+    with (tmp_path / "pyproject.toml").open("a") as root:
+        root.write('[tool.uv.workspace]\nmembers = ["apps/*"]\nexclude = ["apps/excluded"]\n')
+
+    def explain(folder, origin=None):
+        monkeypatch.chdir(tmp_path / folder)
+        return page_for(origin)
+
+    return explain
+
+
+@pytest.mark.parametrize(
+    ("folder", "wheel_folder", "others"),
+    [
+        (".", "vendor", ["apps/first", "apps/second"]),
+        ("apps/first", "../../vendor", ["../..", "../second"]),
+        ("apps/excluded", "vendor", []),
+        ("unlisted", "vendor", []),
+    ],
+)
+def test_the_members_of_a_uv_workspace_share_a_wheel(page_in_workspace, folder, wheel_folder, others):
+    page = page_in_workspace(folder)
+    assert f"--out-dir {wheel_folder} " in page
+    assert re.findall(r"uv add --frozen --project (\S+)", page) == others
+
+
+def test_the_members_of_a_uv_workspace_share_a_commit(page_in_workspace):
+    page = page_in_workspace("apps/first", {"url": "https://example.com/tools", **GIT})
+    assert f"uv add --frozen --project ../second {QUOTE}inboxgen-runtime @ git+https://example.com/tools@abc123" in page

@@ -1,6 +1,7 @@
 """An inboxgen that is installed as an isolated tool prints commands that give a project its runtime."""
 
 import re
+import shutil
 import threading
 from functools import partial
 from http.server import SimpleHTTPRequestHandler, ThreadingHTTPServer
@@ -12,6 +13,7 @@ from tests.product.packaging.tools import COMMIT, PYPROJECT, contents
 from tests.support.pages import ROOT, snippets
 
 _, SPEC = snippets("runtime.md", "yaml")
+WORKSPACE = '[tool.uv.workspace]\nmembers = ["services/*"]\n'
 
 
 @pytest.fixture
@@ -91,3 +93,37 @@ def test_from_a_git_url(shell, checkout, git_url, project):
     commit = shell("git rev-parse HEAD", checkout).strip()
     assert f"{git_url}@{commit}#" in printed_after("requirements.txt", output)
     assert_commands_work(shell, output, project)
+
+
+def test_installation_and_upgrade_in_a_uv_workspace(shell, checkout, tmp_path):
+    root, tool = tmp_path / "company", tmp_path / "tool"
+    shutil.copytree(checkout, tool)
+    members = [root / "services" / name for name in ("billing", "shipping")]
+    for member in members:
+        member.mkdir(parents=True)
+        (member / "pyproject.toml").write_text(PYPROJECT.replace("shop", member.name))
+        (member / "orders.yaml").write_text(SPEC + "migrations: none\n")
+    (root / "pyproject.toml").write_text(WORKSPACE)
+    shell("git init -q", root)
+
+    def follow_printed_step(member, arguments):
+        output = shell(f"python -P -m inboxgen {arguments} 2>&1", member, PYTHONPATH=str(tool))
+        shell(printed_after("with uv", output), member)
+        shell(f"{root}/.venv/bin/python -P orders_inbox/_requires.py", member)
+
+    for member in members:
+        follow_printed_step(member, "new orders.yaml")
+    (previous_wheel,) = root.glob("vendor/*")
+
+    # Any change to the runtime gives it another version.
+    with (tool / "inboxgen/runtime/errors.py").open("a") as module:
+        module.write("# The next release\n")
+    for member in members:
+        follow_printed_step(member, "regenerate")
+    previous_wheel.unlink()
+
+    assert [wheel.parent for wheel in root.glob("**/vendor/*.whl")] == [root / "vendor"]
+    shell(f"{COMMIT} && git clone -q . ../clone && rm -rf ../tool ../company", root)
+    for member in members:
+        command = f"uv run --locked --exact --package {member.name} python -P orders_inbox/_requires.py"
+        shell(command, tmp_path / "clone/services" / member.name)
