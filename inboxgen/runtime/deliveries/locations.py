@@ -5,6 +5,7 @@ from pathlib import PurePath
 from traceback import walk_tb
 from types import FrameType
 
+from ..own_modules import name_in_core
 from ..text import printable
 from .origins import is_runtime_frame, package_of_error
 
@@ -34,11 +35,8 @@ def error_location(error: BaseException) -> str | None:
 def _is_application_frame(frame: FrameType, package: str) -> bool:
     module = str(frame.f_globals.get("__name__"))
     path = frame.f_code.co_filename
-    if is_runtime_frame(frame) or path.startswith("<"):  # such as <string>
-        return False
     # An engine's statements pass through the core of the first inbox that used it.
-    owner, core, _ = module.partition("._core.")
-    if core and f"{owner}._core.holds" in sys.modules:
+    if name_in_core(module) or path.startswith("<"):  # such as <string>
         return False
     if module.startswith(f"{package}."):
         return _top_level(module.removeprefix(f"{package}.")) in _USER_OWNED_MODULES

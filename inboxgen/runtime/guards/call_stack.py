@@ -10,22 +10,28 @@ from inspect import currentframe
 from types import FrameType
 from typing import Any
 
-# The modules that write, or that run a handler or a callback, in a package's `_core` or
-# in the installed runtime. A standalone package has its own `_purge`.
+from ..own_modules import name_in_core
+
+# The modules of the core that write, or that run a handler or a callback.
 _WRITING_MODULE = re.compile(r"""(?x)
-    (?: \._core | ^inboxgen[._]runtime ) \. (?: (?:aio|sync) \. )?
+    (?: (?:aio|sync) \. )?
     (?: consume | delivery | transactions | claims | caller | callbacks | maintenance
-      | letters | features\.external | outbox\.relay ) \b
-    | \._purge$""")
+      | letters | features\.external | outbox\.relay ) \b""")
 
 
 def is_in_called_inbox(watch: object) -> bool:
     """Return whether an inbox is running inside the handler that `watch` surrounds."""
     for frame in _frames():
-        if _WRITING_MODULE.search(str(frame.f_globals.get("__name__"))):
+        if _is_writing_module(str(frame.f_globals.get("__name__"))):
             # The function that has called the handler holds the watch in a variable.
             return not any(value is watch for value in frame.f_locals.values())
     return False
+
+
+def _is_writing_module(module: str) -> bool:
+    if module.endswith("._purge"):  # A standalone package has that beside its core.
+        return True
+    return _WRITING_MODULE.match(name_in_core(module) or "") is not None
 
 
 def _frames() -> Iterator[FrameType]:

@@ -229,7 +229,7 @@ def test_a_package_without_scoped_sessions_runs_services(app):
 
 SERVICES = {"sync/services", "sync/rebinding", "services/__init__", "services/write_log"}
 SERVICES |= {"sync/service_turns", "services/detached", "services/follow_ups", "services/function_writes"}
-SERVICES |= {"services/listeners"}
+SERVICES |= {"services/listeners", "optional_internals", "own_modules"}
 SERVICES |= {"services/binds", "services/request_info", "services/request_state"}
 SCOPES = {"scopes", "sync/scopes", "sync/scoped_delivery"}
 SCOPED_SERVICES = {"scopes", "sync/scoped_services", "services/scopes", "services/savepoints", "services/child_commits"}
