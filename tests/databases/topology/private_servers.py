@@ -138,6 +138,44 @@ class PgBouncer(Server):
         return [program("pgbouncer"), config]
 
 
+class Pgpool(Server):
+    """Sends writes to the primary, and every read that it can to the standby."""
+
+    stop_signal = "SIGINT"  # fast shutdown, which also ends its child processes
+    url = PostgreSQL.url
+
+    def __init__(self, primary, standby):
+        super().__init__()
+        self.primary = primary
+        self.standby = standby
+
+    def command(self):
+        # Each version ignores the names that it does not know.
+        folders = ("socket_dir", "unix_socket_directories", "pcp_socket_dir", "wd_ipc_socket_dir", "logdir", "work_dir")
+        settings = dict.fromkeys(folders, self.folder) | {
+            "backend_clustering_mode": "streaming_replication",
+            "listen_addresses": "",
+            "port": 5432,
+            "pcp_listen_addresses": "",
+            "pid_file_name": self.folder / "pgpool.pid",
+            "pool_passwd": "",
+            "sr_check_user": "postgres",
+            "num_init_children": 8,
+            "backend_hostname0": self.primary.folder,
+            "backend_port0": 5432,
+            "backend_weight0": 0,
+            "backend_hostname1": self.standby.folder,
+            "backend_port1": 5432,
+            "backend_weight1": 1,
+        }
+        config, empty = self.folder / "pgpool.conf", self.folder / "empty"
+        config.write_text("".join(f"{name} = '{value}'\n" for name, value in settings.items()))
+        empty.touch()
+        for path in (config, empty):
+            path.chmod(0o644)
+        return [program("pgpool"), "--dont-detach", "--discard-status", "-f", config, "-F", empty, "-a", empty]
+
+
 class MariaDB(Server):
     def __init__(self):
         super().__init__()

@@ -11,13 +11,13 @@ from inboxgen.dialects.drivers import (
 )
 from inboxgen.model import Dialect
 from inboxgen.runtime.databases import Database
+from inboxgen.runtime.databases.asyncpg import PostgreSQLWithAsyncpg
 from inboxgen.runtime.databases.mssql import SQLServer
 from inboxgen.runtime.databases.mysql import MySQL
-from inboxgen.runtime.databases.postgresql import PostgreSQL
 from inboxgen.runtime.databases.sqlite import SQLite
 
 CLASSES: dict[Dialect, type[Database]] = {
-    Dialect.POSTGRESQL: PostgreSQL,
+    Dialect.POSTGRESQL: PostgreSQLWithAsyncpg,
     Dialect.MYSQL: MySQL,
     Dialect.MARIADB: MySQL,
     Dialect.MSSQL: SQLServer,

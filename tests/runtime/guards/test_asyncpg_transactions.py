@@ -1,4 +1,4 @@
-"""On asyncpg, the hold's cursor is declared in the round trip of BEGIN, and closed in that of COMMIT."""
+"""On asyncpg, the hold's statements have round trips of their own, and the driver keeps track of the transaction."""
 
 import asyncio
 from contextlib import suppress
@@ -87,7 +87,8 @@ def send_raw(session, *statements):
             adapter_of(session).run_async(lambda driver, statement=statement: driver.execute(statement))
 
 
-def test_the_applications_connection_class_sees_the_joined_statements(connect):
+def test_begin_and_commit_share_no_string(connect):
+    """Pgpool-II would send such a string only to the primary."""
     seen = []
 
     class Traced(asyncpg.Connection):
@@ -100,7 +101,7 @@ def test_the_applications_connection_class_sees_the_joined_statements(connect):
     seen.clear()
     classes = []
     assert client.deliver(lambda session: classes.append(type(adapter_of(session).driver_connection))) == PROCESSED
-    assert seen == [["BEGIN", "DECLARE"], ["CLOSE", "COMMIT"]]
+    assert seen == [["BEGIN"], ["COMMIT"]]
     assert classes == [Traced]
 
 
@@ -212,19 +213,21 @@ def test_the_next_transaction_is_not_held(client, failing):
     assert client.deliver() == PROCESSED
 
 
-@pytest.mark.parametrize("command", ["BEGIN", "CLOSE"])
-def test_cancellation_of_a_joined_statement_leaves_the_engine_usable(connect, command):
-    cancellations = [command]
+@pytest.mark.parametrize("command", ["BEGIN", "COMMIT"])
+def test_cancellation_of_begin_or_commit_leaves_the_engine_usable(connect, command):
+    cancellations = []
 
     class Canceled(asyncpg.Connection):
         async def execute(self, query, *arguments, **options):
-            if "inboxgen_hold" in query and cancellations and query.startswith(command):
+            if cancellations and query.startswith(command):
                 cancellations.clear()
                 asyncio.current_task().cancel()  # It takes effect once the statement has been sent.
                 query = f"SELECT pg_sleep(60); {query}"
             return await super().execute(query, *arguments, **options)
 
     client = connect(connect_args={"connection_class": Canceled})
+    client.query("SELECT 1")
+    cancellations.append(command)
     assert client.deliver() == rolled_back("CancelledError")
     client.assert_guarded()
 
@@ -259,27 +262,6 @@ def test_unrelated_deliveries_do_not_conflict_at_serializable(isolated_on):
         return results
 
     assert asyncio.run(deliver_together()) == [PROCESSED] * 3
-
-
-def bypassing_execute(command):
-    """Return a connection class like that of a release whose BEGIN or COMMIT does not go through execute()."""
-
-    class Bypassing(asyncpg.Connection):
-        def __getattribute__(self, name):
-            method = super().__getattribute__(name)
-            if name != "execute":
-                return method
-            return lambda query: asyncpg.Connection.execute(self, query) if query.startswith(command) else method(query)
-
-    return {"connection_class": Bypassing}
-
-
-def test_a_begin_that_cannot_be_extended_costs_only_speed(connect):
-    connect(connect_args=bypassing_execute("BEGIN")).assert_guarded()
-
-
-def test_a_commit_that_cannot_be_extended_fails_and_stores_nothing(connect):
-    assert connect(connect_args=bypassing_execute("COMMIT")).deliver() == rolled_back()
 
 
 @pytest.mark.parametrize("name", ["_top_xact", "_state", "FAILED"])
