@@ -105,6 +105,7 @@ ALLOWED = {
         "SELECT $x$; COMMIT; $$ $x$",
         "CREATE TABLE fine (id INTEGER)",
         "CREATE FUNCTION fine() RETURNS INTEGER LANGUAGE sql BEGIN ATOMIC SELECT 1; END",
+        "-- a tag\nCREATE /* b */ FUNCTION commented() RETURNS INTEGER LANGUAGE sql BEGIN ATOMIC SELECT 1; END",
         "SET LOCAL search_path TO public",
         "SELECT set_config('search_path', 'public', true)",
         "SELECT set_config('app.tenant', 'a', false)",
@@ -113,6 +114,7 @@ ALLOWED = {
         'SELECT 1 AS "; commit"',
         "CREATE TABLE fine (id INTEGER)",
         "CREATE TEMP TRIGGER fine AFTER INSERT ON credits BEGIN SELECT 1; END",
+        "-- a tag\n/* b */ CREATE /* c */ TEMP TRIGGER commented AFTER INSERT ON credits BEGIN SELECT 1; END",
     ],
     "mariadb": [
         "SELECT 1 AS `; commit`",
