@@ -91,7 +91,7 @@ After a unique violation, check whether the session has SET XACT_ABORT ON, which
   0: it is off, so the transaction is still open.
   16384: it is on, so the violation has ended the transaction. The connection is discarded, and the delivery fails.""",
     "write wal": "Only for a duplicate with a synchronous standby: make COMMIT wait until the standby has the marker.",
-    "files": "List the database files. If there are several, WAL mode is rejected: a crash could break atomicity.",
+    "files": "List the database files. If several are writable, WAL mode is rejected: a crash could break atomicity.",
     "storage": "Check once per engine that the tables use InnoDB. Other storage engines do not roll back.",
     "check encodings": """\
 Only before an extra value that is not ASCII: can the database store every character?
