@@ -54,10 +54,10 @@ class SQLServerHold(CheckedHold):
     def _release(self) -> None:
         """Require that one COMMIT makes the work durable."""
         if self._markers:
-            inbox, values, *_ = self._markers[0]
+            inbox, values, *_, options = self._markers[0]
             query = inbox.backend(self._dialect).confirm_claim
             assert query is not None  # SQLServer provides it.
-            depth = self.connection.scalar(query, values)
+            depth = self.connection.scalar(query, values, execution_options=options)
             if depth == 0:
                 # Another commit has stored the marker, and each later statement has
                 # committed by itself. The driver's COMMIT needs a transaction.

@@ -48,7 +48,7 @@ KEPT_LATER = """\
             later.execute(store_result(self.inbox, self._values, text))
 """
 KEPT_APART = (
-    Change("_core/sync/consume", "connection.execute(store_result(self.inbox, self._values, text))", "pass"),
+    Change("_core/sync/consume", "connection.execute(update, execution_options=UNSTREAMED)", "pass"),
     Change("_core/sync/consume", COMMITTED, KEPT_LATER + COMMITTED),
 )
 RULES: dict[str, tuple[tuple[Change, ...], Callable[[Shop], str], str, str]] = {

@@ -219,7 +219,7 @@ NO_CLOSE = Change(CURSOR_HOLD, "self._close_and_commit()", "self._dbapi.commit()
 NO_UNFINISHED = Change(SQLITE_HOLD, '"PRAGMA journal_mode"', '"SELECT 1"')
 NO_WITNESS = Change(SQLITE_HOLD, "self._run(RELEASE_WITNESS)", "pass")
 NO_UNDONE_CLAIM = Change(SQLITE_HOLD, "if row_count == 0:", "if False:")
-NO_LOOKUP = Change(CHECKED_HOLD, "if not _is_stored(self.connection, self._markers[0]):", "if False:")
+NO_LOOKUP = Change(CHECKED_HOLD, "if not self._has_first_marker():", "if False:")
 NO_DELETE = Change(CHECKED_HOLD, "self._delete_survivors(markers)", "pass")
 # What a delivery adds.
 NO_COMPARISON = Change(GUARD, "if not (is_same and self.hold.is_taken):", "if False:")
