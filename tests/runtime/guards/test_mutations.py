@@ -214,6 +214,7 @@ NO_LITERAL_STRIPPING = Change("_core/databases/__init__", 're.sub(self.ignored, 
 NO_AUTOCOMMIT = Change("_core/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
 # How each database refuses a commit, and shows that the transaction is still the claim's.
 NO_CURSOR = Change(CURSOR_HOLD, "CURSOR WITH HOLD FOR", "CURSOR FOR")
+NO_DECLARE = Change(CURSOR_HOLD, "self._declare_and_send(send, sql)", "send(sql)")
 NO_CLOSE_BY_NAME = Change(CURSOR_HOLD, 'f"CLOSE {HOLD}"', '"CLOSE ALL"')
 NO_CLOSE = Change(CURSOR_HOLD, "self._close_and_commit()", "self._dbapi.commit()")
 NO_UNFINISHED = Change(SQLITE_HOLD, '"PRAGMA journal_mode"', '"SELECT 1"')
@@ -298,7 +299,7 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
     ),
     "work after the commit": ("sqlite", (NO_COMMITTED_CHECK,), working_after, PROCESSED),
     "marker of the handler's own": ("sqlite", (NO_FAILURE,), own_marker, REFUSED),
-    "AUTOCOMMIT on postgresql": ("postgresql", (NO_AUTOCOMMIT,), autocommit, REFUSED),
+    "AUTOCOMMIT on postgresql": ("postgresql", (NO_AUTOCOMMIT, NO_DECLARE), autocommit, REFUSED),
     "AUTOCOMMIT on sqlite": ("sqlite", (NO_AUTOCOMMIT,), autocommit, REFUSED),
     "AUTOCOMMIT on mariadb": ("mariadb", (NO_AUTOCOMMIT,), autocommit, REFUSED),
     "connection given back": ("mariadb", (NO_ROLLBACK_AFTER_REFUSAL, NO_RESET), returned_to_pool, REFUSED),

@@ -208,11 +208,16 @@ def test_timeout_during_the_work(app, form):
 @on_async(*EVERY_DRIVER)
 @pytest.mark.reduced_matrix
 @pytest.mark.parametrize("form", GUARDED_FORMS)
-def test_canceled_at_each_await(app, form):
-    for count in range(1, 200):
+def test_canceled_at_each_await(app, driver, form):
+    def is_canceled_at(count):
         app.deliver(form, write, "connects")
         app.tables.clear()
-        if not awaited(cancel_at_await(app.delivery(form, write), count)):
+        return awaited(cancel_at_await(app.delivery(form, write), count))
+
+    # psycopg's pipeline does not suspend if its replies have already arrived.
+    attempts = 50 if driver == "psycopg-async" else 1
+    for count in range(1, 200):
+        if not any(is_canceled_at(count) for _ in range(attempts)):
             break
         assert app.stored() in (NOTHING, ("a", 1)), count
         app.deliver(form)
