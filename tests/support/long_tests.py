@@ -9,6 +9,7 @@ LONG = (
     "tests/product/docs/test_quickstart.py",
     "tests/product/examples/",
     "tests/product/packaging/",
+    "tests/runtime/compliance/",
     "tests/runtime/without_generator/",
 )
 
