@@ -28,6 +28,8 @@ _SYNTAX = Syntax(
     (COMMIT|ROLLBACK|BEGIN\s+(?:DISTRIBUTED\s+)?TRAN(?:SACTION)?
     |SET\s+IMPLICIT_TRANSACTIONS)\b""",
     lasting=r"(?i)(?<![\w@#$])(USE(?!\s+(?:HINT|PLAN)\b)|EXEC(?:UTE)?\s+AS)\b",
+    cleanup=r"""(?ix) SET \s+ \w+ \s+ (?:[\w.#]+\s+)? (?:ON|OFF|-?\d+)
+    | DROP \s+ TABLE \s+ (?:IF\s+EXISTS\s+)? \#\w+""",
 )
 
 

@@ -73,7 +73,6 @@ class Hold(Watch):
         self.is_temporary = False
         self.transaction = connection.get_transaction() or connection.begin()
 
-        self._info = connection.info
         self._pooled: list[object] = []
         self._taken_at = 0  # See `Savepoints.now`.
 

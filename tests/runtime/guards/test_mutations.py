@@ -204,10 +204,11 @@ NO_CHECK = Change(WATCH, "if reason := self.mistake or self.failure or (", "if r
 NO_STATUS = Change(WATCH, "return not self._is_in_transaction(self._driver)", "return False")
 NO_FAILURE = Change(WATCH, "self.failure = self.failure or reason", "pass")
 NO_FAILURE_TIME = Change(WATCH, "if self._failed_at >= since:", "if True:")
-NO_REFUSAL_AFTER_FAILURE = Change(WATCH, "if not is_undo or self.mistake == ENDED:", "if False:")
+NO_REFUSAL_AFTER_FAILURE = Change(WATCH, "if not (has_failed and self.database.syntax.is_cleanup(sql)):", "if False:")
 NO_INSPECTION = Change(WATCH, '"skip_user_error_events"', "None")
 NO_ROLLBACK_AFTER_REFUSAL = Change(HOLD, "self.rollback()  # SQLAlchemy would not send one.", "pass")
 NO_RESET = Change(HOLD, "if self._pooled and not (self._is_finished or keeps_transaction):", "if False:")
+NO_RETIREMENT = Change(WATCH, 'self._retire("refusal")', "pass")
 NO_COUNT = Change(HOLD, "return count == 1", "return True")
 NO_SQL = Change("_core/databases/__init__", 're.sub(self.ignored, " ", sql)', '""')
 NO_LITERAL_STRIPPING = Change("_core/databases/__init__", 're.sub(self.ignored, " ", sql)', "sql")
@@ -302,7 +303,12 @@ NEEDED: dict[str, tuple[str, tuple[Change, ...], Scenario, DeliveryResult]] = {
     "AUTOCOMMIT on postgresql": ("postgresql", (NO_AUTOCOMMIT, NO_DECLARE), autocommit, REFUSED),
     "AUTOCOMMIT on sqlite": ("sqlite", (NO_AUTOCOMMIT,), autocommit, REFUSED),
     "AUTOCOMMIT on mariadb": ("mariadb", (NO_AUTOCOMMIT,), autocommit, REFUSED),
-    "connection given back": ("mariadb", (NO_ROLLBACK_AFTER_REFUSAL, NO_RESET), returned_to_pool, REFUSED),
+    "connection given back": (
+        "mariadb",
+        (NO_ROLLBACK_AFTER_REFUSAL, NO_RESET, NO_RETIREMENT),
+        returned_to_pool,
+        REFUSED,
+    ),
     "connection that is shared": ("sqlite", (*NO_SHARING, NO_UNFINISHED), shared, rolled_back("LookupError")),
     "close of a session beside": ("sqlite", (*NO_SHARING, NO_WITNESS, NO_STATUS), other_session_closed, REFUSED),
     "two at once on one connection": ("sqlite", (NO_WITNESS, NO_STATUS), at_once, REFUSED),

@@ -5,6 +5,7 @@ from uuid import uuid4
 
 import pytest
 import sqlalchemy as sa
+from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.hold.application import BLOCK, CONSUME, EXPLICIT, fail, sql, write
 from tests.runtime.hold.drivers import MYSQL, POSTGRESQL, on
@@ -74,9 +75,51 @@ def test_a_connection_that_still_has_the_shared_inbox_is_kept(app, tenant, form)
     app.connect()
 
 
+def selection(app, name):
+    return f"SET search_path TO {name}" if app.engine.name == "postgresql" else f"USE {name}"
+
+
+@on("psycopg", "asyncpg", "pymysql")
+@each_form
+def test_a_connection_is_kept_if_the_work_restores_its_schema(app, tenant, form):
+    def work(db):
+        sql(db, selection(app, tenant))
+        write(db)
+        sql(db, selection(app, app.engine.dialect.default_schema_name))
+
+    before = process_id(app)
+    for message in "121":
+        app.deliver(form, work, message)
+    assert (process_id(app), app.stored().markers, count(app, f"{tenant}.work")) == (before, 2, 2)
+
+
+@on("psycopg", "asyncpg")
+@each_form
+def test_a_savepoint_undoes_the_restoring_statement(app, tenant, form):
+    def work(db):
+        sql(db, selection(app, tenant))
+        write(db)
+        with suppress(TimeoutError), db.begin_nested():
+            sql(db, selection(app, "public"))
+            fail()
+
+    for _ in range(2):
+        app.deliver(form, work)
+    assert (app.stored().markers, count(app, f"{tenant}.inbox"), count(app, f"{tenant}.work")) == (1, 0, 1)
+
+
+@on("psycopg")
+def test_a_later_transaction_does_not_make_a_redirected_connection_fit_again(app, tenant):
+    with app.engine.connect() as connection:
+        for message in "12":
+            app.deliver(BLOCK, lambda db: sql(db, selection(app, tenant)), message, sessionmaker(connection))
+    app.deliver(BLOCK, write, "3")
+    assert app.stored() == ("a", 2)
+
+
 @on("psycopg", "asyncpg", *MYSQL)
 def test_a_caller_can_select_its_tenant_before_the_claim_and_again_in_a_service(app, tenant):
-    select = f"SET search_path TO {tenant}" if app.engine.name == "postgresql" else f"USE {tenant}"
+    select = selection(app, tenant)
     app.connect()
     before = process_id(app)
     for _ in range(2):

@@ -32,7 +32,8 @@ OTHER_SECTIONS = {
 SECTIONS_WITHOUT_A_CASE = {
     "What the guards cannot prevent": 0,  # only a heading
     "Concurrent updates": 0,  # Neither package has a guard.
-    "Event listeners": 7,  # This describes no mistake.
+    "Cleanup after an error": 4,  # tests/runtime/hold/test_cleanup.py runs both packages.
+    "Event listeners": 8,  # This describes no mistake.
     "Unread replies on pg8000": 4,  # test_each_package_recovers_pg8000 runs both packages, in separate processes.
 }
 # This needs a failover, and is not a mistake in guards.md.
