@@ -23,7 +23,7 @@ _SYNTAX = Syntax(
     | \[(?:[^\]]|\]\])*\]""",
     ending=r"""(?ix)
     \A(?!\s*(?:ROLLBACK\s+TRAN(?:SACTION)?\s+[\w@#$]+
-    |IF\s+@@TRANCOUNT\s*=\s*0\s+BEGIN\s+TRANSACTION)\s*;?\s*\Z)
+    |IF\s+@@TRANCOUNT\s*=\s*0\s+BEGIN\s+TRANSACTION)\s*(?:;\s*)?\Z)
     [\s\S]*?(?<![\w@#$])
     (COMMIT|ROLLBACK|BEGIN\s+(?:DISTRIBUTED\s+)?TRAN(?:SACTION)?
     |SET\s+IMPLICIT_TRANSACTIONS)\b""",

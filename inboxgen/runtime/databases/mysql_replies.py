@@ -23,7 +23,8 @@ def watch_mysql_replies() -> None:
 
 
 def _discard_if_interrupted(context: Any) -> None:
-    if context.is_disconnect or isinstance(context.sqlalchemy_exception, exc.DBAPIError):
+    is_drivers = isinstance(context.sqlalchemy_exception, exc.DBAPIError)
+    if is_drivers or context.is_disconnect:
         return  # The driver has read the server's reply, or the connection is gone.
     if _may_leave_reply(context.original_exception):
         context.is_disconnect = True

@@ -1,0 +1,70 @@
+"""The guards read a statement in linear time.
+
+Python cannot count the steps of a pattern. Each statement here is so long that it takes a fraction of a second in
+linear time, and many minutes in quadratic time.
+"""
+
+import pytest
+
+from inboxgen.runtime.claims.earlier_work import _SETTING
+from inboxgen.runtime.databases.mssql import SQLServer
+from inboxgen.runtime.databases.mysql import MySQL
+from inboxgen.runtime.databases.postgresql import PostgreSQL
+from inboxgen.runtime.databases.reads import may_write
+from inboxgen.runtime.databases.savepoints import parse_savepoint
+from inboxgen.runtime.databases.sqlite import SQLite
+
+DATABASES = {
+    "mysql": MySQL(drivers=["pymysql"]),
+    "postgresql": PostgreSQL(drivers=["psycopg"]),
+    "sqlite": SQLite(drivers=["pysqlite"]),
+    "mssql": SQLServer(drivers=["pyodbc"]),
+}
+REPEATS = 100_000
+each_database = pytest.mark.parametrize("database", DATABASES.values(), ids=DATABASES)
+
+
+@each_database
+@pytest.mark.parametrize("end", ["", ";"])
+def test_case_with_many_branches(database, end):
+    sql = f"UPDATE users SET score = CASE id {'WHEN 1 THEN 7 ' * REPEATS}END{end}"
+    assert (database.ending_command(sql), database.lasting_command(sql)) == (None, None)
+    assert database.ending_command(f"{sql}; COMMIT") == "COMMIT"
+
+
+def test_other_patterns_on_a_case_with_many_branches():
+    sql = f"UPDATE users SET score = CASE id {'WHEN 1 THEN 7 ' * REPEATS}END"
+    assert (may_write(sql), parse_savepoint(sql), _SETTING.findall(sql)) == (True, None, [])
+
+
+@pytest.mark.parametrize(
+    ("sql", "command"),
+    [
+        ("IF 1 THEN COMMIT; END IF", "COMMIT"),
+        ("IF 0 THEN DO 1; ELSE COMMIT; END IF", "COMMIT"),
+        (f"IF 1 THEN ALTER TABLE t {'ADD COLUMN a INT NOT NULL ' * 9}; END IF", "ALTER"),
+        ("SELECT CASE WHEN a THEN backup ELSE 0 END FROM t;", None),
+    ],
+)
+def test_a_branch_on_mysql(sql, command):
+    assert DATABASES["mysql"].ending_command(sql) == command
+
+
+@pytest.mark.parametrize("name", ["postgresql", "sqlite"])
+def test_routine_that_never_ends(name):
+    assert DATABASES[name].ending_command(f"CREATE TRIGGER t {'BEGIN ' * REPEATS}; COMMIT") == "COMMIT"
+
+
+def test_padding_after_a_rollback_on_sql_server():
+    assert DATABASES["mssql"].ending_command(f"ROLLBACK TRAN a {' ' * 5 * REPEATS} SELECT 1") == "ROLLBACK"
+
+
+def test_many_calls_of_set_config():
+    sql = "SELECT " + "set_config('app.a', 'b', false), " * REPEATS
+    is_lasting = DATABASES["postgresql"].is_lasting_call
+    assert not is_lasting(f"{sql} 1", ())
+    assert is_lasting(f"{sql} set_config('role', 'b', false)", ())
+
+
+def test_script_of_many_function_calls():
+    assert set(_SETTING.findall("SELECT pay(1); " * REPEATS + "SELECT count(a) FROM t")) == {"SELECT pay"}
