@@ -6,6 +6,7 @@ from functools import cache
 
 import pytest
 from sqlalchemy import URL
+from sqlalchemy.exc import IntegrityError
 
 from inboxgen.runtime.classifier import Classifier
 from tests.databases.classifier.connections import MYSQL, Connection, connect
@@ -234,6 +235,14 @@ def test_missing_object_is_undeployed_only_for_inbox_statements(
     assert absent.diagnose(connection.fails("INSERT INTO `absent_too` (`a`) VALUES (1)")).name == "OTHER"
     error = connection.fails("INSERT INTO `inbox` (`state`) VALUES (1)")
     assert classifier.diagnose(error).name == waits
+
+
+def test_a_duplicate_is_classified_without_reading_a_traceback(classifier: Classifier, monkeypatch) -> None:
+    """That would be a fifth of a duplicate's cost."""
+    pymysql = pytest.importorskip("pymysql")
+    monkeypatch.setattr("inboxgen.runtime.faults.walk_tb", lambda _: pytest.fail("a traceback was read"))
+    error = IntegrityError("INSERT", (), pymysql.IntegrityError(1062, f"Duplicate entry 'm-c' for key '{KEY}'"))
+    assert classifier.diagnose(error).name == "UNIQUE_OURS"
 
 
 @pytest.mark.parametrize("problem", NO_CONNECTION)
