@@ -110,6 +110,38 @@ def test_each_chunk_has_a_few_statements_and_no_warning(app, caplog):
     assert not caplog.records
 
 
+@pytest.mark.parametrize("inbox", INNODB, indirect=True)
+def test_one_plain_query_reads_only_a_chunks_own_markers_at_read_committed(inbox):
+    inbox.deliver(map(str, range(1000)))
+    engine = inbox.engine.execution_options(isolation_level="READ COMMITTED")
+    statements = record_statements(engine)
+    with Session(engine) as session, session.begin():
+
+        def rows_read():
+            return sum(int(count) for _, count in session.execute(sa.text("SHOW STATUS LIKE 'Handler_read%'")))
+
+        assert inbox.claim(session, "ab") == [*"ab"]
+        first, second = rows_read(), rows_read()  # The server can count the rows of SHOW STATUS too.
+        statements.clear()
+        assert inbox.claim(session, "12c") == ["c"]
+        (lookup,) = (sql for sql in statements if "FROM `inbox`" in sql)
+        assert rows_read() - second - (second - first) < 100
+    assert (lookup.count("SELECT"), "SHARE" in lookup) == (1, False)
+
+
+@pytest.mark.parametrize("inbox", ["sqlite"], indirect=True)
+def test_sqlite_searches_for_each_whole_key_of_a_chunk(inbox):
+    inbox.deliver("b")
+    calls = []
+    sa.event.listen(inbox.engine, "before_cursor_execute", lambda *call: calls.append(call[2:4]))
+    assert inbox.deliver("abc") == [*"ac"]
+    ((lookup, parameters),) = (call for call in calls if call[0].startswith("SELECT"))
+    with inbox.engine.connect() as connection:
+        plan = connection.exec_driver_sql(f"EXPLAIN QUERY PLAN {lookup}", parameters).scalars("detail").all()
+    reads = [step for step in plan if " inbox" in step]
+    assert reads and all(step.startswith("SEARCH") and "message_id=?" in step for step in reads)
+
+
 def test_a_rollback_to_a_savepoint_frees_the_keys(app):
     with app.session(**level_for(app.database)) as session:
         with session.begin():
