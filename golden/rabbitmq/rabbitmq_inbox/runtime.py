@@ -15,6 +15,7 @@ from ._core.databases.sqlite import SQLite
 from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
+from ._core.guards.listeners import watch_deliveries
 from ._core.holds.postgresql import CursorHold
 from ._core.holds.sqlite import SQLiteHold
 from ._core.outcomes import Report
@@ -44,6 +45,7 @@ INBOX = InboxDefinition(
     holds={"postgresql": CursorHold, "sqlite": SQLiteHold},
     classifier=CLASSIFIER,
 )
+watch_deliveries()
 
 
 class Outcome(Enum):

@@ -26,7 +26,7 @@ PRAGMA journal_mode;
 -- Release the savepoint just before COMMIT. This fails if the transaction was rolled back.
 RELEASE inboxgen_hold;
 
--- List the database files. If there are several, WAL mode is rejected: a crash could break atomicity.
+-- List the database files. If several are writable, WAL mode is rejected: a crash could break atomicity.
 PRAGMA database_list;
 
 -- Lock the dead-letter row of a failed or redelivered message, in a separate transaction.

@@ -464,7 +464,9 @@ WHERE `inbox`.`consumer` = UNHEX(:consumer)
 -- Statements that the inbox three_consumers executes on MySQL
 
 -- Used by: batch_claim
--- If a row was skipped, read each message's marker. The queries of a chunk are joined with UNION ALL.
+-- If a row was skipped, read each message's marker. On SQLite and at READ COMMITTED, one query without a locking clause
+-- reads the whole chunk, and joins these conditions with OR. Otherwise the queries of a chunk are joined with UNION
+-- ALL.
 --   A row: the message is a duplicate, unless the row has the time of the chunk's first new marker, and no lower id.
 --   No row: the chunk is undone. On SQLite, where it is already undone, these messages are claimed together again.
 SELECT `inbox`.`id`, `inbox`.`received_at` AS `received_at`, `inbox`.`message_id`

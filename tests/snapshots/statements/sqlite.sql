@@ -282,7 +282,9 @@ WHERE "inbox"."consumer" = :consumer AND "inbox"."source" IN (:source_0, :source
 SAVEPOINT inboxgen_hold;
 
 -- Used by: batch_claim, batch_claim_async
--- If a row was skipped, read each message's marker. The queries of a chunk are joined with UNION ALL.
+-- If a row was skipped, read each message's marker. On SQLite and at READ COMMITTED, one query without a locking clause
+-- reads the whole chunk, and joins these conditions with OR. Otherwise the queries of a chunk are joined with UNION
+-- ALL.
 --   A row: the message is a duplicate, unless the row has the time of the chunk's first new marker, and no lower id.
 --   No row: the chunk is undone. On SQLite, where it is already undone, these messages are claimed together again.
 SELECT "inbox"."id", "inbox"."received_at" AS "received_at", "inbox"."message_id"
@@ -379,7 +381,7 @@ PRAGMA journal_mode;
 --   own_decoder, package_path, rabbitmq_async, redis, reference, result, routing, seeded, service_bus,
 --   service_bus_async, service_bus_sessions, smallest, sql_files_only, sqs, sqs_async, standalone_managed, stored_as,
 --   string_key, telemetry, three_consumers, webhook
--- List the database files. If there are several, WAL mode is rejected: a crash could break atomicity.
+-- List the database files. If several are writable, WAL mode is rejected: a crash could break atomicity.
 PRAGMA database_list;
 
 -- Used by: app_async, app_sessions, celery, changes/add_options/2, dead_letters, dramatiq, fields, github_flask,

@@ -15,12 +15,13 @@ from ._core.aio.application.named_sessions import lazy_session_class, lazy_sessi
 from ._core.aio.commits import open_service_session, register_callback
 from ._core.aio.consume import Marking
 from ._core.aio.sessions import AnySession, Factory, LazyFactory
-from ._core.databases.postgresql import PostgreSQL
+from ._core.databases.asyncpg import PostgreSQLWithAsyncpg
 from ._core.databases.sqlite import SQLite
 from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
-from ._core.holds.postgresql import CursorHold
+from ._core.guards.listeners import watch_deliveries
+from ._core.holds.asyncpg import AsyncpgHold
 from ._core.holds.sqlite import SQLiteHold
 from ._core.outcomes import Report
 from .classifier import CLASSIFIER
@@ -45,17 +46,18 @@ INBOX = InboxDefinition(
     key_class=MessageKey,
     unique_key=("message_id", "consumer"),
     databases=[
-        PostgreSQL(
+        PostgreSQLWithAsyncpg(
             drivers=("psycopg", "asyncpg"),
             grants='GRANT SELECT, INSERT ON "inbox"; GRANT SELECT, INSERT, UPDATE, DELETE ON "app_async_dead_letters"',
         ),
         SQLite(drivers=("aiosqlite",)),
     ],
-    holds={"postgresql": CursorHold, "sqlite": SQLiteHold},
+    holds={"postgresql": AsyncpgHold, "sqlite": SQLiteHold},
     classifier=CLASSIFIER,
     context=CONTEXT,
     session_class=lazy_session_class("sqlmodel.ext.asyncio.session:AsyncSession"),
 )
+watch_deliveries()
 # Returns a session from the spec's `app.sessions`. Pass it as `sessions`.
 app_sessions: LazyFactory[AppSession] = lazy_sessions(INBOX, "shop.db:engine")
 

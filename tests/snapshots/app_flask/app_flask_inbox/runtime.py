@@ -15,6 +15,7 @@ from ._core.databases.sqlite import SQLite
 from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
+from ._core.guards.listeners import watch_deliveries
 from ._core.holds.sqlite import SQLiteHold
 from ._core.outcomes import Report
 from ._core.sync.application.context import AppContext
@@ -45,6 +46,7 @@ INBOX = InboxDefinition(
     classifier=CLASSIFIER,
     context=CONTEXT,
 )
+watch_deliveries()
 # Returns a session from the spec's `app.sessions`. Pass it as `sessions`.
 app_sessions: LazyFactory[Session] = lazy_sessions(INBOX, "shop:db.session")
 

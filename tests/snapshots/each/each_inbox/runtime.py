@@ -14,12 +14,13 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 from ._core.aio.commits import open_service_session, register_callback
 from ._core.aio.consume import Marking
 from ._core.aio.sessions import AnySession, Factory
-from ._core.databases.postgresql import PostgreSQL
+from ._core.databases.asyncpg import PostgreSQLWithAsyncpg
 from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.features.external.leases import Leases
-from ._core.holds.postgresql import CursorHold
+from ._core.guards.listeners import watch_deliveries
+from ._core.holds.asyncpg import AsyncpgHold
 from ._core.outcomes import Report
 from .classifier import CLASSIFIER
 from .key import MessageKey
@@ -36,16 +37,17 @@ INBOX = InboxDefinition(
     key_class=MessageKey,
     unique_key=("event_id", "consumer"),
     databases=[
-        PostgreSQL(
+        PostgreSQLWithAsyncpg(
             drivers=("psycopg", "asyncpg"),
             grants='GRANT SELECT, INSERT, UPDATE ON "inbox"; GRANT SELECT, INSERT, UPDATE, DELETE ON "each_dead_letters"',
         ),
     ],
-    holds={"postgresql": CursorHold},
+    holds={"postgresql": AsyncpgHold},
     classifier=CLASSIFIER,
     fingerprint="fingerprint",
     leases=LEASES,
 )
+watch_deliveries()
 
 
 class Outcome(Enum):

@@ -17,6 +17,7 @@ from ._core.databases.sqlite import SQLite
 from ._core.definition import InboxDefinition
 from ._core.errors import AtomicityError as AtomicityError
 from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
+from ._core.guards.listeners import watch_deliveries
 from ._core.holds.checked import CheckedHold
 from ._core.holds.mssql import SQLServerHold
 from ._core.holds.postgresql import CursorHold
@@ -64,6 +65,7 @@ INBOX = InboxDefinition(
     fingerprint="fingerprint",
     result="result",
 )
+watch_deliveries()
 
 
 class Outcome(Enum):
