@@ -14,6 +14,7 @@ from .errors import AtomicityError
 from .forks import INHERITED, is_inherited, watch_forks
 from .holds.engines import watch_engine
 from .holds.hold import Hold, hold_of
+from .shared_state import check_version
 from .sqlalchemy_internals import binds_of
 
 if TYPE_CHECKING:  # inboxgen compiles these statements without loading the ORM
@@ -106,6 +107,7 @@ class Inbox:
         lacks: Mapping[str, str] | None = None,
     ) -> None:
         require_sqlalchemy(max(item.minimum_sqlalchemy for item in databases))
+        check_version(logger)
         watch_forks()
         self.log = getLogger(logger)
         self.marker = marker

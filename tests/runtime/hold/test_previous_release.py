@@ -1,8 +1,8 @@
 """Instances of the previous release and of the checkout run together on one table."""
 
-import importlib.util
+import importlib
 import random
-import sys
+import shutil
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from functools import cache
@@ -15,6 +15,7 @@ from sqlalchemy.orm import sessionmaker
 from tests.databases.topology.waiting import TIMEOUT, wait_until
 from tests.runtime.hold.application import GUARDED_FORMS, fail, write
 from tests.runtime.hold.drivers import MAIN_DRIVERS, MYSQL, SQLITE, on, on_sync
+from tests.support.generated import packages_folder
 from tests.support.releases import PREVIOUS, recorded, released_tree
 
 SERVER_DRIVERS = [driver for driver in MAIN_DRIVERS if driver not in SQLITE]
@@ -29,13 +30,16 @@ WAITING_CLAIMS["mysql"] = WAITING_CLAIMS["mariadb"]
 
 @cache
 def released_package(tree):
-    """Import the package of one of the previous release's trees, whose table is like ours."""
+    """Import the package of one of the previous release's trees, whose table is like ours.
+
+    Two releases cannot share a process. This one has engines of its own, and shares nothing once its names differ.
+    """
     name = f"previous_{tree}"
-    path = released_tree(recorded(PREVIOUS, tree)) / "orders_inbox/__init__.py"
-    spec = importlib.util.spec_from_file_location(name, path)
-    package = sys.modules[name] = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(package)
-    return package
+    folder = shutil.copytree(released_tree(recorded(PREVIOUS, tree)) / "orders_inbox", packages_folder() / name)
+    for module in folder.glob("_core/**/*.py"):
+        module.write_text(module.read_text("utf-8").replace('"inboxgen_', '"previous_'), "utf-8")
+    importlib.invalidate_caches()
+    return importlib.import_module(name)
 
 
 class PreviousInstance:

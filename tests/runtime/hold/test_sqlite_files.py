@@ -12,17 +12,16 @@ from tests.runtime.hold.application import BLOCK, GUARDED_FORMS, sql, write
 from tests.runtime.hold.drivers import SQLITE, on
 from tests.runtime.hold.packages import package
 from tests.support.generated import environment
-from tests.support.releases import PREVIOUS, recorded, released_tree
 
 pytestmark = pytest.mark.reduced_matrix
 
-# Its arguments are the packages to import, and what the parent keeps open. The last package claims.
+# Its arguments are the package, and what the parent keeps open.
 FORKING = """
 import importlib, os, sys
 import sqlalchemy as sa, sqlalchemy.orm
 
-*names, opened = sys.argv[1:]
-*_, inbox = map(importlib.import_module, names)
+name, opened = sys.argv[1:]
+inbox = importlib.import_module(name)
 engine = sa.create_engine("sqlite:///shop.db")
 with engine.begin() as connection:
     connection.exec_driver_sql("PRAGMA journal_mode = WAL")
@@ -125,12 +124,3 @@ def is_refused_after_a_fork(folder, *arguments):
 @pytest.mark.parametrize(("opened", "is_refused"), [("unrelated", False), ("attached", True)])
 def test_child_refuses_only_a_file_that_the_parent_had_open(tmp_path, runtime, opened, is_refused):
     assert is_refused_after_a_fork(tmp_path, package(runtime, "caller").__name__, opened) == is_refused
-
-
-@pytest.mark.skipif(sys.platform == "win32", reason="needs fork")
-@pytest.mark.parametrize("previous_watches", [False, True])
-def test_either_release_can_watch_the_forks_of_the_other(tmp_path, previous_watches):
-    (tmp_path / "previous").symlink_to(released_tree(recorded(PREVIOUS, "standalone_batch")) / "orders_inbox")
-    current = package("none", "caller").__name__
-    names = ("previous", current) if previous_watches else (current, "previous")
-    assert is_refused_after_a_fork(tmp_path, *names, "attached")
