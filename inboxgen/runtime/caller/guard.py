@@ -1,4 +1,4 @@
-"""Watches one session and its connection during a `deduplicate_*` block."""
+"""Watches the savepoint of a `deduplicate_*` block. The hold guards its transaction."""
 
 from collections.abc import Callable
 from contextlib import ExitStack
@@ -12,6 +12,7 @@ from ..classifier import Verdict
 from ..databases.savepoints import parse_savepoint
 from ..definition import InboxDefinition
 from ..errors import AtomicityError
+from ..holds.hold import hold_of
 from ..sqlalchemy_internals import listen_at_any_time
 
 _COMMIT_IN_BLOCK = (
@@ -28,7 +29,7 @@ _open_guards: set[ref["Guard"]] = set()
 
 
 class Guard:
-    """Listeners that stop a commit inside the block and record database errors.
+    """Listeners that stop the savepoint's early release, and record database errors.
 
     A subclass describes a database on which an error affects more than its statement.
     """
@@ -51,9 +52,6 @@ class Guard:
         # Whether the last statement was such a rollback.
         self.has_rolled_back = False
         self.may_release = False
-        # Whether a statement has succeeded, so that the driver is in a transaction.
-        self._has_begun = False
-        self._driver = inbox.drivers[connection.dialect.driver]
         self._savepoint = savepoint
         self._errors_before_savepoint: dict[str, int] = {}
         self._listeners = ExitStack()
@@ -62,9 +60,8 @@ class Guard:
         """Add the listeners."""
         session, connection = self._savepoint.session, self.connection
         self._listen(session, "before_commit", self.before_session_commit)
-        # After a rollback, the session continues on a new connection.
-        self._listen(session, "after_begin", self._forbid_commits)
-        self._forbid_commits(connection)
+        self._listen(session, "after_begin", self._refuse_new_transaction)
+        self._listen(connection, "before_cursor_execute", self.before_statement)
         self._listen(connection, "after_cursor_execute", self.after_statement)
         # SQLAlchemy offers this event for an engine, but not for one connection.
         listen_at_any_time(connection.dialect, "handle_error", _record_error)
@@ -106,14 +103,11 @@ class Guard:
         if not is_inner and not self.may_release:
             self._reject(_COMMIT_IN_BLOCK)
 
-    def before_connection_commit(self, conn: Connection) -> None:
-        """Roll back, and reject the connection's commit."""
-        # After a failed commit, SQLAlchemy would not send a ROLLBACK.
-        conn.connection.rollback()
-        self._reject(_COMMIT_IN_BLOCK)
+    def before_statement(self, statement: str, **_: object) -> None:
+        """Reject a statement that ends the transaction or outlasts it.
 
-    def before_statement(self, conn: Connection, statement: str, **_: object) -> None:
-        """Reject a statement that ends the transaction or outlasts it."""
+        The hold would also reject the first kind, but then refuse the earlier work too.
+        """
         self.has_rolled_back = False
         database = self.backend.database
         if command := database.ending_command(statement) or database.lasting_command(
@@ -122,14 +116,9 @@ class Guard:
             self._reject(
                 f"{command} ends or outlasts the transaction. Run it outside the block."
             )
-        # After a rollback, the session's next connection has no hold.
-        is_new = conn is not self.connection
-        if is_new and self._has_begun and self._driver.has_left_transaction(conn):
-            self._reject(TRANSACTION_ENDED)
 
     def after_statement(self, statement: str, **_: Any) -> None:
         """Forget the errors that a rollback to a savepoint has recovered from."""
-        self._has_begun = True
         savepoint = parse_savepoint(statement)
         if savepoint is None:
             return
@@ -141,14 +130,15 @@ class Guard:
             del self.errors[self._errors_before_savepoint.get(savepoint.name, 0) :]
 
     def _listen(self, target: object, name: str, listener: Callable[..., None]) -> None:
-        if not event.contains(target, name, listener):
-            event.listen(target, name, listener, named=True)
-            self._listeners.callback(event.remove, target, name, listener)
+        event.listen(target, name, listener, named=True)
+        self._listeners.callback(event.remove, target, name, listener)
 
-    def _forbid_commits(self, connection: Connection, **_: object) -> None:
-        if connection.engine is self.connection.engine:
-            self._listen(connection, "commit", self.before_connection_commit)
-            self._listen(connection, "before_cursor_execute", self.before_statement)
+    def _refuse_new_transaction(self, connection: Connection, **_: object) -> None:
+        """Hold the connection on which the session continues after a rollback."""
+        if connection.engine is self.connection.engine and not hold_of(connection):
+            hold = self.inbox.hold(connection)
+            hold.set_mistake(TRANSACTION_ENDED)
+            self._listeners.enter_context(hold.work(ends_hold=True))
 
     def _reject(self, message: str) -> NoReturn:
         self.violation = message

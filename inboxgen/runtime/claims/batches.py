@@ -80,7 +80,7 @@ def claim_batch(
     in_order = _in_lock_order(items)
     hold = start_claims(inbox, session)
     block = _Block(inbox, session, hold, has_items=bool(items))
-    with block.guarded():
+    with hold.work(), block.guarded():
         new: set[Key] = set()
         rest = list(in_order.values())
         if together and (claimed := together(session, hold, consumer, in_order)):
@@ -131,7 +131,6 @@ class _Block:
     def guarded(self) -> Generator[None, None, None]:
         """Surround the claims and the application's block."""
         session, hold = self._session, self._hold
-        hold.open_work += 1
         event.listen(session, "before_commit", self._before_commit)
         event.listen(session, "after_rollback", self._after_rollback)
         try:
@@ -146,7 +145,6 @@ class _Block:
                 raise explained  # noqa: B904
             raise
         finally:
-            hold.open_work -= 1
             event.remove(session, "before_commit", self._before_commit)
             event.remove(session, "after_rollback", self._after_rollback)
 
@@ -163,7 +161,6 @@ class _Block:
         """Prevent the commit of the markers, or of later writes that lack them."""
         session = self._session
         if self._holder.is_active:
-            self._hold.knows_end_of_work = True
-            self._hold.fail(_FAILED_BLOCK, self._start)
+            self._hold.fail_work(_FAILED_BLOCK, self._start)
         elif session.in_transaction() and session.is_active:
             start_claims(self._inbox, session).fail(_FAILED_BLOCK, since=0)

@@ -1,5 +1,7 @@
 """Holds a delivery that runs in a savepoint of a test's transaction."""
 
+from contextlib import ExitStack
+
 from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session
 
@@ -15,13 +17,18 @@ class SimulatedCommit:
     def __init__(self, inbox: Inbox, session: Session, connection: Connection) -> None:
         self._begins_hold = hold_of(connection) is None
         self.hold = hold = inbox.hold(connection)
-        hold.is_temporary |= self._begins_hold
         self.may_commit = self.is_committed = False
-        self._session = session
         self._savepoint = connection.get_nested_transaction()
         self._earlier_mistake = hold.mistake
-        event.listen(session, "before_commit", self._before_commit)
-        event.listen(session, "after_commit", self._after_commit)
+        self._cleanup = ExitStack()
+        self._cleanup.enter_context(hold.work(ends_hold=self._begins_hold))
+        self._cleanup.callback(self._forget_mistake)
+        for name, listener in (
+            ("before_commit", self._before_commit),
+            ("after_commit", self._after_commit),
+        ):
+            event.listen(session, name, listener)
+            self._cleanup.callback(event.remove, session, name, listener)
 
     def check(self) -> None:
         """Raise AtomicityError unless the savepoint is still intact."""
@@ -31,13 +38,11 @@ class SimulatedCommit:
 
     def close(self) -> None:
         """Leave the test's transaction as it was, once the savepoint has ended."""
-        if event.contains(self._session, "before_commit", self._before_commit):
-            event.remove(self._session, "before_commit", self._before_commit)
-            event.remove(self._session, "after_commit", self._after_commit)
-            if self._ends_hold():
-                self.hold.end(keeps_transaction=True)
-            elif self.hold.transaction.is_active:
-                self.hold.mistake = self._earlier_mistake
+        self._cleanup.close()
+
+    def _forget_mistake(self) -> None:
+        if self.hold.transaction.is_active and not self._ends_hold():
+            self.hold.set_mistake(self._earlier_mistake)
 
     def _before_commit(self, session: Session) -> None:
         if not self.may_commit:

@@ -9,7 +9,8 @@ have, so its public names must not depend on the spec.
 
 from collections.abc import Callable, Generator, Iterable, Mapping
 from contextlib import contextmanager, suppress
-from typing import TYPE_CHECKING, Any, ClassVar
+from functools import partial
+from typing import TYPE_CHECKING, Any, ClassVar, Final
 from weakref import WeakSet, ref
 
 from sqlalchemy import (
@@ -25,7 +26,7 @@ from ..classifier import Verdict
 from ..errors import AtomicityError
 from ..faults import package_of
 from ..sqlalchemy_internals import intercept_pooled, stop_intercepting
-from .watch import ENDED, OVERLAP, Watch
+from .watch import ENDED, FINISHED, OVERLAP, State, Watch
 
 if TYPE_CHECKING:
     from ..inbox import Inbox
@@ -50,6 +51,25 @@ def hold_of(connection: Connection) -> "Hold | None":
     return None
 
 
+class Work:
+    """A message's open work. Leaving its `with` statement closes it."""
+
+    def __init__(self, end: Callable[[], None]) -> None:
+        self._end: Callable[[], None] | None = end
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Stop refusing commits for the sake of this work. A second call is safe."""
+        end, self._end = self._end, None
+        if end:
+            end()
+
+
 class Hold(Watch):
     """Also stands between SQLAlchemy and the driver's commit and rollback.
 
@@ -61,18 +81,15 @@ class Hold(Watch):
 
     def __init__(self, inbox: "Inbox", connection: Connection) -> None:
         super().__init__(inbox, connection)
-        # While any of these is open, a commit is early.
-        self.open_work = 0  # deliveries and blocks
-        self.session_transactions: WeakSet[Any] = WeakSet()
-        # Whether a delivery or a block, instead of the application, ends the work.
-        self.knows_end_of_work = False
-        self.is_taken = False  # Whether the database or a witness guards the work.
-        self.is_committed = False
-        self.new_id: int | None = None  # The newest claim's first id, if it is known.
-        # Whether it ends before its transaction, with a block or a test's delivery.
-        self.is_temporary = False
-        self.transaction = connection.get_transaction() or connection.begin()
+        self.transaction: Final = connection.get_transaction() or connection.begin()
 
+        # While any of these is open, a commit is early.
+        self._open_work = 0
+        self._session_transactions: WeakSet[Any] = WeakSet()
+        # Whether a delivery or a block, instead of the application, ends the work.
+        self._knows_end_of_work = False
+        self._is_temporary = False
+        self._new_id: int | None = None
         self._pooled: list[object] = []
         self._taken_at = 0  # See `Savepoints.now`.
 
@@ -81,6 +98,58 @@ class Hold(Watch):
         if isinstance(self.transaction, TwoPhaseTransaction):
             event.listen(connection, "prepare_twophase", _before_prepare)
             event.listen(connection, "rollback_twophase", _before_twophase_rollback)
+
+    @property
+    def is_taken(self) -> bool:
+        """Whether the database or a witness guards the work."""
+        return self._state is State.TAKEN
+
+    @property
+    def is_committed(self) -> bool:
+        """Whether the transaction has committed."""
+        return self._state is State.COMMITTED
+
+    @property
+    def is_temporary(self) -> bool:
+        """Whether the hold will end with its first work, before its transaction."""
+        return self._is_temporary
+
+    @property
+    def new_id(self) -> int | None:
+        """The first id that the newest claim has inserted, if it is known."""
+        return self._new_id
+
+    def work(self, *, ends_hold: bool = False) -> Work:
+        """Refuse every commit from now on, until the result is closed.
+
+        Every kind of call opens this before its claim, whose listeners could commit.
+        `ends_hold` is for a new hold whose work is a savepoint in another's
+        transaction. It applies unless `keep_until_commit` is called meanwhile.
+        """
+        self._is_temporary |= ends_hold
+        self._open_work += 1
+        return Work(partial(self._end_work, ends_hold))
+
+    def keep_until_commit(self) -> None:
+        """Outlast a temporary hold's work, for a claim whose work has no known end."""
+        self._is_temporary = False
+
+    def commit_with(self, session_transaction: Any, *, ends_work: bool) -> None:
+        """Refuse every commit but a session's own, even one by its listeners.
+
+        With `ends_work`, a rollback instead of that commit means that the work failed.
+        """
+        self._session_transactions.add(session_transaction)
+        self._knows_end_of_work |= ends_work
+
+    def leave_end_to_application(self) -> None:
+        """Note a session's commit. The connection's owner may commit in its own way."""
+        self._knows_end_of_work = False
+
+    def fail_work(self, reason: str, since: int | None) -> None:
+        """Like `fail`, for work that has ended and must not keep an escaped marker."""
+        self._knows_end_of_work = True
+        self.fail(reason, since)
 
     def intercept(self, connection: Connection) -> None:
         """See the commits and rollbacks of a Connection that shares the driver's."""
@@ -99,7 +168,7 @@ class Hold(Watch):
 
         A pool lends it again before the previous Connection reports that it is closed.
         """
-        has_ended = self._is_finished and not self.transaction.is_active
+        has_ended = self._state in FINISHED and not self.transaction.is_active
         return has_ended and connection is not self.connection
 
     def claim(
@@ -130,13 +199,13 @@ class Hold(Watch):
 
     def take(self) -> None:
         """Guard the work that follows, even if it has no marker."""
-        if not self.is_taken:
+        if self._state is State.OPEN:
             self._take()
             self._note_taken()
 
     def resume_after_rejection(self) -> bool:
         """Forget a claim's unique violation. Return False if it ended the work."""
-        self.failure = ""
+        self._failure = ""
         return True
 
     def finds_marker_without_savepoints(self) -> bool:
@@ -148,7 +217,14 @@ class Hold(Watch):
         self._check_driver()
         if self.is_taken:
             self._confirming(self._release)
-            self.is_taken = False
+            self._note_released()
+
+    def prepare(self) -> None:
+        """End before the statements with which a two-phase transaction commits."""
+        if self._open_work:
+            self.reject(self.inbox.early_commit)
+        self.release()
+        self.end(keeps_transaction=True)
 
     def commit(self) -> None:
         """Replace the `commit` of SQLAlchemy's pooled connection."""
@@ -163,12 +239,12 @@ class Hold(Watch):
                 self.fail(OVERLAP)
             with self.database.confirming_commit(self._dialect.driver, self._driver):
                 self._commit()
-                self.is_committed = self._is_finished = True
+                self._state = State.COMMITTED
                 self.end()
         except Exception as error:
-            if not self._is_finished:
+            if self._state not in FINISHED:
                 self._discard_if_interrupted(error)
-            if not self._is_finished and not self.connection.invalidated:
+            if self._state not in FINISHED and not self.connection.invalidated:
                 try:
                     self.rollback()  # SQLAlchemy would not send one.
                 except self._dialect.loaded_dbapi.Error:
@@ -179,8 +255,8 @@ class Hold(Watch):
 
     def rollback(self) -> None:
         """Replace the `rollback` of SQLAlchemy's pooled connection."""
-        self.mistake = self.mistake or ENDED
-        self._is_finished = True
+        self._mistake = self._mistake or ENDED
+        self._note_rolled_back()
         if self._is_running and self._dialect.is_async and not self.database.is_local:
             # A ROLLBACK during another task's statement would break the connection.
             self.connection.invalidate()
@@ -204,7 +280,7 @@ class Hold(Watch):
 
     def end(self, *, keeps_transaction: bool = False) -> None:
         """Stop holding. Roll back a transaction that SQLAlchemy has left open."""
-        if self._pooled and not (self._is_finished or keeps_transaction):
+        if self._pooled and not (self._state in FINISHED or keeps_transaction):
             with suppress(Exception):  # This follows the error of a `commit` listener.
                 self.rollback()
         while self._pooled:
@@ -223,7 +299,7 @@ class Hold(Watch):
 
     def before_invalidation(self) -> None:
         """Free what would outlast the driver's connection."""
-        self._is_finished = True
+        self._note_rolled_back()
 
     # What differs by database.
 
@@ -244,7 +320,8 @@ class Hold(Watch):
 
     def _undo(self, since: int) -> None:
         super()._undo(since)
-        self.is_taken = self.is_taken and self._taken_at < since
+        if self._taken_at >= since:
+            self._note_released()
 
     def _is_refused_commit(self, error: BaseException) -> bool:
         """Recognize the error with which the database has stopped a commit."""
@@ -252,9 +329,22 @@ class Hold(Watch):
 
     # What those methods share.
 
+    def _end_work(self, ends_hold: bool) -> None:
+        self._open_work -= 1
+        if ends_hold and self._is_temporary:
+            self.end(keeps_transaction=True)
+
     def _note_taken(self) -> None:
-        self.is_taken = True
-        self._taken_at = self.savepoints.now
+        if self._state is State.OPEN:
+            self._state, self._taken_at = State.TAKEN, self.savepoints.now
+
+    def _note_released(self) -> None:
+        if self._state is State.TAKEN:
+            self._state = State.OPEN
+
+    def _note_rolled_back(self) -> None:
+        if self._state is not State.COMMITTED:
+            self._state = State.ROLLED_BACK
 
     def _is_disconnect(self, error: Any) -> bool:
         is_drivers = isinstance(error, self._dialect.loaded_dbapi.Error)
@@ -271,17 +361,13 @@ class Hold(Watch):
 
     def _has_open_work(self) -> bool:
         # A session's transaction is inactive while it sends its own COMMIT.
-        is_open = any(item.is_active for item in self.session_transactions)
-        return is_open or self.open_work > 0
+        is_open = any(item.is_active for item in self._session_transactions)
+        return is_open or self._open_work > 0
 
 
 def _before_prepare(connection: Connection, _id: object) -> None:
-    """Release the hold. A two-phase transaction ends with statements of its own."""
     if not connection.invalidated and (hold := hold_of(connection)):
-        if hold.open_work:
-            hold.reject(hold.inbox.early_commit)
-        hold.release()
-        hold.end(keeps_transaction=True)
+        hold.prepare()
 
 
 def _before_twophase_rollback(connection: Connection, *_: object) -> None:

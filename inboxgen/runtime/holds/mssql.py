@@ -45,7 +45,7 @@ class SQLServerHold(CheckedHold):
         """Look for the id, because SET NOCOUNT hides the row count."""
         self._send(send, cursor, sql, context)
         row = cursor.fetchone()
-        self.new_id = None if row is None else int(row[0])
+        self._new_id = None if row is None else int(row[0])
         return 0 if row is None else 1
 
     def _take(self) -> None:

@@ -101,9 +101,20 @@ def test_commit_in_the_block_is_stopped(app):
     assert app.committed() == {"earlier"}
 
 
+def test_a_refused_commit_leaves_an_earlier_claim_and_its_work(app):
+    with app.session() as session:
+        assert app.claim(session, "email")
+        app.add(session, "earlier")
+        with pytest.raises(app.package.AtomicityError, match="COMMIT"), app.block(session):
+            app.insert(session, "half")
+            session.execute(sa.text("COMMIT"))
+        session.commit()
+    assert app.committed() == {"email", "earlier"}
+
+
 def test_commit_of_the_connection_is_stopped(app):
     with app.session() as session:
-        with pytest.raises(app.package.AtomicityError, match="inside the block"), app.block(session):
+        with pytest.raises(app.package.AtomicityError, match="was called before the message's"), app.block(session):
             app.insert(session, "half")
             session.connection().commit()
         assert_needs_rollback(app, session)

@@ -197,17 +197,17 @@ HOLD, WATCH, CURSOR_HOLD = "_core/holds/hold", "_core/holds/watch", "_core/holds
 SQLITE_HOLD, CHECKED_HOLD = "_core/holds/sqlite", "_core/holds/checked"
 
 # What every hold does.
-NO_MEMORY = Change(WATCH, "self.mistake = mistake", "pass")
+NO_MEMORY = Change(WATCH, "self._mistake = mistake", "pass")
 NO_EARLY_COMMIT = Change(HOLD, "if self._has_open_work():", "if False:")
-NO_SESSION = Change(HOLD, "return is_open or self.open_work", "return self.open_work")
-NO_CHECK = Change(WATCH, "if reason := self.mistake or self.failure or (", "if reason := None and (")
+NO_SESSION = Change(HOLD, "return is_open or self._open_work", "return self._open_work")
+NO_CHECK = Change(WATCH, "if reason := self._mistake or self._failure or (", "if reason := None and (")
 NO_STATUS = Change(WATCH, "return not self._is_in_transaction(self._driver)", "return False")
-NO_FAILURE = Change(WATCH, "self.failure = self.failure or reason", "pass")
+NO_FAILURE = Change(WATCH, "self._failure = self._failure or reason", "pass")
 NO_FAILURE_TIME = Change(WATCH, "if self._failed_at >= since:", "if True:")
 NO_REFUSAL_AFTER_FAILURE = Change(WATCH, "if not (has_failed and self.database.syntax.is_cleanup(sql)):", "if False:")
 NO_INSPECTION = Change(WATCH, '"skip_user_error_events"', "None")
 NO_ROLLBACK_AFTER_REFUSAL = Change(HOLD, "self.rollback()  # SQLAlchemy would not send one.", "pass")
-NO_RESET = Change(HOLD, "if self._pooled and not (self._is_finished or keeps_transaction):", "if False:")
+NO_RESET = Change(HOLD, "if self._pooled and not (self._state in FINISHED or keeps_transaction):", "if False:")
 NO_RETIREMENT = Change(WATCH, 'self._retire("refusal")', "pass")
 NO_COUNT = Change(HOLD, "return count == 1", "return True")
 NO_SQL = Change("_core/databases/__init__", 're.sub(self.ignored, " ", sql)', '""')
