@@ -14,7 +14,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 
 from .api import new_task_lock
 
-_TURN = "inboxgen_service_turn"  # In the outer session's `info`, during that flush.
+_TURN = "inboxgen_service_turn"  # On the outer session, during that flush.
 
 
 @asynccontextmanager
@@ -22,15 +22,16 @@ async def in_turn(
     outer: AsyncSession, service: AbstractAsyncContextManager[AsyncSession]
 ) -> AsyncGenerator[AsyncSession, None]:
     """Enter `service`, which is about to start on `outer`."""
-    turn: Any = outer.info.get(_TURN)
+    shared = vars(outer.sync_session)
+    turn: Any = shared.get(_TURN)
     is_first = turn is None and bool(outer.new or outer.dirty or outer.deleted)
     if is_first:
-        turn = outer.info[_TURN] = new_task_lock()
+        turn = shared[_TURN] = new_task_lock()
     try:
         async with turn or nullcontext(), service as inner:
             if is_first:
-                del outer.info[_TURN]
+                del shared[_TURN]
             yield inner
     finally:
-        if is_first and outer.info.get(_TURN) is turn:  # The flush has failed.
-            del outer.info[_TURN]
+        if is_first and shared.get(_TURN) is turn:  # The flush has failed.
+            del shared[_TURN]

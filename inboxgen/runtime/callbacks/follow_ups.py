@@ -14,20 +14,20 @@ class FollowUps:
     def __init__(self, session: Session) -> None:
         self._session = session
         # A callback that commits runs the callbacks that it has registered.
-        self._enclosing: FollowUps | None = session.info.get(FOLLOW_UPS_KEY)
+        self._enclosing: FollowUps | None = vars(session).get(FOLLOW_UPS_KEY)
         self._calls: dict[SessionTransaction | None, set[str]] = {}
         self._is_listening = False
 
     def __enter__(self) -> Self:
         """Begin to record."""
-        self._session.info[FOLLOW_UPS_KEY] = self
+        vars(self._session)[FOLLOW_UPS_KEY] = self
         return self
 
     def __exit__(self, *_: object) -> None:
         """Stop recording."""
-        self._session.info.pop(FOLLOW_UPS_KEY, None)
+        vars(self._session).pop(FOLLOW_UPS_KEY, None)
         if self._enclosing:
-            self._session.info[FOLLOW_UPS_KEY] = self._enclosing
+            vars(self._session)[FOLLOW_UPS_KEY] = self._enclosing
         if self._is_listening:
             event.remove(self._session, "after_commit", self._after_commit)
 
@@ -50,5 +50,5 @@ class FollowUps:
 
 def note_follow_up(session: Session, function_name: str) -> None:
     """Record a call, if one of the session's callbacks is running."""
-    if follow_ups := session.info.get(FOLLOW_UPS_KEY):
+    if follow_ups := vars(session).get(FOLLOW_UPS_KEY):
         follow_ups.add(function_name)

@@ -16,7 +16,7 @@ def innermost_block(session: Session) -> Generator[None, None, None]:
     Otherwise one block's rollback would undo the other's writes, but not its marker.
     """
     reject_foreign_block(session)
-    open_blocks: list[ContextVar[bool]] = session.info.setdefault(OPEN_BLOCKS, [])
+    open_blocks: list[ContextVar[bool]] = vars(session).setdefault(OPEN_BLOCKS, [])
     is_inside = ContextVar("is_inside_block", default=False)
     token = is_inside.set(True)
     open_blocks.append(is_inside)

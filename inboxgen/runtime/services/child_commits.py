@@ -7,7 +7,7 @@ from typing import Any
 from sqlalchemy import event
 from sqlalchemy.orm import Session
 
-_LOG_KEY = f"{__name__}.log"
+_LOG_KEY = f"inboxgen_log_of_{__name__}"  # An attribute of a session.
 _WARNING = (
     "a task or thread inside service_session has really committed, because it has its "
     "own scope of the scoped session. Its writes do not roll back with the marker, so "
@@ -29,18 +29,18 @@ class ChildCommits:
         is_joined = session.join_transaction_mode == "create_savepoint"
         if not is_joined and session not in self._sessions:
             self._sessions.add(session)
-            session.info[_LOG_KEY] = self._log
+            vars(session)[_LOG_KEY] = self._log
             # Another thread may be using it at the end, so the listener stays.
             event.listen(session, "after_commit", _after_commit)
 
     def close(self) -> None:
         """Stop. A task that outlives the service is meant to be independent."""
         for session in self._sessions.copy():
-            session.info.pop(_LOG_KEY, None)
+            vars(session).pop(_LOG_KEY, None)
 
 
 def _after_commit(session: Session) -> None:
-    log = session.info.get(_LOG_KEY)
+    log = vars(session).get(_LOG_KEY)
     if log and not session.in_nested_transaction():
         _warn_once(log)
 

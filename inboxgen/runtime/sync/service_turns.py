@@ -15,7 +15,7 @@ from sqlalchemy.orm import Session
 
 from .api import new_task_lock
 
-_TURN = "inboxgen_service_turn"  # In the outer session's `info`, during that flush.
+_TURN = "inboxgen_service_turn"  # On the outer session, during that flush.
 
 
 @contextmanager
@@ -23,15 +23,16 @@ def in_turn(
     outer: Session, service: AbstractContextManager[Session]
 ) -> Generator[Session, None, None]:
     """Enter `service`, which is about to start on `outer`."""
-    turn: Any = outer.info.get(_TURN)
+    shared = vars(outer)
+    turn: Any = shared.get(_TURN)
     is_first = turn is None and bool(outer.new or outer.dirty or outer.deleted)
     if is_first:
-        turn = outer.info[_TURN] = new_task_lock()
+        turn = shared[_TURN] = new_task_lock()
     try:
         with turn or nullcontext(), service as inner:
             if is_first:
-                del outer.info[_TURN]
+                del shared[_TURN]
             yield inner
     finally:
-        if is_first and outer.info.get(_TURN) is turn:  # The flush has failed.
-            del outer.info[_TURN]
+        if is_first and shared.get(_TURN) is turn:  # The flush has failed.
+            del shared[_TURN]

@@ -7,7 +7,7 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import async_session
 from sqlalchemy.orm import Session
 
-from tests.runtime.hold.application import BLOCK, CONSUME, awaited, driver_of, sql, write
+from tests.runtime.hold.application import BLOCK, CONSUME, GUARDED_FORMS, awaited, driver_of, sql, write
 from tests.runtime.hold.drivers import MAIN_DRIVERS, MYSQL, POSTGRESQL, SQLITE, on, on_async, on_sync
 from tests.runtime.hold.packages import package
 from tests.runtime.hold.tables import Customer
@@ -163,3 +163,20 @@ def test_work_sets_an_authorizer_for_one_query(app):
 
     app.deliver(BLOCK, work)
     assert app.stored() == ("a", 1)
+
+
+@on("sqlite3", "aiosqlite")
+@pytest.mark.parametrize("form", GUARDED_FORMS)
+def test_the_sessions_info_has_only_the_applications_entries(app, form):
+    seen = []
+
+    def work(db):
+        seen.append(dict(db.info))
+        with app.service(db, form) as inner:
+            write(inner)
+            seen.append(list(inner.info))
+        seen.append(dict(db.info))
+
+    app.sessions.configure(info={"user": "ada"})
+    app.deliver(form, work)
+    assert seen == [{"user": "ada"}, ["user", "inboxgen_outer"], {"user": "ada"}]
