@@ -24,14 +24,33 @@ _READ_OR_SAVEPOINT = re.compile(
 )
 # A WITH or a SELECT can have one. FOR UPDATE and FOR NO KEY UPDATE only lock rows.
 _WRITE_CLAUSE = re.compile(r"\b(INSERT|(?<!FOR )(?<!KEY )UPDATE|DELETE|MERGE|INTO)\b")
+# A call that reads the connection's newest id, unless the statement has generated one.
+_LAST_ID = re.compile(
+    r"(?:(?!NEXTVAL)[^;])*?((LASTVAL|LAST_INSERT_(ROW)?ID) ?\( ?\)|@@IDENTITY)"
+)
 
 
 def may_write(sql: str) -> bool:
     """Return False only for a statement that changes no row, except by a function."""
-    words = " ".join(_NOT_KEYWORDS.sub(" ", sql).upper().split())
+    if sql.startswith("INSERT "):
+        return True
+    words = _words(sql)
     return not _READ_OR_SAVEPOINT.match(words) or bool(_WRITE_CLAUSE.search(words))
 
 
 def may_call_function(sql: str) -> bool:
     """Return whether a statement that looks like a read could write by a function."""
     return "(" in _NOT_KEYWORDS.sub(" ", sql) and not may_write(sql)
+
+
+def last_id_call(sql: str) -> str | None:
+    """Return the function with which a statement reads an earlier INSERT's id."""
+    text = sql.upper()  # A bulk INSERT is long, so look for the names first.
+    if not ("LASTVAL" in text or "LAST_INSERT" in text or "@@IDENTITY" in text):
+        return None
+    match = _LAST_ID.match(_words(sql))
+    return match[1] if match else None
+
+
+def _words(sql: str) -> str:
+    return " ".join(_NOT_KEYWORDS.sub(" ", sql).upper().split())

@@ -180,6 +180,7 @@ class Hold(Watch):
             self.discard("a hook turned the claim into a REPLACE or an upsert")
         if count:
             self.keep(inbox, statement, row)
+            self.note_new_markers()
         return count == 1
 
     def claim_many(
