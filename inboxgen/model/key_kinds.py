@@ -12,7 +12,7 @@ class KeyKind:
     Attributes:
         class_name: The Python class of the field in `MessageKey`.
         width: The size of a stored value in bytes, or None if the spec gives a length, as in `string(200)`.
-        check: The method of `KeyChecks`. A standalone package has a function `_check_<check>` instead.
+        check: The method of `KeyChecks`.
         decoder: The function in `runtime/decoding/keys.py` that reads the value from a message.
         seed_converter: The function in `runtime/commands/seed/values.py` that reads it from a user's table.
         sample: An expression that derives a value from a random UUID in the variable `message`.

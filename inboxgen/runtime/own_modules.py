@@ -10,7 +10,7 @@ _INSTALLED = re.compile(r"inboxgen[._]runtime\.(.+)")
 
 
 def name_in_core(module: str) -> str | None:
-    """Return a name such as `holds.hold`, or None if the module is not an inbox's."""
+    """Return a name such as `core.hold`, or None if the module is not an inbox's."""
     if installed := _INSTALLED.fullmatch(module):
         return installed[1]
     package, _, name = module.rpartition("._core.")
@@ -18,5 +18,5 @@ def name_in_core(module: str) -> str | None:
         return None
     # An application can have a `_core` too. Every inbox's has this module, unless the
     # package has been unloaded, which leaves its listeners behind.
-    is_inbox = f"{package}._core.sqlalchemy_internals" in sys.modules
+    is_inbox = f"{package}._core.core.sqlalchemy_internals" in sys.modules
     return name if is_inbox or f"{package}._core" not in sys.modules else None

@@ -2,8 +2,8 @@
 
 from sqlalchemy import Dialect, exc
 
-from .classifier import find_cause
-from .errors import AtomicityError
+from .core.classifier import find_cause
+from .core.errors import AtomicityError
 
 
 def is_database_error(error: BaseException, dialect: Dialect) -> bool:

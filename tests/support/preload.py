@@ -28,8 +28,8 @@ MODULES = (
 )
 # Every copy of the runtime then finds its patterns in the cache of `re`. These modules register no listener.
 WITH_LARGE_PATTERNS = (
-    "inboxgen.runtime.classifier",
-    "inboxgen.runtime.faults.postgresql",
+    "inboxgen.runtime.core.classifier",
+    "inboxgen.runtime.core.postgresql",
     "inboxgen.runtime.services.write_log",
 )
 

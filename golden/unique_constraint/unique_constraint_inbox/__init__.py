@@ -4,8 +4,8 @@
 A marker row records each message, in the same transaction as the message's writes.
 Write your code in handlers/, and pass each delivery to a `consume_*` function.
 
-The folder _core/ is copied from inboxgen. Its claims/ has the INSERT, and its holds/
-makes a commit fail until the message's work has ended.
+The folder _core/ is copied from inboxgen. To review it, start with
+_core/core/__init__.py, which says where the claim and each guard are.
 
 To get an optional part, write its line in the spec, and regenerate:
 
@@ -18,7 +18,7 @@ from collections.abc import Callable, Mapping
 
 from sqlalchemy.orm import Session
 
-from ._core.errors import AtomicityError, RefusedWithoutMarker
+from ._core.core.errors import AtomicityError, RefusedWithoutMarker
 from ._core.sync.delivery import consume as _consume
 from ._inbox import INBOX as _INBOX
 from ._types import Handled, MessageKey, Outcome

@@ -5,7 +5,7 @@ from typing import Any, cast
 
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 
-from ..inbox import Inbox
+from ..core.inbox import Inbox
 from .api import API_NEEDS
 
 AnySession = AsyncSession | async_scoped_session[Any]

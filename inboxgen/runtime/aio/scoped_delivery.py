@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable
 
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 
-from ..inbox import Inbox, Key
+from ..core.inbox import Inbox, Key
 from ..scopes import Redirection, is_thread_local
 from . import delivery
 from .scopes import redirected

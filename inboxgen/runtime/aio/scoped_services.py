@@ -9,8 +9,8 @@ from sqlalchemy import URL
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 
-from ..errors import AtomicityError
-from ..inbox import Inbox
+from ..core.errors import AtomicityError
+from ..core.inbox import Inbox
 from ..scopes import is_thread_local
 from ..services.child_commits import ChildCommits
 from ..services.request_state import Request

@@ -9,7 +9,7 @@ from traceback import walk_stack
 from flask import Flask, current_app, has_app_context
 from flask.ctx import AppContext
 
-from ..errors import AtomicityError
+from ..core.errors import AtomicityError
 from ..text import error_text
 from .factory_call import literal_arguments
 from .imports import import_setting, is_importing

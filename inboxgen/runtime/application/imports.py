@@ -6,7 +6,7 @@ from traceback import walk_stack
 from types import FrameType
 from typing import Any
 
-from ..errors import AtomicityError
+from ..core.errors import AtomicityError
 from ..text import error_text
 
 

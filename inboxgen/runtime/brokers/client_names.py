@@ -1,7 +1,7 @@
 """Stops a worker or relay at startup if its broker client lacks a private name."""
 
+from ..core.sqlalchemy_internals import UnsupportedLibrary, require_names
 from ..deliveries.decisions import Unusable
-from ..private_names import UnsupportedLibrary, require_names
 
 
 def require_client_names(

@@ -11,8 +11,8 @@ from typing import cast
 from sqlalchemy.orm import Session
 
 from ..cancellation import is_being_cancelled
+from ..core.sqlalchemy_internals import wait_for
 from ..repeats import filter_tracebacks
-from ..sqlalchemy_internals import wait_for
 from ..text import describe
 from .follow_ups import FollowUps
 

@@ -2,7 +2,7 @@
 
 from sqlalchemy import Connection, event
 
-from ..databases.savepoints import parse_savepoint
+from ..core.sql_text import parse_savepoint
 from .callback import Callback
 from .savepoints import Savepoints
 

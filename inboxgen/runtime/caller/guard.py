@@ -8,12 +8,12 @@ from weakref import ref
 from sqlalchemy import Connection, ExceptionContext, event, exc
 from sqlalchemy.orm import Session, SessionTransaction
 
-from ..classifier import Verdict
-from ..databases.savepoints import parse_savepoint
+from ..core.classifier import Verdict
+from ..core.errors import AtomicityError
+from ..core.hold import hold_of, hold_on
+from ..core.sql_text import parse_savepoint
+from ..core.sqlalchemy_internals import listen_at_any_time
 from ..definition import InboxDefinition
-from ..errors import AtomicityError
-from ..holds.hold import hold_of
-from ..sqlalchemy_internals import listen_at_any_time
 
 _COMMIT_IN_BLOCK = (
     "commit() was called inside the block. Commit after the block. Run a service that "
@@ -136,7 +136,7 @@ class Guard:
     def _refuse_new_transaction(self, connection: Connection, **_: object) -> None:
         """Hold the connection on which the session continues after a rollback."""
         if connection.engine is self.connection.engine and not hold_of(connection):
-            hold = self.inbox.hold(connection)
+            hold = hold_on(self.inbox, connection)
             hold.set_mistake(TRANSACTION_ENDED)
             self._listeners.enter_context(hold.work(ends_hold=True))
 

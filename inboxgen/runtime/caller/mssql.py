@@ -1,6 +1,6 @@
 """Guards a block on SQL Server, which nests transactions and has no RELEASE."""
 
-from ..databases.mssql import TRANCOUNT
+from ..core.mssql import TRANCOUNT
 from .guard import Guard
 
 

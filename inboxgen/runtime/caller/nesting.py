@@ -6,7 +6,7 @@ from contextvars import ContextVar
 
 from sqlalchemy.orm import Session
 
-from ..claims.caller import OPEN_BLOCKS, reject_foreign_block
+from ..core.caller_claim import OPEN_BLOCKS, reject_foreign_block
 
 
 @contextmanager

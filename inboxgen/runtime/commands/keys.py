@@ -5,8 +5,8 @@ from collections.abc import Callable, Mapping
 from typing import NamedTuple
 from uuid import UUID
 
+from ..core.keys import accepting_placeholders
 from ..definition import Key
-from ..tables.key_checks import accepting_placeholders
 from .results import UsageError
 
 

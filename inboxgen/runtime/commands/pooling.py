@@ -13,7 +13,7 @@ from typing import Any
 from sqlalchemy import make_url
 from sqlalchemy.engine import ExceptionContext
 
-from ..databases.pg8000_internals import pg8000_pid
+from .socket_internals import pg8000_pid
 
 # invalid_sql_statement_name and duplicate_prepared_statement
 _NAME_ERRORS = ("26000", "42P05")

@@ -1,8 +1,7 @@
-"""Finds a connection's socket, for which most drivers have no public name.
+"""Finds a connection's socket and process id, which most drivers keep private.
 
-This is the only module with private names of the MySQL and MariaDB drivers. No
-guarantee depends on them. Without the socket, a connection keeps the operating system's
-timeouts, and can wait much longer for a server that has vanished.
+No guarantee depends on them. Without the socket, a connection keeps the operating
+system's timeouts, and can wait much longer for a server that has vanished.
 """
 
 from collections.abc import Callable
@@ -10,20 +9,17 @@ from contextlib import suppress
 from socket import socket
 from typing import Any
 
-from ..databases.asyncpg_internals import asyncpg_socket
-from ..databases.pg8000_internals import pg8000_socket
-
 # These drivers are missing because they hide their socket: those for SQL Server, and
 # mysql-connector's C extension.
 _SOCKETS: dict[str, Callable[[Any], socket | int | None]] = {
     "aiomysql": lambda driver: driver._writer.get_extra_info("socket"),
     "asyncmy": lambda driver: driver._transport.get_extra_info("socket"),
-    "asyncpg": asyncpg_socket,
+    "asyncpg": lambda driver: driver._transport.get_extra_info("socket"),
     # The public property `socket` would close the descriptor a second time.
     "mariadbconnector": lambda driver: driver._get_socket(),
     "mysqlconnector": lambda driver: driver._socket.sock,
     "mysqldb": lambda driver: driver.fileno(),
-    "pg8000": pg8000_socket,
+    "pg8000": lambda driver: driver._usock,
     "psycopg": lambda driver: driver.fileno(),
     "psycopg2": lambda driver: driver.fileno(),
     "pymysql": lambda driver: driver._sock,
@@ -36,3 +32,8 @@ def find_socket(driver_name: str, driver: object) -> socket | int | None:
         with suppress(AttributeError):
             return find(driver)
     return None
+
+
+def pg8000_pid(driver: object) -> int:
+    """Return the process id that the server announced, or 0 if it is unknown."""
+    return int.from_bytes(getattr(driver, "_backend_key_data", b"")[:4])

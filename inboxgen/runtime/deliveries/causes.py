@@ -2,10 +2,9 @@
 
 from dataclasses import dataclass
 
-from ..classifier import Classifier, Verdict
+from ..core.classifier import Classifier, Fault, Verdict
+from ..core.errors import AtomicityError, RefusedWithoutMarker
 from ..decoding.errors import Undecodable
-from ..errors import AtomicityError, RefusedWithoutMarker
-from ..faults import Fault
 from .origins import is_own_error
 
 _PERMANENT_ERRORS = (AtomicityError, RefusedWithoutMarker, Undecodable)

@@ -12,9 +12,9 @@ from importlib import import_module
 from time import perf_counter
 from typing import Any
 
-from ..classifier import Classifier, Verdict
+from ..core.classifier import Classifier, Verdict
+from ..core.errors import RefusedWithoutMarker
 from ..decoding.delivery import Delivery
-from ..errors import RefusedWithoutMarker
 from ..text import printable
 from .spans import Spans
 

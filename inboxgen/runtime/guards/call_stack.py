@@ -12,11 +12,13 @@ from typing import Any
 
 from ..own_modules import name_in_core
 
-# The modules of the core that write, or that run a handler or a callback.
+# The modules of an inbox that write, or that run a handler or a callback.
 _WRITING_MODULE = re.compile(r"""(?x)
     (?: (?:aio|sync) \. )?
-    (?: consume | delivery | transactions | claims | caller | callbacks | maintenance
-      | letters | features\.external | outbox\.relay ) \b""")
+    (?: consume | delivery | transactions | caller | callbacks | maintenance | letters
+      | features\.external | outbox\.relay
+      | core\.(?: \w*claim | \w*batches | consume | begin_block | request_session
+                | simulated_commit ) ) \b""")
 
 
 def is_in_called_inbox(watch: object) -> bool:

@@ -16,7 +16,7 @@ from sqlalchemy.sql.expression import (
     SavepointClause,
 )
 
-from ..databases import COMMENTS
+from ..core.database import COMMENTS
 
 _SELECT = re.compile(rf"(?i){COMMENTS}SELECT\b")
 

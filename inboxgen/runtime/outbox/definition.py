@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
-from ..databases import Database
+from ..core.database import Database
 from ..definition import InboxDefinition
 
 DEFAULT_MAX_SIZE = 256 * 1024

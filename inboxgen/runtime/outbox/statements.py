@@ -8,7 +8,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from ..databases import Database
+from ..core.database import Database
 
 _SMALL_BODY_BYTES = 8192  # Larger bodies are read once their total size is known.
 _SIZE_FUNCTIONS = {"postgresql": "octet_length", "mssql": "datalength"}

@@ -5,13 +5,13 @@ from collections.abc import Iterable
 from types import TracebackType
 from typing import Any, Generic, TypeVar
 
-from ..claims.batches import (
+from ..core.batches import (
     ClaimTogether,
     OnlyInWithStatement,
     claim_batch,
     first_of_each_key,
 )
-from ..inbox import Inbox
+from ..core.inbox import Inbox
 from .current_session import AnySession, current_session
 
 _Item = TypeVar("_Item")

@@ -6,7 +6,7 @@ from typing import Any, cast
 
 from sqlalchemy.orm import Session, scoped_session
 
-from ..inbox import Inbox
+from ..core.inbox import Inbox
 from .api import API_NEEDS
 
 AnySession = Session | scoped_session[Any]

@@ -14,9 +14,8 @@ from typing import Any, TypeVar, TypeVarTuple
 from sqlalchemy.exc import SQLAlchemyError
 from sqlalchemy.orm import Session
 
-from ..classifier import is_disconnect
+from ..core.classifier import Fault, is_disconnect
 from ..definition import InboxDefinition
-from ..faults import Fault
 from ..text import describe
 from .sessions import Factory, open_session
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from sqlalchemy.orm import Session, scoped_session
 
-from ..inbox import Inbox, Key
+from ..core.inbox import Inbox, Key
 from ..scopes import Redirection, is_thread_local
 from . import delivery
 from .scopes import redirected

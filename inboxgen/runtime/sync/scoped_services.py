@@ -10,8 +10,8 @@ from sqlalchemy import URL, Connection
 from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.orm import Session, scoped_session
 
-from ..errors import AtomicityError
-from ..inbox import Inbox
+from ..core.errors import AtomicityError
+from ..core.inbox import Inbox
 from ..scopes import is_thread_local
 from ..services.child_commits import ChildCommits
 from ..services.request_state import Request

@@ -13,7 +13,7 @@ from uuid import uuid4
 from sqlalchemy import Engine, event
 
 from ..commands.pooling import announced_pid
-from ..databases import cached_by_sql
+from ..core.database import cached_by_sql
 from ..guards.asyncpg_recovery import has_lost_statements
 
 _CACHE_SIZE = 100  # SQLAlchemy's default

@@ -11,7 +11,7 @@ from sqlalchemy import Engine, event, make_url
 
 from ..commands.engines import EngineSetup
 from ..commands.pooling import announced_pid
-from ..databases.pg8000_internals import pg8000_socket
+from ..commands.socket_internals import find_socket
 from .asyncpg_cache import cache_on_direct_connections
 
 CONNECT_SECONDS = 10
@@ -71,7 +71,8 @@ class WorkerEngineSetup(EngineSetup):
 
 def _end_pg8000_timeout(connection: object, _record: object) -> None:
     """Remove the connect timeout, which pg8000 would also apply to every statement."""
-    if socket := pg8000_socket(connection):
+    socket: Any = find_socket("pg8000", connection)
+    if socket:
         socket.settimeout(None)
 
 

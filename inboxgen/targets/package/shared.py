@@ -71,7 +71,7 @@ class SharedContext:
 
     @property
     def fault_modules(self) -> list[str]:
-        """The modules in `faults/` that the dialects need."""
+        """The modules in `runtime/core/` that classify the dialects' errors."""
         return sorted({DATABASES[dialect].fault_module for dialect in self.inbox.dialects})
 
     @property

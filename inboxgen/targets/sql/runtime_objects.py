@@ -8,14 +8,14 @@ from sqlalchemy import Column, Table
 
 from inboxgen.model import LETTER_TYPES, Dialect, Inbox, LetterTable, VersionTable
 from inboxgen.runtime import definition
-from inboxgen.runtime.classifier import Classifier
-from inboxgen.runtime.databases import Database
-from inboxgen.runtime.databases.mssql import SQLServer
-from inboxgen.runtime.databases.mysql import MySQL
-from inboxgen.runtime.databases.postgresql import PostgreSQL
-from inboxgen.runtime.databases.sqlite import SQLite
+from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.core.database import Database
+from inboxgen.runtime.core.extra_columns import ExtraColumn, ExtraColumns
+from inboxgen.runtime.core.mssql import SQLServer
+from inboxgen.runtime.core.mysql import MySQL
+from inboxgen.runtime.core.postgresql import PostgreSQL
+from inboxgen.runtime.core.sqlite import SQLite
 from inboxgen.runtime.features.external.leases import Leases
-from inboxgen.runtime.features.extra_columns import ExtraColumn, ExtraColumns
 from inboxgen.runtime.features.ignore_older import table as version_table
 from inboxgen.runtime.letters import table as letter_table
 from inboxgen.schema import build_letter_table, build_table, build_version_table

@@ -8,8 +8,8 @@ import pytest
 from celery import Celery
 from kombu import Exchange, Queue
 
+from inboxgen.runtime.core.errors import AtomicityError
 from inboxgen.runtime.deliveries.decisions import Unreachable, Unusable
-from inboxgen.runtime.errors import AtomicityError
 from inboxgen.runtime.outbox.brokers import celery as celery_publisher
 from inboxgen.runtime.outbox.brokers.celery_app import default_app, load_app
 from inboxgen.runtime.outbox.brokers.reasons import REJECTED

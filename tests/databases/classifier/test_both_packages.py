@@ -4,7 +4,7 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from inboxgen.runtime.faults import mssql, mysql, postgresql, sqlite
+from inboxgen.runtime.core import mssql, mysql, postgresql, sqlite
 from tests.databases.classifier import shapes
 from tests.support.generated import generated, package_sources
 
@@ -61,10 +61,11 @@ def test_verdicts(package):
 def test_both_packages_have_the_same_source():
     def classifier_files(runtime):
         sources = package_sources(f"{SPEC}runtime: {runtime}\n")
-        return {path: text for path, text in sources.items() if "classifier" in path or "_core/faults/" in path}
+        names = ("classifier.py", "postgresql.py", "mssql.py", "mysql.py", "sqlite.py")
+        paths = ["classifier.py", *(f"_core/core/{name}" for name in names)]
+        return {path: sources[path] for path in paths}
 
     assert classifier_files("none") == classifier_files("copy")
-    assert {"classifier.py", "_core/classifier.py", "_core/faults/mssql.py"} <= classifier_files("none").keys()
 
 
 @pytest.mark.parametrize(

@@ -11,22 +11,21 @@ from tests.support.generated import Change, generated
 
 Scenario = Callable[[Bench], None]
 
-MSSQL = "_core/databases/mssql"
-HOLD = "_core/holds/mssql"
-NO_QUESTION = Change(HOLD, "super().release()", "self.check()")
-NO_DEPTH = Change(HOLD, "if depth != 1:", "if False:")
-NO_IDENTITY = Change("_core/inbox", "self.table.c[id] == sa.bindparam(id)", "sa.true()")
-NO_NEW_TRANSACTION = Change(HOLD, "self.connection.exec_driver_sql(_BEGIN_IF_ENDED)", "pass")
-NO_OUTER_COMMIT = Change(HOLD, "connection.exec_driver_sql(_LEAVE_NESTED)", "pass")
-NO_ROLLBACK = Change(HOLD, "self.rollback()", "pass")
+MSSQL = "_core/core/mssql"
+NO_QUESTION = Change(MSSQL, "super().release()", "self.check()")
+NO_DEPTH = Change(MSSQL, "if depth != 1:", "if False:")
+NO_IDENTITY = Change("_core/core/inbox", "self.table.c[id] == sa.bindparam(id)", "sa.true()")
+NO_NEW_TRANSACTION = Change(MSSQL, "self.connection.exec_driver_sql(_BEGIN_IF_ENDED)", "pass")
+NO_OUTER_COMMIT = Change(MSSQL, "connection.exec_driver_sql(_LEAVE_NESTED)", "pass")
+NO_ROLLBACK = Change(MSSQL, "self.rollback()", "pass")
 NO_COUNTS = Change(
-    "_core/databases/mssql_row_counts", "cursor.description is None and _next_result(", "False and _next_result("
+    "_core/core/mssql_internals", "cursor.description is None and _next_result(", "False and _next_result("
 )
 NO_ROW_COUNT = Change(MSSQL, "@@ROWCOUNT = 1 AND ", "")
 NO_NEWNESS = Change(MSSQL, " AND SCOPE_IDENTITY() <> COALESCE(@last, 0)", "")
 NO_WAIT = Change("_core/sync/transactions", "session.invalidate()\n", "raise\n")
 NO_INVALIDATION = (
-    Change(HOLD, "self.connection.invalidate()", "pass"),
+    Change(MSSQL, "self.connection.invalidate()", "pass"),
     Change("_core/sync/transactions", "connection.invalidate()", "pass"),
 )
 NO_PRECONDITION = Change(MSSQL, "THROW 50001", "PRINT '50001' --")

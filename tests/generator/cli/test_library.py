@@ -48,7 +48,7 @@ def test_switching_back_restores_every_file(options, tree):
     copied = tree.files()
     stored = sql_and_revisions(tree)
     core = tree.root / tree.inbox().package / "_core"
-    py_compile.compile(core / "faults/sqlite.py", doraise=True)  # as running the application does
+    py_compile.compile(core / "core/sqlite.py", doraise=True)  # as running the application does
 
     tree.generate(spec=spec + LIBRARY)
     assert not core.exists()
@@ -81,7 +81,7 @@ def test_released_tree_switches_during_a_pending_change(tmp_path):
 
 def test_edited_copy_is_not_deleted(tree):
     tree.generate("--init-alembic", spec=SPEC + COPY)
-    (tree.root / "orders_inbox/_core/classifier.py").write_text("EDITED = True\n")
+    (tree.root / "orders_inbox/_core/core/classifier.py").write_text("EDITED = True\n")
     before = tree.files()
     answer = tree.new(SPEC + LIBRARY)
     assert answer.code == 3

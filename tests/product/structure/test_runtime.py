@@ -1,7 +1,12 @@
 """The rules that let the runtime's modules be copied unchanged."""
 
 import ast
+import re
+import zlib
+from graphlib import TopologicalSorter
 
+from inboxgen.runtime.core import shared_state
+from inboxgen.runtime.core.hold import Hold
 from tests.product.structure.runtime_modules import MODULES
 from tests.support import derive_sync
 
@@ -32,3 +37,37 @@ def test_no_package_imports_its_submodules():
         if name.endswith("__init__.py"):
             own_prefix = "." + name.removesuffix("__init__.py").replace("/", ".")
             assert [found for found in imports(name) if found.startswith(own_prefix)] == [], name
+
+
+def test_the_core_imports_only_itself_and_has_no_cycle():
+    """Imports that only type checkers follow count too."""
+    graph = {
+        name.removesuffix(".py").replace("/", "."): {
+            found[1:].rpartition(".")[0] for found in imports(name) if found[0] == "."
+        }
+        for name in MODULES
+        if name.startswith("core/")
+    }
+    assert {*imported for imported in graph.values()} <= graph.keys()
+    order = list(TopologicalSorter(graph).static_order())  # raises CycleError
+    assert order.index("core.inbox") < order.index("core.hold") < order.index("core.claim")
+
+
+def test_only_a_hold_assigns_to_its_fields():
+    assignments = [
+        f"{name}: {ast.unparse(node)}"
+        for name, tree in MODULES.items()
+        for node in ast.walk(tree)
+        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)
+        if re.search(r"\b_?holds?\b", ast.unparse(node.value))
+    ]
+    assert assignments == []
+
+
+def test_the_version_follows_the_names_that_the_copies_share():
+    """A change to what one of them means needs a new version too."""
+    constants = [node.value for tree in MODULES.values() for node in ast.walk(tree) if isinstance(node, ast.Constant)]
+    keys = {value for value in constants if isinstance(value, str) and re.fullmatch(r"inboxgen_\w+", value)}
+    methods = {name for name in dir(Hold) if not name.startswith("_")}
+    checksum = zlib.crc32(" ".join(sorted(keys | methods)).encode())
+    assert (shared_state.VERSION, checksum) == (1, 2876487215), "after a release, increase the version"

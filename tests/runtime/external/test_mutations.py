@@ -30,7 +30,7 @@ MUTATIONS: dict[str, tuple[Change, Callable[..., None], str]] = {
         "sqlite",
     ),
     "clock of the lease": (
-        Change("_core/databases/postgresql", "statement_timestamp() +", "now() +"),
+        Change("_core/core/postgresql", "statement_timestamp() +", "now() +"),
         test_claims.test_lease_starts_at_the_claim_and_not_at_transaction_start,
         "postgresql",
     ),

@@ -12,7 +12,7 @@ from tests.support.library import runtime_module
 
 def test_only_recent_short_statements_are_cached():
     examined = []
-    examine = runtime_module(generated(), "databases").cached_by_sql(examined.append)
+    examine = runtime_module(generated(), "core.database").cached_by_sql(examined.append)
     short, long = "SELECT 1", "SELECT 1" + ", 1" * 11_000
     for sql in (short, short, long, long):
         examine(sql)

@@ -72,7 +72,7 @@ def test_later_sessions_are_freed(engine):
             return ref(session)
 
     sessions = {
-        location: use_session() for location in interruptions(runtime_module(package, "guards.other_sessions"), deliver)
+        location: use_session() for location in interruptions(runtime_module(package, "core.other_sessions"), deliver)
     }
     gc.collect()
     assert [location for location, session in sessions.items() if session()] == []

@@ -6,13 +6,12 @@ linear time, and many minutes in quadratic time.
 
 import pytest
 
-from inboxgen.runtime.claims.earlier_work import _SETTING
-from inboxgen.runtime.databases.mssql import SQLServer
-from inboxgen.runtime.databases.mysql import MySQL
-from inboxgen.runtime.databases.postgresql import PostgreSQL
-from inboxgen.runtime.databases.reads import may_write
-from inboxgen.runtime.databases.savepoints import parse_savepoint
-from inboxgen.runtime.databases.sqlite import SQLite
+from inboxgen.runtime.core.mssql import SQLServer
+from inboxgen.runtime.core.mysql import MySQL
+from inboxgen.runtime.core.postgresql import PostgreSQL
+from inboxgen.runtime.core.request_session import _SETTING
+from inboxgen.runtime.core.sql_text import may_write, parse_savepoint
+from inboxgen.runtime.core.sqlite import SQLite
 
 DATABASES = {
     "mysql": MySQL(drivers=["pymysql"]),

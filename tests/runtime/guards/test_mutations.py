@@ -192,9 +192,9 @@ SPECS: dict[Scenario, str] = {
 REFUSED = rolled_back()
 GUARD, LISTENERS = "_core/guards/guard", "_core/guards/listeners"
 CONSUME, TRANSACTIONS = "_core/sync/consume", "_core/sync/transactions"
-POSTGRESQL = "_core/databases/postgresql"
-HOLD, WATCH, CURSOR_HOLD = "_core/holds/hold", "_core/holds/watch", "_core/holds/postgresql"
-SQLITE_HOLD, CHECKED_HOLD = "_core/holds/sqlite", "_core/holds/checked"
+POSTGRESQL = "_core/core/postgresql"
+HOLD, WATCH, CURSOR_HOLD = "_core/core/hold", "_core/core/hold_statements", "_core/core/postgresql_hold"
+SQLITE_HOLD, CHECKED_HOLD = "_core/core/sqlite", "_core/core/checked_hold"
 
 # What every hold does.
 NO_MEMORY = Change(WATCH, "self._mistake = mistake", "pass")
@@ -210,9 +210,9 @@ NO_ROLLBACK_AFTER_REFUSAL = Change(HOLD, "self.rollback()  # SQLAlchemy would no
 NO_RESET = Change(HOLD, "if self._pooled and not (self._state in FINISHED or keeps_transaction):", "if False:")
 NO_RETIREMENT = Change(WATCH, 'self._retire("refusal")', "pass")
 NO_COUNT = Change(HOLD, "return count == 1", "return True")
-NO_SQL = Change("_core/databases/__init__", 're.sub(self.ignored, " ", sql)', '""')
-NO_LITERAL_STRIPPING = Change("_core/databases/__init__", 're.sub(self.ignored, " ", sql)', "sql")
-NO_AUTOCOMMIT = Change("_core/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
+NO_SQL = Change("_core/core/database", 're.sub(self.ignored, " ", sql)', '""')
+NO_LITERAL_STRIPPING = Change("_core/core/database", 're.sub(self.ignored, " ", sql)', "sql")
+NO_AUTOCOMMIT = Change("_core/core/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
 # How each database refuses a commit, and shows that the transaction is still the claim's.
 NO_CURSOR = Change(CURSOR_HOLD, "CURSOR WITH HOLD FOR", "CURSOR FOR")
 NO_DECLARE = Change(CURSOR_HOLD, "self._declare_and_send(send, sql)", "send(sql)")
@@ -228,16 +228,16 @@ NO_COMPARISON = Change(GUARD, "if not (is_same and self.hold.is_taken):", "if Fa
 NO_BEGIN = Change(LISTENERS, '"after_begin", _after_begin', '"after_begin", lambda *_: None')
 NO_OTHER_SESSIONS = Change(CONSUME, "if others.have_uncommitted_writes():", "if False:")
 NO_COMMITTED_CHECK = Change(LISTENERS, " or guard.committed", "")
-NO_SECOND_ENGINE = Change("_core/claims/connections", "if has_marker and may_write(sql)", "if False")
+NO_SECOND_ENGINE = Change("_core/core/session_connections", "if has_marker and may_write(sql)", "if False")
 NO_SHARING = (
     Change(LISTENERS, "guard.hold.intercept(connection)", "pass"),
-    Change("_core/holds/engines", "hold.intercept(context.root_connection)", "pass"),
+    Change("_core/core/hold", "hold.intercept(context.root_connection)", "pass"),
 )
 NO_OTHER = Change(GUARD, "if first is not self and active_guard(connection):", "if False:")
 NO_NESTING = Change(TRANSACTIONS, "if is_open or is_in_foreign_transaction(session, bind):", "if False:")
 NO_TWO_PHASE_CHECK = Change(TRANSACTIONS, "if session.twophase:", "if False:")
-NO_OWNER_CHECK = Change("_core/claims/given_session", "if not is_ours_to_end(session):", "if False:")
-NO_NEW_SNAPSHOT = Change("_core/claims/given_session", "if was_connected and", "if False and")
+NO_OWNER_CHECK = Change("_core/core/request_session", "if not is_ours_to_end(session):", "if False:")
+NO_NEW_SNAPSHOT = Change("_core/core/request_session", "if was_connected and", "if False and")
 NO_READ_BACK = Change(CONSUME, "self.find() or conflict", 'Report("duplicate")')
 NO_TRANSACTION_ID = Change(POSTGRESQL, "sa.func.txid_current_if_assigned().is_not(None)", "sa.false()")
 NO_ONLY = Change(POSTGRESQL, '.with_hint(table, "ONLY")', "")
@@ -245,7 +245,7 @@ NO_BIND = Change(TRANSACTIONS, "dict(inbox.bind)", "{'clause': inbox.backends['s
 NO_FULL_ROLLBACK = Change(TRANSACTIONS, "  session.rollback()\n", "  pass\n")
 NO_FINAL_CHECK = Change(TRANSACTIONS, "if not guard.committed:", "if False:")
 # What `with session.begin():` adds to a claim.
-BLOCKS = "_core/claims/blocks"
+BLOCKS = "_core/core/begin_block"
 NO_END_OF_BLOCK = Change(BLOCKS, "if is_early and self.has_marker:", "if False:")
 NO_SKIPPED_COMMIT = Change(BLOCKS, "self._raise_ended()", "pass")
 

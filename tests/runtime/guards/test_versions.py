@@ -205,7 +205,7 @@ def test_version_stored_outside_the_transaction_would_lose_the_message(counter_o
         "session.connection(bind_arguments=dict(table.inbox.bind))",
         'session.get_bind().connect().execution_options(isolation_level="AUTOCOMMIT")',
     )
-    unchecked = Change("_core/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
+    unchecked = Change("_core/core/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
     for changes, end in (((), PROCESSED), ((of_its_own, unchecked), OUTDATED)):
         counter, entity = versioned(counter_on("postgresql"), *changes), uuid4().hex
         assert deliver(counter, entity, 1, fail) == rolled_back("LookupError")

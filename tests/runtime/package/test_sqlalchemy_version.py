@@ -53,7 +53,7 @@ def test_supported_version_is_accepted(spec: str, minimum: str, previous: str, m
 def test_another_driver_is_rejected_at_startup_and_in_tests(monkeypatch: pytest.MonkeyPatch) -> None:
     package = generated(SYNC + "app: {}\n")
     wiring, testing = (importlib.import_module(f"{package.__name__}.{name}") for name in ("wiring", "testing"))
-    monkeypatch.setattr(package._core.databases, "SQLALCHEMY_VERSION", (2, 0, 39))
+    monkeypatch.setattr(package._core.guards.driver_versions, "SQLALCHEMY_VERSION", (2, 0, 39))
     engine = sqlalchemy.create_engine("sqlite://", poolclass=sqlalchemy.NullPool)
     wiring.check_wiring(sessionmaker(engine), consumers=())
     monkeypatch.setattr(engine.dialect, "driver", "psycopg")

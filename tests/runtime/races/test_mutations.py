@@ -28,7 +28,7 @@ def waits_too_long(race: Race) -> str:
     return outcome
 
 
-UNCOMMITTED = Change("_core/databases/mysql", ".with_for_update(read=True)", "")
+UNCOMMITTED = Change("_core/core/mysql", ".with_for_update(read=True)", "")
 NO_ONCE_MORE = Change("_core/sync/consume", "if isinstance(attempt, Exception):", "if False:")
 NO_RETRY = Change("_core/sync/consume", "Fault.RETRY, Fault.LOCK_WAIT}", "Fault.LOCK_WAIT}")
 NO_LOCK_WAIT = Change("_core/sync/consume", "Fault.RETRY, Fault.LOCK_WAIT}", "Fault.RETRY}")

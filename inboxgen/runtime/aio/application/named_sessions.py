@@ -7,8 +7,8 @@ from typing import Any
 from sqlalchemy.ext.asyncio import AsyncEngine, AsyncSession
 
 from ...application.imports import import_setting
+from ...core.errors import AtomicityError
 from ...definition import InboxDefinition
-from ...errors import AtomicityError
 from ...text import error_text
 from ..sessions import LazyFactory, sessions_for
 

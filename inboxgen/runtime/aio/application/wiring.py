@@ -9,9 +9,9 @@ from logging import Logger
 from sqlalchemy import exc
 
 from ...application.imports import import_setting, is_importing
+from ...core.classifier import Fault
+from ...core.errors import AtomicityError
 from ...definition import InboxDefinition
-from ...errors import AtomicityError
-from ...faults import Fault
 from ..flavor import IS_ASYNC, run_like_a_handler
 from ..sessions import Factory, ensure_context, own_scope
 from ..transactions import transaction

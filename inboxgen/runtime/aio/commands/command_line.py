@@ -23,7 +23,7 @@ from ...commands.results import (
     CommandResult,
     UsageError,
 )
-from ...errors import AtomicityError
+from ...core.errors import AtomicityError
 from ..flavor import run_to_end
 from ..maintenance import in_transaction
 from .command import SessionCommand

@@ -10,6 +10,7 @@ from ...commands.probe.execution import Checks, find_missing, find_problems
 from ...commands.probe.findings import Findings
 from ...commands.probe.trial import Trial
 from ...commands.results import CommandResult
+from ...core.hold import hold_class
 from ..maintenance import in_transaction
 from ..sessions import Factory
 from .command import SessionCommand
@@ -77,7 +78,7 @@ it finds a problem. `inboxgen explain probe` lists the checks.
         """Say whether the claim has a round trip of its own, if it need not."""
         if connection.dialect.name != "postgresql":
             return None
-        if not self._inbox.hold_class(connection.dialect).saves_round_trips:
+        if not hold_class(self._inbox, connection.dialect).saves_round_trips:
             return "sent after BEGIN, because the spec has `hold_cursor: false`"
         if (driver := connection.dialect.driver) != "psycopg":
             return f"sent after BEGIN, because the driver is {driver}, not psycopg"

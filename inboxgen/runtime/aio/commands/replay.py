@@ -9,7 +9,6 @@ from typing import Generic, Protocol, TypeVar
 
 from sqlalchemy import Connection
 
-from ...classifier import Verdict
 from ...commands.letters.replay_checks import (
     check_replayable,
     explain_undecodable,
@@ -38,6 +37,8 @@ from ...commands.letters.replays import (
 from ...commands.log import operations_log
 from ...commands.status.state import FINISHED_STATES, State, Status
 from ...commands.status.with_letters import MessagesWithLetters
+from ...core.classifier import Verdict
+from ...core.keys import accepting_placeholders
 from ...decoding.decoder import Decoder
 from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
@@ -51,7 +52,6 @@ from ...letters.letter import Letter, Row, broke_atomicity
 from ...letters.splitting import split_letter
 from ...letters.status import MISMATCH
 from ...letters.store import DeadLetters
-from ...tables.key_checks import accepting_placeholders
 from ...text import describe, error_text, printable
 from ..letters.past_failures import PastFailures
 from ..letters.writes import write_with_retries

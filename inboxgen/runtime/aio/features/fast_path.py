@@ -4,7 +4,7 @@ from typing import Any, TypeVar
 
 from sqlalchemy.exc import DBAPIError
 
-from ...faults import Fault
+from ...core.classifier import Fault
 from ...outcomes import Report
 from ...text import describe
 from ..consume import Marking

@@ -8,8 +8,8 @@ from typing import TypeVar
 from sqlalchemy import Connection
 from sqlalchemy.exc import StatementError
 
+from ...core.classifier import Fault
 from ...definition import InboxDefinition, Key
-from ...faults import Fault
 from ...letters.failure import Change
 from ...letters.letter import Letter, Values
 from ...letters.status import Transition

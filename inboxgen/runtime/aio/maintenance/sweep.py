@@ -9,10 +9,10 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 
 from ...commands.log import operations_log
-from ...databases import Database
+from ...core.classifier import Fault
+from ...core.database import Database
 from ...definition import InboxDefinition
 from ...failover import leaving_read_only_server
-from ...faults import Fault
 from ...features.external.policies import Policy, idempotency_key_of, policy_of
 from ...features.external.sweeps import Sweeps
 from ...parameters import own_parameters

@@ -7,9 +7,9 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ...classifier import Verdict
+from ...core.classifier import Verdict
+from ...core.errors import AtomicityError
 from ...definition import Key
-from ...errors import AtomicityError
 from ..deduplication import Deduplication
 from .trial import Trial, expect, expect_error, short_lock_timeout
 

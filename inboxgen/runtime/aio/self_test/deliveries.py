@@ -16,7 +16,7 @@ from sqlalchemy import event
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ...errors import AtomicityError
+from ...core.errors import AtomicityError
 from ...outcomes import Status
 from ..consume import Marking
 from ..sessions import engine_of

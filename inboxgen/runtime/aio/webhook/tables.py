@@ -7,9 +7,9 @@ import sqlalchemy as sa
 from sqlalchemy import exc
 from sqlalchemy.ext.asyncio import AsyncConnection
 
+from ...core.classifier import Fault
+from ...core.errors import AtomicityError
 from ...definition import InboxDefinition
-from ...errors import AtomicityError
-from ...faults import Fault
 from ...tables.declared import declared_tables
 from ...text import describe, printable, with_grantee
 from ..sessions import Factory, open_session

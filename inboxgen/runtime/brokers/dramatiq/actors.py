@@ -16,11 +16,11 @@ from dramatiq.middleware import (
     TimeLimitExceeded,
 )
 
+from ...core.errors import AtomicityError
 from ...decoding.delivery import Delivery, describe_error
 from ...deliveries.counters import ATTEMPTS_HEADER, attempts_of
 from ...deliveries.decisions import Action, Decision
 from ...deliveries.interruptions import Conclude, LatestAttempt, watch_attempts
-from ...errors import AtomicityError
 from ...text import printable
 from ..suspects import Suspects
 from ..task_content import content_of

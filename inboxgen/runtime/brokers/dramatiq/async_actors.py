@@ -10,10 +10,10 @@ from typing import Any, TypeVar
 from dramatiq.asyncio import async_to_sync, get_event_loop_thread
 from dramatiq.middleware import AsyncIO, CurrentMessage, Interrupt
 
+from ...core.errors import AtomicityError
 from ...decoding.delivery import Delivery
 from ...deliveries.decisions import Decision
 from ...deliveries.interruptions import Conclude
-from ...errors import AtomicityError
 from .actors import Actors
 
 _S = TypeVar("_S")

@@ -8,10 +8,10 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
-from ...databases import KeyParameter
+from ...core.database import KeyParameter
+from ...core.keys import accepting_placeholders
 from ...definition import InboxDefinition, Key
 from ...queries import ago
-from ...tables.key_checks import accepting_placeholders
 from .source import Position, Source
 from .values import to_string, to_time
 

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Never, TypeVar
 
-from ...errors import AtomicityError
+from ...core.errors import AtomicityError
 from ...outcomes import Report
 
 _R = TypeVar("_R")

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Generic, TypeVar
 
-from ...claims.rows import Row
+from ...core.rows import Row
 from ...definition import Key
 from ...outcomes import Report
 from . import Postponed

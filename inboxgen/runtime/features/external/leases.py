@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, Never
 
 import sqlalchemy as sa
 
-from ...databases import Database
+from ...core.database import Database
 from ...definition import InboxDefinition, Model, Step, table_of
 from ...outcomes import Report
 from .marker_updates import update_marker

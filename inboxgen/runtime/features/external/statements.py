@@ -2,7 +2,7 @@
 
 import sqlalchemy as sa
 
-from ...databases import Database
+from ...core.database import Database
 from ...definition import InboxDefinition
 from .leases import Leases, literal
 from .marker_updates import update_marker

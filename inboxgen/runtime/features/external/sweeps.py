@@ -4,7 +4,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from ...databases import Database
+from ...core.database import Database
 from ...definition import InboxDefinition
 from ...parameters import own_parameters
 from ...queries import skip_uncommitted

@@ -8,7 +8,8 @@ from typing import Any, NamedTuple
 import sqlalchemy as sa
 from sqlalchemy.exc import IntegrityError
 
-from ...databases import Database
+from ...core.database import Database
+from ...core.hold import hold_on
 from ...definition import InboxDefinition, Model, table_of
 from ...queries import read
 from .rules import NO_VERSION, NewVersion
@@ -52,7 +53,7 @@ class VersionTable:
                 return self._writes(connection, self.upsert(database, new))
 
     def _writes(self, connection: sa.Connection, statement: sa.Executable) -> bool:
-        return self.inbox.hold(connection).count_rows(statement) == 1
+        return hold_on(self.inbox, connection).count_rows(statement) == 1
 
     def read_all(self, connection: sa.Connection, consumer: str) -> list[StoredVersion]:
         """Return the rows with this consumer name."""

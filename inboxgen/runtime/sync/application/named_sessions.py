@@ -9,8 +9,8 @@ from sqlalchemy import Engine
 from sqlalchemy.orm import Session
 
 from ...application.imports import import_setting
+from ...core.errors import AtomicityError
 from ...definition import InboxDefinition
-from ...errors import AtomicityError
 from ...text import error_text
 from ..sessions import LazyFactory, sessions_for
 

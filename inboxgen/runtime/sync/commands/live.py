@@ -12,8 +12,8 @@ from sqlalchemy.orm import Session
 from ...commands.output import driver_message
 from ...commands.probe.findings import Findings
 from ...commands.probe.trial import CONSUMER, EFFECT, Trial
-from ...errors import AtomicityError, RefusedWithoutMarker
-from ...faults import Fault
+from ...core.classifier import Fault
+from ...core.errors import AtomicityError, RefusedWithoutMarker
 from ..consume import Marking
 from ..maintenance import in_transaction
 from ..sessions import Factory, open_session, unscoped

@@ -10,7 +10,7 @@ from ...commands.output import driver_message, show_progress
 from ...commands.results import CommandError, CommandResult, UsageError
 from ...commands.seed.report import Progress, summarize
 from ...commands.seed.seeder import PAGE_SIZE, Seeder
-from ...faults import Fault
+from ...core.classifier import Fault
 from ..maintenance.seed import run_seed
 from ..sessions import Factory
 from .command import SessionCommand

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from time import perf_counter
 from typing import Generic, NamedTuple, TypeVar
 
+from ...core.errors import AtomicityError
 from ...decoding.delivery import Delivery
 from ...decoding.items import Item
 from ...definition import Key
@@ -15,7 +16,6 @@ from ...deliveries.counters import attempts_of
 from ...deliveries.decisions import NOT_ATTEMPTED, Action, Decision
 from ...deliveries.rules import Handled
 from ...deliveries.sequences import Holdback, combine
-from ...errors import AtomicityError
 from ...features.batches import Failed, MarkersCommitted
 from ...text import describe
 from .pipeline import Pipeline

@@ -10,7 +10,7 @@ from sqlalchemy.exc import DBAPIError
 
 from ...commands.log import operations_log
 from ...commands.purge.purger import Purged, Purger
-from ...faults import Fault
+from ...core.classifier import Fault
 from ..sessions import Factory
 from . import in_transaction
 

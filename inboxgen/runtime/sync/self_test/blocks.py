@@ -8,9 +8,9 @@ import sqlalchemy as sa
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
-from ...classifier import Verdict
+from ...core.classifier import Verdict
+from ...core.errors import AtomicityError
 from ...definition import Key
-from ...errors import AtomicityError
 from ..deduplication import Deduplication
 from .trial import Trial, expect, expect_error, short_lock_timeout
 

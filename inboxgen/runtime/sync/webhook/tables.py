@@ -7,9 +7,9 @@ from logging import Logger
 import sqlalchemy as sa
 from sqlalchemy import Connection, exc
 
+from ...core.classifier import Fault
+from ...core.errors import AtomicityError
 from ...definition import InboxDefinition
-from ...errors import AtomicityError
-from ...faults import Fault
 from ...tables.declared import declared_tables
 from ...text import describe, printable, with_grantee
 from ..sessions import Factory, open_session

@@ -7,9 +7,8 @@ from logging import Logger
 from random import uniform
 from time import monotonic
 
-from ...classifier import Classifier
+from ...core.classifier import Classifier, Fault
 from ...deliveries.decisions import Unreachable
-from ...faults import Fault
 from ...outages import Outage
 from ...text import describe
 from ...worker.arguments import touch_file

@@ -6,7 +6,7 @@ from sqlalchemy import exc
 from . import messages
 from ._core.aio.consume import Marking
 from ._core.aio.letters.past_failures import PastFailures
-from ._core.claims.sync_callers import rejects_sync_sessions
+from ._core.core.sync_callers import rejects_sync_sessions
 from ._core.letters.failure import Noted
 from .dead_letters import LETTERS
 from .key import MessageKey

@@ -15,14 +15,15 @@ from ._core.aio.application.named_sessions import lazy_session_class, lazy_sessi
 from ._core.aio.commits import open_service_session, register_callback
 from ._core.aio.consume import Marking
 from ._core.aio.sessions import AnySession, Factory, LazyFactory
-from ._core.databases.asyncpg import PostgreSQLWithAsyncpg
-from ._core.databases.sqlite import SQLite
+from ._core.core.asyncpg_hold import AsyncpgHold
+from ._core.core.asyncpg_internals import PostgreSQLWithAsyncpg
+from ._core.core.errors import AtomicityError as AtomicityError
+from ._core.core.errors import RefusedWithoutMarker as RefusedWithoutMarker
+from ._core.core.postgresql_hold import CursorHold
+from ._core.core.psycopg_internals import PsycopgHold
+from ._core.core.sqlite import SQLite, SQLiteHold
 from ._core.definition import InboxDefinition
-from ._core.errors import AtomicityError as AtomicityError
-from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.guards.listeners import watch_deliveries
-from ._core.holds.asyncpg import AsyncpgHold
-from ._core.holds.sqlite import SQLiteHold
 from ._core.outcomes import Report
 from .classifier import CLASSIFIER
 from .key import MessageKey
@@ -52,7 +53,12 @@ INBOX = InboxDefinition(
         ),
         SQLite(drivers=("aiosqlite",)),
     ],
-    holds={"postgresql": AsyncpgHold, "sqlite": SQLiteHold},
+    holds={
+        "postgresql": CursorHold,
+        "sqlite": SQLiteHold,
+        "psycopg": PsycopgHold,
+        "asyncpg": AsyncpgHold,
+    },
     classifier=CLASSIFIER,
     context=CONTEXT,
     session_class=lazy_session_class("sqlmodel.ext.asyncio.session:AsyncSession"),

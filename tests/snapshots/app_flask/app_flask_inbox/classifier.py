@@ -3,9 +3,9 @@
 
 # ruff: noqa: PLC0414, RUF100
 
-from ._core.classifier import Classifier
-from ._core.classifier import Verdict as Verdict
-from ._core.faults.sqlite import SQLiteErrors
+from ._core.core.classifier import Classifier
+from ._core.core.classifier import Verdict as Verdict
+from ._core.core.sqlite import SQLiteErrors
 
 SQLITE = SQLiteErrors(
     # SQLITE_CONSTRAINT_PRIMARYKEY, SQLITE_CONSTRAINT_UNIQUE, SQLITE_CONSTRAINT_ROWID

@@ -11,12 +11,11 @@ from typing import NamedTuple, TypeVar
 from sqlalchemy.orm import Session
 
 from ._core.application.flask_context import FlaskApplication
-from ._core.databases.sqlite import SQLite
+from ._core.core.errors import AtomicityError as AtomicityError
+from ._core.core.errors import RefusedWithoutMarker as RefusedWithoutMarker
+from ._core.core.sqlite import SQLite, SQLiteHold
 from ._core.definition import InboxDefinition
-from ._core.errors import AtomicityError as AtomicityError
-from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.guards.listeners import watch_deliveries
-from ._core.holds.sqlite import SQLiteHold
 from ._core.outcomes import Report
 from ._core.sync.application.context import AppContext
 from ._core.sync.application.named_sessions import lazy_sessions

@@ -11,8 +11,8 @@ A marker row records each message, in the same transaction as the message's writ
 Omit `service_session` unless the work commits or rolls back by itself.
 `SessionLocal` is your scoped session, or else your sessionmaker.
 
-The folder _core/ is copied from inboxgen. Its claims/ has the INSERT, and its holds/
-makes a commit fail until the message's work has ended.
+The folder _core/ is copied from inboxgen. To review it, start with
+_core/core/__init__.py, which says where the claim and each guard are.
 
 To get an optional part, write its line in the spec, and regenerate:
 
@@ -26,10 +26,10 @@ from typing import Any, TypeVar
 import sqlalchemy as sa
 from sqlalchemy.orm import Session, scoped_session
 
-from ._core.claims.caller import claim as _claim
-from ._core.claims.postgresql_batches import ArrayClaims as _ArrayClaims
-from ._core.claims.row_batches import RowClaims as _RowClaims
-from ._core.errors import AtomicityError, RefusedWithoutMarker
+from ._core.core.caller_claim import claim as _claim
+from ._core.core.errors import AtomicityError, RefusedWithoutMarker
+from ._core.core.postgresql_batches import ArrayClaims as _ArrayClaims
+from ._core.core.row_batches import RowClaims as _RowClaims
 from ._core.sync.batch_block import BatchBlock as _BatchBlock
 from ._core.sync.current_session import current_session as _current_session
 from ._inbox import INBOX as _INBOX

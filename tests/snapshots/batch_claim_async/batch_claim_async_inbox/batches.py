@@ -9,8 +9,8 @@ import sqlalchemy as sa
 
 from ._core.aio.batch_block import BatchBlock as _BatchBlock
 from ._core.aio.current_session import AnySession
-from ._core.claims.postgresql_batches import ArrayClaims as _ArrayClaims
-from ._core.claims.row_batches import RowClaims as _RowClaims
+from ._core.core.postgresql_batches import ArrayClaims as _ArrayClaims
+from ._core.core.row_batches import RowClaims as _RowClaims
 from .key import MessageKey
 from .runtime import INBOX as _INBOX
 

@@ -9,16 +9,16 @@ from sqlalchemy.orm import Session
 from ._core.caller.claim import Deduplicator
 from ._core.caller.mssql import SQLServerGuard
 from ._core.caller.postgresql import PostgreSQLGuard
-from ._core.databases import SQLALCHEMY_FOR_ALL_DRIVERS, require_sqlalchemy
-from ._core.databases.mssql import SQLServer
-from ._core.databases.mysql import MySQL
-from ._core.databases.postgresql import PostgreSQL
-from ._core.databases.sqlite import SQLite
+from ._core.core.checked_hold import CheckedHold
+from ._core.core.database import SQLALCHEMY_FOR_ALL_DRIVERS, require_sqlalchemy
+from ._core.core.mssql import SQLServer, SQLServerHold
+from ._core.core.mysql import MySQL
+from ._core.core.pg8000_internals import watch_pg8000
+from ._core.core.postgresql import PostgreSQL
+from ._core.core.postgresql_hold import CursorHold
+from ._core.core.psycopg_internals import PsycopgHold
+from ._core.core.sqlite import SQLite, SQLiteHold
 from ._core.definition import InboxDefinition
-from ._core.holds.checked import CheckedHold
-from ._core.holds.mssql import SQLServerHold
-from ._core.holds.postgresql import CursorHold
-from ._core.holds.sqlite import SQLiteHold
 from ._core.sync.commits import open_service_session, register_callback
 from ._core.sync.sessions import AnySession, Factory
 from .classifier import CLASSIFIER
@@ -44,9 +44,11 @@ INBOX = InboxDefinition(
         "mysql": CheckedHold,
         "mssql": SQLServerHold,
         "sqlite": SQLiteHold,
+        "psycopg": PsycopgHold,
     },
     classifier=CLASSIFIER,
 )
+watch_pg8000()
 DEDUPLICATOR = Deduplicator(
     INBOX, guards={"postgresql": PostgreSQLGuard, "mssql": SQLServerGuard}
 )

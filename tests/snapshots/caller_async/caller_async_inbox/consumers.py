@@ -5,8 +5,8 @@ from collections.abc import Awaitable
 
 from ._core.aio.current_session import AnySession, current_session
 from ._core.aio.deduplication import Deduplication
-from ._core.claims.awaiting import MustAwait
-from ._core.claims.caller import claim
+from ._core.core.awaiting import MustAwait
+from ._core.core.caller_claim import claim
 from .key import MessageKey
 from .runtime import DEDUPLICATOR, INBOX
 

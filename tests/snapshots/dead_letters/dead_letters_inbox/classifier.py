@@ -3,12 +3,12 @@
 
 # ruff: noqa: PLC0414, RUF100
 
-from ._core.classifier import Classifier
-from ._core.classifier import Verdict as Verdict
-from ._core.faults.mssql import SQLServerErrors
-from ._core.faults.mysql import MySQLErrors
-from ._core.faults.postgresql import PostgreSQLErrors
-from ._core.faults.sqlite import SQLiteErrors
+from ._core.core.classifier import Classifier
+from ._core.core.classifier import Verdict as Verdict
+from ._core.core.mssql import SQLServerErrors
+from ._core.core.mysql import MySQLErrors
+from ._core.core.postgresql import PostgreSQLErrors
+from ._core.core.sqlite import SQLiteErrors
 
 MSSQL = SQLServerErrors(
     unique_violations=(2601, 2627),  # Unique index, unique constraint.

@@ -13,7 +13,7 @@ from . import messages
 from ._core.aio.features.batches.batch import Batch
 from ._core.aio.features.batches.handling import EachMessage
 from ._core.aio.features.batches.telemetry import run_observed, traced
-from ._core.claims.sync_callers import rejects_sync_sessions
+from ._core.core.sync_callers import rejects_sync_sessions
 from ._core.features import batches
 from ._core.features.batches import MarkersCommitted as MarkersCommitted
 from ._core.features.batches import Postponed as Postponed

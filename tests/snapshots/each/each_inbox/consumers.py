@@ -14,7 +14,7 @@ from ._core.aio.consume import Marking
 from ._core.aio.features.external.work import claim_and_work
 from ._core.aio.features.telemetry import Observed
 from ._core.aio.letters.past_failures import PastFailures
-from ._core.claims.sync_callers import rejects_sync_sessions
+from ._core.core.sync_callers import rejects_sync_sessions
 from ._core.features.fingerprints import fingerprint_of
 from ._core.letters.failure import Noted
 from .dead_letters import LETTERS

@@ -14,13 +14,15 @@ from sqlalchemy.ext.asyncio import AsyncSession, async_sessionmaker
 from ._core.aio.commits import open_service_session, register_callback
 from ._core.aio.consume import Marking
 from ._core.aio.sessions import AnySession, Factory
-from ._core.databases.asyncpg import PostgreSQLWithAsyncpg
+from ._core.core.asyncpg_hold import AsyncpgHold
+from ._core.core.asyncpg_internals import PostgreSQLWithAsyncpg
+from ._core.core.errors import AtomicityError as AtomicityError
+from ._core.core.errors import RefusedWithoutMarker as RefusedWithoutMarker
+from ._core.core.postgresql_hold import CursorHold
+from ._core.core.psycopg_internals import PsycopgHold
 from ._core.definition import InboxDefinition
-from ._core.errors import AtomicityError as AtomicityError
-from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.features.external.leases import Leases
 from ._core.guards.listeners import watch_deliveries
-from ._core.holds.asyncpg import AsyncpgHold
 from ._core.outcomes import Report
 from .classifier import CLASSIFIER
 from .key import MessageKey
@@ -42,7 +44,7 @@ INBOX = InboxDefinition(
             grants='GRANT SELECT, INSERT, UPDATE ON "inbox"; GRANT SELECT, INSERT, UPDATE, DELETE ON "each_dead_letters"',
         ),
     ],
-    holds={"postgresql": AsyncpgHold},
+    holds={"postgresql": CursorHold, "psycopg": PsycopgHold, "asyncpg": AsyncpgHold},
     classifier=CLASSIFIER,
     fingerprint="fingerprint",
     leases=LEASES,

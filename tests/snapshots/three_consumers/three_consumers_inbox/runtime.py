@@ -10,18 +10,18 @@ from typing import NamedTuple, TypeVar
 
 from sqlalchemy.orm import Session, sessionmaker
 
-from ._core.databases.mssql import SQLServer
-from ._core.databases.mysql import MySQL
-from ._core.databases.postgresql import PostgreSQL
-from ._core.databases.sqlite import SQLite
+from ._core.core.checked_hold import CheckedHold
+from ._core.core.errors import AtomicityError as AtomicityError
+from ._core.core.errors import RefusedWithoutMarker as RefusedWithoutMarker
+from ._core.core.mssql import SQLServer, SQLServerHold
+from ._core.core.mysql import MySQL
+from ._core.core.pg8000_internals import watch_pg8000
+from ._core.core.postgresql import PostgreSQL
+from ._core.core.postgresql_hold import CursorHold
+from ._core.core.psycopg_internals import PsycopgHold
+from ._core.core.sqlite import SQLite, SQLiteHold
 from ._core.definition import InboxDefinition
-from ._core.errors import AtomicityError as AtomicityError
-from ._core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.guards.listeners import watch_deliveries
-from ._core.holds.checked import CheckedHold
-from ._core.holds.mssql import SQLServerHold
-from ._core.holds.postgresql import CursorHold
-from ._core.holds.sqlite import SQLiteHold
 from ._core.outcomes import Report
 from ._core.sync.commits import open_service_session, register_callback
 from ._core.sync.consume import Marking
@@ -59,11 +59,13 @@ INBOX = InboxDefinition(
         "mysql": CheckedHold,
         "mssql": SQLServerHold,
         "sqlite": SQLiteHold,
+        "psycopg": PsycopgHold,
     },
     classifier=CLASSIFIER,
     renamed={"erp": "erp-sync"},
 )
 watch_deliveries()
+watch_pg8000()
 
 
 class Outcome(Enum):

@@ -6,9 +6,9 @@ from typing import Any, Generic, TypeVar
 from sqlalchemy import RowMapping
 from sqlalchemy.ext.asyncio import AsyncSession
 
+from ....core.classifier import Fault
+from ....core.errors import AtomicityError, RefusedWithoutMarker
 from ....definition import Key
-from ....errors import AtomicityError, RefusedWithoutMarker
-from ....faults import Fault
 from ....features.batches import MarkersCommitted
 from ....features.batches.progress import Outcomes, Progress
 from ....features.batches.statements import BatchStatements

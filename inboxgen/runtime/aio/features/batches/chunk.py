@@ -1,19 +1,19 @@
 """One transaction of a batch, and the checks between the calls of its handler."""
 
 from abc import ABC, abstractmethod
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from sqlalchemy import Connection
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 
+from ....core.classifier import Fault
+from ....core.errors import AtomicityError, RefusedWithoutMarker
+from ....core.hold import hold_of
+from ....core.other_sessions import current_watch
 from ....definition import Codec
-from ....errors import AtomicityError, RefusedWithoutMarker
-from ....faults import Fault
 from ....features.batches import PROCESSED
 from ....features.batches.progress import Outcomes, Progress
 from ....features.batches.statements import STILL_OPEN, BatchStatements
-from ....guards.other_sessions import current_watch
-from ....holds.hold import hold_of
 from ....text import describe
 from ...flavor import core_connection
 
@@ -149,4 +149,9 @@ class Chunk(Generic[_M]):
         if connection.closed or connection.invalidated:
             return False
         driver = self.inbox.drivers[connection.dialect.driver]
-        return driver.has_left_transaction(core_connection(connection))
+        if driver.is_in_transaction is None:
+            return False
+        # The pool's `driver_connection` is None for a detached connection.
+        dbapi_connection: Any = core_connection(connection).connection.dbapi_connection
+        own = connection.dialect.get_driver_connection(dbapi_connection)
+        return not driver.is_in_transaction(own)

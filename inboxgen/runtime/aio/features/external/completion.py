@@ -7,7 +7,7 @@ from typing import Any, TypeVar
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ....classifier import Verdict
+from ....core.classifier import Verdict
 from ....definition import Codec, InboxDefinition, Step
 from ....features.external.leases import Found
 from ....markers import expect_none

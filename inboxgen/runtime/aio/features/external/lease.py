@@ -9,7 +9,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ....databases import Database
+from ....core.database import Database
 from ....definition import Codec, InboxDefinition, Key, Step
 from ....features.external.effects import ExternalEffects, tenant_of
 from ....features.external.leases import Found

@@ -8,7 +8,7 @@ from typing import Any, TypeVar
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
-from ....classifier import Verdict
+from ....core.classifier import Verdict
 from ....definition import Codec, InboxDefinition, Step
 from ....features.external.leases import Found
 from ....markers import expect_none

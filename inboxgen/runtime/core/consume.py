@@ -1,0 +1,114 @@
+"""The steps of a standalone `consume_*`, which begins and commits by itself."""
+
+from typing import Any
+
+from sqlalchemy.orm import Session, SessionTransaction
+
+from .claim import SIMULATED_OPTION, SKIPPED_COMMIT, connection_of, insert_marker
+from .errors import AtomicityError
+from .hold import Hold, hold_on
+from .hold_statements import ENDED
+from .inbox import Inbox, Key
+from .other_sessions import OtherSessions
+from .request_session import GivenSession, is_in_foreign_transaction
+from .session_connections import watch_connections
+
+
+class Delivery:
+    """One message in a `with` statement on a session's transaction."""
+
+    def __init__(self, inbox: Inbox, session: Session, *, is_given: bool) -> None:
+        """Raise unless the delivery may commit. `is_given` is false for a factory's."""
+        self._given = given = GivenSession(inbox, session) if is_given else None
+        self._inbox = inbox
+        self._session = session
+        self._hold: Hold | None = None
+        self._root: SessionTransaction | None = None
+        self._simulated: Any = None
+        self._is_new = False
+        if not given and session.in_transaction():
+            raise _misconfigured(
+                "the factory's session is already in a transaction. To use the "
+                "request's own session, pass the session itself."
+            )
+        if session.twophase:
+            raise _misconfigured("twophase=True is not supported")
+        bind = inbox.bind_of(session)
+        self._simulate = bind.get_execution_options().get(SIMULATED_OPTION)
+        if self._simulate:
+            if not given:
+                session.join_transaction_mode = "create_savepoint"
+        elif is_in_foreign_transaction(session, bind):
+            raise _misconfigured(
+                "the session is already in a transaction. Commit or roll back its "
+                "connection first. Under a test's rollback fixture, use "
+                f"testing.simulate_commits{inbox.needs('simulate_commits')}."
+            )
+
+    def enter(self, session: Session) -> None:
+        """Begin the `with` statement on a given session's transaction."""
+        assert self._given
+        self._root = self._given.begin(session, bool(self._simulate)).__enter__()
+
+    def exit(self, _session: Session, error: BaseException | None) -> None:
+        """End that statement, which commits unless there is an error."""
+        assert self._root
+        self._root.__exit__(error and type(error), error, error and error.__traceback__)
+
+    def connect(self, session: Session) -> Hold:
+        """Return the hold on the session's transaction, which only that may commit."""
+        given = self._given
+        connection = (
+            given.connect(session) if given else connection_of(self._inbox, session)
+        )
+        if self._simulate:
+            self._simulated = self._simulate(self._inbox, session, connection)
+        self._root = session.get_transaction()
+        self._hold = hold_on(self._inbox, connection)
+        self._hold.commit_with(self._root, ends_work=True)
+        return self._hold
+
+    def claim(self, session: Session, consumer: str, key: Key) -> bool:
+        """Insert the marker, and return whether the message is new."""
+        assert self._hold
+        self._is_new = insert_marker(self._inbox, session, self._hold, consumer, key)
+        watch_connections(session, self._hold, has_marker=self._is_new)
+        return self._is_new
+
+    def other_sessions(self, *message: object, is_async: bool) -> OtherSessions:
+        """Return what watches the handler of the claimed message."""
+        assert self._hold
+        own = (self._session, self._hold)
+        return OtherSessions(self._inbox, own, message, is_async=is_async)
+
+    def allow_commit(self) -> None:
+        """Let the block commit, now that the handler has returned."""
+        assert self._hold and self._root
+        self._hold.check()
+        # A rollback to a savepoint that precedes the claim leaves the hold untaken.
+        if not self._root.is_active or (self._is_new and not self._hold.is_taken):
+            raise AtomicityError(ENDED)
+        if self._simulated:
+            self._simulated.may_commit = True
+
+    def explain(self, error: BaseException) -> None:
+        """Replace an error that does not show its cause."""
+        if self._hold and (explained := self._hold.explain(error)):
+            raise explained
+
+    def confirm_commit(self) -> None:
+        """Raise if the session's transaction has ended without a COMMIT."""
+        result = self._simulated or self._hold
+        if (self._is_new or self._given) and not (result and result.is_committed):
+            raise AtomicityError(SKIPPED_COMMIT)
+        if self._given:
+            self._given.note_commit()
+
+    def close(self) -> None:
+        """Stop watching a test's transaction."""
+        if self._simulated:
+            self._simulated.close()
+
+
+def _misconfigured(reason: str) -> AtomicityError:
+    return AtomicityError(reason, misconfigured=True)

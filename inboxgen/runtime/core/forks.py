@@ -1,0 +1,189 @@
+"""Keeps a forked process away from the connections that its parent has opened.
+
+Workers that shared one would commit and roll back each other's markers. The invariant:
+a child sends nothing on an inherited connection, not even to close it. Its pools open
+new ones, and a session that was open during the fork raises until it is closed.
+
+This covers every pool of the process, because an inbox sees its engine only at the
+first claim. One copy of this module does the work for all inboxes.
+"""
+
+import atexit
+import os
+import sys
+from collections.abc import Callable
+from contextlib import suppress
+from functools import wraps
+from pathlib import Path
+from threading import RLock
+from typing import Any, NoReturn
+from weakref import WeakSet
+
+from sqlalchemy import Connection, Pool, event, exc
+from sqlalchemy.pool import ConnectionPoolEntry
+
+from .shared_state import HOLD
+from .sqlalchemy_internals import borrower_of, instances_of
+
+INHERITED = (
+    "the session's connection was opened before this process was forked, and belongs "
+    "to the parent. Close your sessions and connections after the last query at import."
+)
+_WATCHER = "inboxgen_forks"  # An attribute of `Pool`, which all copies see.
+_kept: list[object] = []
+
+
+def watch_forks() -> None:
+    """Start to track the connections of this process, unless an inbox has."""
+    if hasattr(os, "register_at_fork") and not hasattr(Pool, _WATCHER):
+        setattr(Pool, _WATCHER, watcher := _Watcher())
+        os.register_at_fork(after_in_child=watcher.leave_inherited)
+
+
+def is_inherited(connection: Connection) -> bool:
+    """Return whether a connection was taken from its pool before a fork."""
+    watcher = getattr(Pool, _WATCHER, None)
+    return watcher is not None and bool(watcher.is_inherited(connection))
+
+
+def may_be_inherited(sqlite_file: str) -> bool:
+    """Return False unless the file was open during a fork, even by ATTACH."""
+    watcher = getattr(Pool, _WATCHER, None)
+    if not (watcher and watcher.has_inherited_sqlite):
+        return False
+    inherited = watcher.inherited_files
+    with suppress(OSError):
+        status = Path(sqlite_file).stat()
+        if inherited and not any(os.path.samestat(status, item) for item in inherited):
+            return False
+    return True
+
+
+class _Inherited:
+    """Takes the place of an inherited connection that a session still has."""
+
+    def _do_nothing(self, *_: object) -> None:
+        """Let the session close. Its transaction belongs to the parent."""
+
+    close = rollback = terminate = _do_nothing
+
+    def __getattr__(self, name: str) -> NoReturn:
+        raise exc.DisconnectionError(INHERITED)
+
+
+class _Watcher:
+    """The entries of all pools, and the process that has opened their connections."""
+
+    def __init__(self) -> None:
+        self.has_inherited_sqlite = False
+        self.inherited_files: list[os.stat_result] = []  # Empty if they are unknown.
+        self._process = os.getpid()
+        self._entries: WeakSet[Any] = WeakSet()
+        self._borrowers: list[Any] = []  # The pooled connections in use at the fork.
+        self._locks: dict[int, RLock] = {}  # A child would inherit a lock that is held.
+
+        event.listen(Pool, "connect", self._track)
+        for entry in instances_of(*ConnectionPoolEntry.__subclasses__()):
+            self._track(getattr(entry, "dbapi_connection", None), entry)
+
+        # uWSGI forks without Python's hooks, and the application can replace uWSGI's.
+        # The process is therefore also compared at each checkout, and at the exit.
+        if "uwsgi" in sys.modules:
+            self._precede_hook(sys.modules["uwsgi"])
+        atexit.register(self.leave_inherited)
+        # A `checkout` listener would run after `pool_pre_ping` and `pool_recycle`.
+        pools: Any = Pool
+        pools.connect = self._checking(Pool.connect)
+
+    def is_inherited(self, connection: Connection) -> bool:
+        """Return whether a connection was taken from its pool before a fork."""
+        self.leave_inherited()
+        return isinstance(connection.connection.dbapi_connection, _Inherited)
+
+    def leave_inherited(self) -> None:
+        """Take every connection out of its pool and session, once after each fork."""
+        if (process := os.getpid()) == self._process:
+            return
+        with self._locks.setdefault(process, RLock()):
+            if process != self._process:
+                for entry in list(self._entries):
+                    self._leave(entry)
+                if self.has_inherited_sqlite:
+                    self.inherited_files = _open_files()
+                self._process = process
+
+    def _track(self, dbapi_connection: object, entry: object) -> None:
+        if not _is_private_database(dbapi_connection):
+            self._entries.add(entry)
+
+    def _precede_hook(self, uwsgi: Any) -> None:
+        earlier = getattr(uwsgi, "post_fork_hook", lambda: None)
+
+        def after_fork() -> None:
+            self.leave_inherited()
+            earlier()
+
+        uwsgi.post_fork_hook = after_fork
+
+    def _checking(self, connect: Callable[[Pool], Any]) -> Callable[..., Any]:
+        @wraps(connect)
+        def checked_connect(pool: Pool) -> Any:
+            self.leave_inherited()
+            # Their sessions may never close, so free their places. This waits for a
+            # lock of the pool, which a hook must not do in every child.
+            while self._borrowers:
+                with suppress(IndexError):  # Another thread has taken the last one.
+                    self._borrowers.pop().detach()
+            return connect(pool)
+
+        return checked_connect
+
+    def _leave(self, entry: Any) -> None:
+        if entry.dbapi_connection is None:
+            return
+        self.has_inherited_sqlite |= _comes_from("sqlite", entry.dbapi_connection)
+        _keep_forever(entry.dbapi_connection)
+        entry.dbapi_connection = None  # Its next checkout connects.
+        if (pooled := borrower_of(entry)) is not None:
+            pooled.dbapi_connection = _Inherited()
+            self._borrowers.append(pooled)
+        reference = entry.info.pop(HOLD, None)
+        if hold := reference and reference():  # A handler has forked.
+            hold.set_mistake(INHERITED)
+            hold.end(keeps_transaction=True)
+
+
+def _is_private_database(dbapi_connection: Any) -> bool:
+    """Recognize SQLite in memory. A fork copies it, and a new connection lacks it."""
+    if not _comes_from("sqlite3", dbapi_connection):
+        return False  # That includes aiosqlite, whose thread does not survive a fork.
+    try:
+        _, _, file = dbapi_connection.execute("PRAGMA database_list").fetchall()[0]
+    except Exception:  # It belongs to another thread, as in the pool for `:memory:`.
+        return True
+    return not file
+
+
+def _open_files() -> list[os.stat_result]:
+    """List the files of this process. An inherited connection cannot be asked."""
+    files = []
+    with suppress(OSError):
+        for path in Path("/dev/fd").iterdir():
+            if (descriptor := int(path.name)) > 2:  # FreeBSD lists only 0, 1 and 2.
+                with suppress(OSError):  # One was the listing's own.
+                    files.append(os.fstat(descriptor))
+    return files
+
+
+def _comes_from(driver: str, dbapi_connection: object) -> bool:
+    classes = dbapi_connection.__class__.__mro__
+    return any(driver in item.__module__ for item in classes)
+
+
+def _keep_forever(dbapi_connection: object) -> None:
+    """Some drivers end the server's session when the object is freed, even at exit."""
+    _kept.append(dbapi_connection)
+    with suppress(ImportError, AttributeError):  # CPython frees that list at exit.
+        import ctypes
+
+        ctypes.pythonapi.Py_IncRef(ctypes.py_object(dbapi_connection))

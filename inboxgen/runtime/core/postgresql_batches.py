@@ -1,0 +1,130 @@
+"""Claims a batch on PostgreSQL with one INSERT.
+
+Each column is one array, so one statement serves every size.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import sqlalchemy as sa
+from sqlalchemy.orm import Session
+
+from .batches import Keys
+from .caller_claim import claimed_keys, record_claims
+from .claim import send_pending_savepoint
+from .database import insert_if_new
+from .errors import RefusedWithoutMarker
+from .event_loop import blocked_task
+from .hold import Hold
+from .inbox import Inbox, Key
+from .postgresql import HAS_STANDBY, WRITE_WAL, PostgreSQL
+
+# pg8000 has arrays too, but sends the string "null" in one as NULL.
+ARRAY_DRIVERS = ("psycopg", "psycopg2", "asyncpg")
+
+
+class ArrayClaims:
+    """The statements of one inbox. `key_types` has the elements' type for each column.
+
+    A string is TEXT, because a cast to VARCHAR(n) would truncate it, and merge keys.
+    """
+
+    def __init__(self, inbox: Inbox, key_types: Mapping[str, Any]) -> None:
+        self._inbox = inbox
+        self._names = [*key_types]
+        table, database = inbox.table, inbox.backends["postgresql"].database
+        assert isinstance(database, PostgreSQL)
+        extra = dict.fromkeys(inbox.extra.names if inbox.extra else (), sa.Text)
+        keys, rows = _unnest(key_types), _unnest({**key_types, **extra})
+        consumer = sa.bindparam(inbox.consumer, type_=sa.String)
+
+        values: dict[str, Any] = {name: rows.c[name] for name in (*key_types, *extra)}
+        values[inbox.consumer] = consumer.label(inbox.consumer)
+        values |= {
+            inbox.received_at: database.now(),
+            inbox.processed_at: database.now(),
+        }
+        in_order = sa.select(*values.values()).order_by(rows.c.ordinality)
+        insert = insert_if_new(table, inbox.unique_key).from_select([*values], in_order)
+        self.insert = insert.returning(*(table.c[name] for name in key_types))
+
+        matches = [table.c[name] == keys.c[name] for name in key_types]
+        matches.append(table.c[inbox.consumer] == consumer)
+        matches += [
+            database.same_text(table.c[name], keys.c[name])
+            for name, element in key_types.items()
+            if element is sa.Text
+        ]
+        proof = database.prove(table, matches, keys).add_columns(HAS_STANDBY)
+        self.find = proof.order_by(keys.c.ordinality)
+
+    def __call__(
+        self, session: Session, hold: Hold, consumer: str, keys: Keys
+    ) -> tuple[set[Key], list[Key]] | None:
+        """Return the new keys, and those that only a single claim can decide."""
+        connection = hold.connection
+        # Only a single claim detects a wait that would freeze an event loop.
+        if not keys or blocked_task(connection):
+            return None
+        if connection.dialect.driver not in ARRAY_DRIVERS:
+            return None
+        send_pending_savepoint(self._inbox, session, connection)
+        inserted = self._insert(hold, consumer, keys)
+        if inserted is None:  # Without its cursor, the hold needs each marker's id.
+            return None
+        rejected = keys.copy()
+        try:
+            new = {rejected.pop(tuple(row)) for row in inserted}
+        except KeyError:
+            hold.discard("a trigger or the column's type has changed a key")
+        if new:
+            record_claims(self._inbox, session, hold, consumer, new)
+        return new, (
+            self._unproven(session, hold, consumer, rejected) if rejected else []
+        )
+
+    def _insert(self, hold: Hold, consumer: str, keys: Keys) -> Sequence[Any] | None:
+        """Insert the markers in this order, and return the rows of the new ones."""
+        arrays = self._arrays(consumer, keys)
+        if extra := self._inbox.extra:
+            rows = extra.values(hold.connection, keys.values())
+            arrays |= {name: [row[name] for row in rows] for name in extra.names}
+        result = hold.claim_many(self.insert, arrays)
+        if result is None:
+            return None
+        # A new marker that is missing from the result would pass for a duplicate's.
+        cursor: Any = result.cursor
+        columns = cursor.description if result.returns_rows else ()
+        if [column[0] for column in columns] != self._names:
+            hold.discard("a listener has reused the claim's cursor")
+        return result.all()
+
+    def _unproven(
+        self, session: Session, hold: Hold, consumer: str, keys: Keys
+    ) -> list[Key]:
+        """Return the rare keys that follow a purge, a trigger or a second claim."""
+        rows = hold.connection.execute(self.find, self._arrays(consumer, keys)).all()
+        claimed = claimed_keys(session, consumer)
+        unproven: list[Key] = []
+        for key, (is_proven, _) in zip(keys.values(), rows, strict=True):
+            if is_proven is False:  # None means that there is no marker.
+                hold.fail(f"{key}: a trigger may have written the marker")
+                raise RefusedWithoutMarker(hold.failure)
+            if is_proven is None or key in claimed:
+                unproven.append(key)
+        _, has_standby = rows[0]
+        if has_standby:
+            hold.connection.execute(WRITE_WAL)
+        return unproven
+
+    def _arrays(self, consumer: str, keys: Keys) -> dict[str, object]:
+        columns = map(list, zip(*keys, strict=True))
+        arrays: dict[str, object] = dict(zip(self._names, columns, strict=True))
+        return {**arrays, self._inbox.consumer: consumer}
+
+
+def _unnest(types: Mapping[str, Any]) -> sa.FromClause:
+    """Return a table with a column for each array, and with numbered rows."""
+    arrays = [sa.bindparam(name, type_=sa.ARRAY(types[name])) for name in types]
+    rows = sa.func.unnest(*arrays).table_valued(*types, with_ordinality="ordinality")
+    return rows.render_derived(name="unnested")

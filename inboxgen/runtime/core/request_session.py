@@ -1,0 +1,239 @@
+"""Runs a delivery in the application's own session, which stays open.
+
+The delivery continues the transaction that the session's earlier use has begun, because
+that may have selected a tenant. The invariant: if `consume_*` returns, that transaction
+has committed, also for a duplicate. A later delivery in the session raises if it would
+run without a setting, or a rolled-back write, of that transaction.
+
+The session's objects stay as they are. A reload would know neither the options of the
+route's query, nor what the route has decided from its result.
+"""
+
+import re
+from typing import Any
+from weakref import WeakKeyDictionary
+
+from sqlalchemy import Connection, Engine, RootTransaction, TwoPhaseTransaction, event
+from sqlalchemy.orm import Session, SessionTransaction, SessionTransactionOrigin
+
+from .claim import connection_of
+from .database import COMMENTS, cached_by_sql
+from .errors import AtomicityError
+from .hold import BEFORE_HOLD, hold_of
+from .inbox import Inbox
+from .session_connections import STATEMENT_OPTIONS, isolation_level
+from .sql_text import may_write
+from .sqlalchemy_internals import (
+    instances_of,
+    is_committed_by,
+    open_connections,
+    require_connection_names,
+)
+
+require_connection_names()
+
+# Attributes that all inboxes of a process share. One marks a transaction that
+# belongs to a delivery. The other is on the identity map, which close() replaces.
+_IS_RESERVED = "inboxgen_is_reserved"
+_ENDED_WORK = "inboxgen_ended_work"
+
+_NOT_OURS_TO_END = (
+    "the session is already in a transaction that consume_* must not commit: that of "
+    "begin(), begin_nested(), a claim or another delivery. Call consume_* outside it. "
+    "If a dependency opens the session with `SessionLocal.begin()`, write "
+    "`SessionLocal()` there, and commit after its `yield`."
+)
+_LOST_WRITES = (
+    "an earlier consume_* failed, and rolled back the writes that this session had "
+    "made before it. Repeat them before you retry, or commit them before the first "
+    "call."
+)
+_LOST_SETTINGS = (
+    "an earlier consume_* ended the transaction in which this session ran `{}`, so "
+    "this call could use another tenant's data. Run that again before each call, or in "
+    "an after_begin listener. If this call must do without it, close() the session "
+    "first."
+)
+_LATE_IMPORT = (
+    "an earlier consume_* ended a transaction that began before the inbox's package "
+    "was imported, and that may have selected a tenant. Import the package at startup, "
+    "and not in a route or by `lazy import`."
+)
+
+
+def is_ours_to_end(session: Session) -> bool:
+    """Return False if other code will end the session's transaction."""
+    root = session.get_transaction()
+    if root is None:
+        return True
+    return not (
+        root.origin is not SessionTransactionOrigin.AUTOBEGIN
+        or session.in_nested_transaction()
+        or _IS_RESERVED in vars(root)
+        or any(map(_has_claim, _connections(session)))
+    )
+
+
+def reserve(transaction: SessionTransaction) -> None:
+    """Keep later deliveries from continuing a transaction."""
+    vars(transaction)[_IS_RESERVED] = True
+
+
+def is_in_foreign_transaction(session: Session, bind: Engine | Connection) -> bool:
+    """Return whether `bind` has a transaction that the session would not commit."""
+    if not (isinstance(bind, Connection) and bind.in_transaction()):
+        return False
+    return not is_committed_by(session, bind)
+
+
+class GivenSession:
+    """One transaction of a delivery. The methods are in the order of their calls."""
+
+    def __init__(self, inbox: Inbox, session: Session) -> None:
+        """Raise, without touching the session, if the delivery must not commit it."""
+        if not is_ours_to_end(session):
+            raise AtomicityError(_NOT_OURS_TO_END, misconfigured=True)
+        self._inbox = inbox
+        self._session = session
+        self._ended: set[str] = vars(session.identity_map).setdefault(
+            _ENDED_WORK, set()
+        )
+        self._is_simulated = False
+
+    def begin(self, session: Session, is_simulated: bool) -> SessionTransaction:
+        """Return the delivery's transaction, which is the open one if there is one."""
+        self._is_simulated = is_simulated
+        if is_simulated and session.in_transaction():
+            session.commit()  # The delivery needs a savepoint of its own.
+        root = session.get_transaction() or session.begin()
+        reserve(root)
+        return root
+
+    def connect(self, session: Session) -> Connection:
+        """Prepare the connection for the claim, and flush the earlier changes."""
+        needed = set(self._ended)
+        was_connected = bool(_connections(session))
+        self._ended |= self._earlier_work() - {LOCK}
+        mode = session.join_transaction_mode
+        if self._is_simulated:
+            session.join_transaction_mode = "create_savepoint"
+        try:
+            connection = connection_of(self._inbox, session)
+        finally:
+            session.join_transaction_mode = mode
+        if needed:
+            self._reject_missing(needed - self._earlier_work())
+        if was_connected and _keeps_snapshot(connection):
+            self._renew_snapshot(connection)
+        session.flush()
+        return connection
+
+    def note_commit(self) -> None:
+        """Record that the earlier writes are stored."""
+        self._ended.discard(WRITE)
+
+    def _earlier_work(self) -> set[str]:
+        session = self._session
+        work = set[str]().union(*map(earlier_work, _connections(session)))
+        if session.new or session.dirty or session.deleted:
+            work.add(WRITE)
+        return work
+
+    def _reject_missing(self, missing: set[str]) -> None:
+        if UNSEEN in missing:
+            raise AtomicityError(_LATE_IMPORT, misconfigured=True)
+        if settings := sorted(missing - {WRITE}):
+            reason = _LOST_SETTINGS.format("` and `".join(settings))
+            raise AtomicityError(reason, misconfigured=True)
+        if missing:
+            self._ended.discard(WRITE)  # It is no longer silent.
+            raise AtomicityError(_LOST_WRITES, misconfigured=True)
+
+    def _renew_snapshot(self, connection: Connection) -> None:
+        """End a transaction that has only read. MySQL's settings outlast that."""
+        if not earlier_work(connection) & {WRITE, LOCK, "SET TRANSACTION"}:
+            connection.exec_driver_sql("COMMIT")
+
+
+def _connections(session: Session) -> set[Connection]:
+    return {entry[0] for entry in open_connections(session).values()}
+
+
+def _has_claim(connection: Connection) -> bool:
+    return not (connection.closed or connection.invalidated) and bool(
+        hold_of(connection)
+    )
+
+
+def _keeps_snapshot(connection: Connection) -> bool:
+    """Return whether a write that is based on an old snapshot would succeed."""
+    if connection.dialect.name not in ("mysql", "mariadb"):
+        return False
+    return isolation_level(connection) == "REPEATABLE READ"
+
+
+# --------------------------------------------------------------------------------------
+# Notes what each transaction has done that its end would undo.
+#
+# A route uses its session before it calls the inbox, so no hold has seen those
+# statements. A listener on every engine therefore notes them.
+
+WRITE, LOCK = "write", "lock"
+UNSEEN = "unseen"  # The transaction began before the listener, so it can have any work.
+# An attribute of Engine, with each transaction's work. All inboxes of a process share
+# it, and one listener.
+_SHARED = "inboxgen_earlier_work"
+
+# `may_write` does not know these.
+_WRITES_NOTHING = re.compile(r"(?i)\s*(BEGIN|USE)\b[^;]*$")
+_LOCKS = re.compile(r"(?i)\b(FOR\s+(UPDATE|SHARE)|IN\s+SHARE\s+MODE)\b")
+# The start of a statement that can select a tenant, without the tenant's name. A SELECT
+# without FROM only calls a function.
+_SETTING = re.compile(rf"""(?isx)(?:\A|;){COMMENTS}
+    ( USE\b
+    | (?:SET(?:\s+LOCAL|\s+SESSION)?|CALL|EXEC(?:UTE)?)\s+[\w.@"]+
+    | SELECT\s+[\w.]+(?=\([^)])
+      (?:(?<=set_config)|(?!(?:(?!;\s*SELECT\b).)*?\bFROM\b)) )""")
+
+
+def watch_transactions() -> None:
+    """Start to note the work of every transaction, unless an inbox has."""
+    if hasattr(Engine, _SHARED):
+        return
+    begun = instances_of(RootTransaction, TwoPhaseTransaction)
+    any_work = frozenset({WRITE, UNSEEN})
+    setattr(Engine, _SHARED, WeakKeyDictionary(dict.fromkeys(begun, any_work)))
+    setattr(Engine, BEFORE_HOLD, _note)
+    for name in ("do_execute", "do_executemany", "do_execute_no_params"):
+        event.listen(Engine, name, _note)
+
+
+def earlier_work(connection: Connection) -> set[str]:
+    """Return the open transaction's WRITE, LOCK or UNSEEN, and its settings' names."""
+    transaction = connection.get_transaction()
+    work = set(getattr(Engine, _SHARED).get(transaction, ()) if transaction else ())
+    defaults = connection.engine.get_execution_options()
+    for name, value in connection.get_execution_options().items():
+        if value is not defaults.get(name) and name not in STATEMENT_OPTIONS:
+            work.add(f"execution_options({name}=...)")
+    return work
+
+
+@cached_by_sql
+def _work_of(sql: str) -> frozenset[str]:
+    if sql.startswith("INSERT ") and ";" not in sql:
+        return frozenset({WRITE})  # A bulk INSERT is too long for the cache.
+    work = {" ".join(start.upper().split()) for start in _SETTING.findall(sql)}
+    if may_write(sql) and not _WRITES_NOTHING.match(sql):
+        work.add(WRITE)
+    if _LOCKS.search(sql):
+        work.add(LOCK)
+    return frozenset(work)
+
+
+def _note(_cursor: object, sql: str, *arguments: Any) -> None:
+    connection = arguments[-1] and arguments[-1].root_connection
+    transaction = connection and connection.get_transaction()
+    if transaction and (work := _work_of(sql)):
+        noted = getattr(Engine, _SHARED)
+        noted[transaction] = noted.get(transaction, work) | work
