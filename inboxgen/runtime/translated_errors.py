@@ -2,8 +2,8 @@
 
 from sqlalchemy import Dialect, exc
 
-from .core.classifier import find_cause
 from .core.errors import AtomicityError
+from .error_causes import find_cause
 
 
 def is_database_error(error: BaseException, dialect: Dialect) -> bool:

@@ -5,7 +5,6 @@ from typing import Any, cast
 
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 
-from ..core.inbox import Inbox
 from .api import API_NEEDS
 
 AnySession = AsyncSession | async_scoped_session[Any]
@@ -19,12 +18,3 @@ def current_session(session: AnySession) -> AsyncSession:
         found = type(session).__name__
         raise TypeError(f"{API_NEEDS} AsyncSession, got {found}")
     return current
-
-
-def reject_missing_scopes(inbox: Inbox) -> None:
-    """Raise if the package cannot keep deliveries from sharing a scoped session."""
-    if needs := inbox.needs("scoped_session"):
-        raise TypeError(
-            f"the inbox was not generated for a scoped session{needs}. Write that "
-            "line, and regenerate."
-        )

@@ -14,8 +14,9 @@ from sqlalchemy.exc import SQLAlchemyError
 from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 
-from ..core.classifier import Fault, is_disconnect
+from ..core.classifier import Fault
 from ..definition import InboxDefinition
+from ..error_causes import is_disconnect, is_read_only
 from ..text import describe
 from .sessions import Factory, open_session
 
@@ -71,7 +72,7 @@ async def _recover(inbox: InboxDefinition, sessions: Factory, error: Exception) 
     """Return whether a new connection may help. If so, the next one is new."""
     if is_disconnect(error):
         return True  # SQLAlchemy has invalidated the whole pool
-    if inbox.classifier.is_read_only(error):
+    if is_read_only(inbox.classifier, error):
         return True  # the transaction has discarded the pool's connections
     is_unavailable = inbox.classifier.diagnose(error) is Fault.UNAVAILABLE
     if isinstance(error, SQLAlchemyError) or not is_unavailable:

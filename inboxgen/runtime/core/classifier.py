@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from enum import Enum
 from itertools import pairwise
 from traceback import walk_tb
-from typing import ClassVar, TypeVar
+from typing import ClassVar
 
 from sqlalchemy import exc
 
@@ -100,8 +100,6 @@ def follows_disconnect(error: BaseException) -> bool:
     )
 
 
-_E = TypeVar("_E", bound=BaseException)
-
 # Quotes must be closed, so that a FROM inside a string literal does not match.
 _SELECT_FROM = r"SELECT (?:[^\n']|'[^\n']*')*\nFROM(?: ONLY)?"
 _TENANT_SCHEMA = r"(?:[^\s.]+\.)?"
@@ -138,7 +136,7 @@ class Classifier:
         commands: tuple[str, ...] = (),
         caller_transaction: bool = False,
     ) -> None:
-        self._databases = databases
+        self.databases = databases
         self._caller_transaction = caller_transaction
         self._own_statement = _statement_start(databases, tables, per_tenant, commands)
 
@@ -151,7 +149,7 @@ class Classifier:
         # Reading their tracebacks is slow, so that is left until no code has decided.
         undecided: list[BaseException] = []
         statement = ""
-        for cause in _causes(error):
+        for cause in causes(error):
             if isinstance(cause, exc.DBAPIError):
                 undecided, statement = [], cause.statement or ""
             undecided.append(cause)
@@ -169,35 +167,13 @@ class Classifier:
         no_connection = any(map(_lacks_connection, undecided))
         return Fault.UNAVAILABLE if no_connection else Fault.OTHER
 
-    def is_timeout_or_conflict(self, error: BaseException) -> bool:
-        """Detect a handler's statement that timed out, deadlocked or did not serialize.
-
-        A statement that exceeds its limit on sort memory or temporary files counts too.
-        Unlike an outage, such a transient error can recur forever for one message.
-        """
-        for cause in _causes(error):
-            if isinstance(cause, exc.DBAPIError) and self.is_own(cause.statement or ""):
-                return False
-            for database in self._databases:
-                if database.exceeds_statement_limit(cause):
-                    return True
-        return self.diagnose(error) in (Fault.LOCK_WAIT, Fault.RETRY)
-
-    def is_read_only(self, error: BaseException) -> bool:
-        """Detect a write that failed because the server or transaction is read-only."""
-        return any(
-            database.is_read_only(cause)
-            for cause in _causes(error)
-            for database in self._databases
-        )
-
     def is_own(self, statement: str) -> bool:
         """Distinguish the inbox's statements from a handler's."""
         return self._own_statement.match(statement) is not None
 
     def _driver_fault(self, error: BaseException, statement: str) -> Fault | None:
         """Return the fault for a driver's exception, or None for any other."""
-        faults = (database.read(error) for database in self._databases)
+        faults = (database.read(error) for database in self.databases)
         fault = next(filter(None, faults), None)
         # A missing table or privilege in the inbox's SQL is an incomplete deployment.
         # In the handler's SQL it may be a bug, which must not be retried forever.
@@ -208,22 +184,6 @@ class Classifier:
             from_handler = statement and not self.is_own(statement)
             return Fault.OTHER if from_handler else Fault.UNAVAILABLE
         return fault
-
-
-def is_disconnect(error: BaseException) -> bool:
-    """Detect the loss of an open connection, as opposed to a failure to connect."""
-    return any(
-        isinstance(cause, exc.DBAPIError) and cause.connection_invalidated
-        for cause in _causes(error)
-    )
-
-
-def find_cause(error: BaseException, kind: type[_E]) -> _E | None:
-    """Return `error` or the first of its causes that is an instance of `kind`.
-
-    A handle_error listener can replace any exception, which then becomes the cause.
-    """
-    return next((cause for cause in _causes(error) if isinstance(cause, kind)), None)
 
 
 def _statement_start(
@@ -250,7 +210,7 @@ def _statement_start(
     )
 
 
-def _causes(error: BaseException) -> Iterator[BaseException]:
+def causes(error: BaseException) -> Iterator[BaseException]:
     """Yield `error` and its chain of causes, stopping at a cycle.
 
     `__context__` is not followed: an error that was being handled may be unrelated.

@@ -166,7 +166,7 @@ def _is_private_database(dbapi_connection: Any) -> bool:
 
 def _open_files() -> list[os.stat_result]:
     """List the files of this process. An inherited connection cannot be asked."""
-    files = []
+    files: list[os.stat_result] = []
     with suppress(OSError):
         for path in Path("/dev/fd").iterdir():
             if (descriptor := int(path.name)) > 2:  # FreeBSD lists only 0, 1 and 2.

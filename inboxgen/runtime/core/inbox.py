@@ -169,6 +169,14 @@ class Inbox:
         line = self._lacks.get(part)
         return f", which needs `{line}` in the spec" if line else ""
 
+    def require_scopes(self) -> None:
+        """Raise if the package cannot keep deliveries from sharing a scoped session."""
+        if needs := self.needs("scoped_session"):
+            raise TypeError(
+                f"the inbox was not generated for a scoped session{needs}. Write that "
+                "line, and regenerate."
+            )
+
     def bind_of(self, session: "orm.Session") -> sa.Engine | sa.Connection:
         """Return the session's bind for all of the inbox's tables."""
         try:

@@ -10,6 +10,7 @@ route's query, nor what the route has decided from its result.
 """
 
 import re
+from collections.abc import Mapping
 from typing import Any
 from weakref import WeakKeyDictionary
 
@@ -211,7 +212,8 @@ def watch_transactions() -> None:
 def earlier_work(connection: Connection) -> set[str]:
     """Return the open transaction's WRITE, LOCK or UNSEEN, and its settings' names."""
     transaction = connection.get_transaction()
-    work = set(getattr(Engine, _SHARED).get(transaction, ()) if transaction else ())
+    noted: Mapping[object, frozenset[str]] = getattr(Engine, _SHARED)
+    work = set[str](noted.get(transaction, ()) if transaction else ())
     defaults = connection.engine.get_execution_options()
     for name, value in connection.get_execution_options().items():
         if value is not defaults.get(name) and name not in STATEMENT_OPTIONS:

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from ..core.classifier import Classifier, Fault, Verdict
 from ..core.errors import AtomicityError, RefusedWithoutMarker
 from ..decoding.errors import Undecodable
+from ..error_causes import is_timeout_or_conflict
 from .origins import is_own_error
 
 _PERMANENT_ERRORS = (AtomicityError, RefusedWithoutMarker, Undecodable)
@@ -48,4 +49,4 @@ class Causes:
         """Return whether an uncounted error could recur for this message alone."""
         if self.is_not_applied(error):
             return True
-        return self.classifier.is_timeout_or_conflict(error)
+        return is_timeout_or_conflict(self.classifier, error)

@@ -6,7 +6,6 @@ from typing import Any, cast
 
 from sqlalchemy.orm import Session, scoped_session
 
-from ..core.inbox import Inbox
 from .api import API_NEEDS
 
 AnySession = Session | scoped_session[Any]
@@ -20,12 +19,3 @@ def current_session(session: AnySession) -> Session:
         found = type(session).__name__
         raise TypeError(f"{API_NEEDS} Session, got {found}")
     return current
-
-
-def reject_missing_scopes(inbox: Inbox) -> None:
-    """Raise if the package cannot keep deliveries from sharing a scoped session."""
-    if needs := inbox.needs("scoped_session"):
-        raise TypeError(
-            f"the inbox was not generated for a scoped session{needs}. Write that "
-            "line, and regenerate."
-        )

@@ -6,6 +6,7 @@ import pytest
 from sqlalchemy import exc
 
 from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.error_causes import is_read_only
 from tests.databases.classifier import shapes
 from tests.databases.classifier.shapes import KEY, NUMBERED
 
@@ -130,8 +131,7 @@ def test_sql_server_codes(driver: str, classifier: Classifier) -> None:
 
 @pytest.mark.parametrize("driver", NUMBERED)
 def test_sql_server_codes_that_call_for_new_connections(driver: str, classifier: Classifier) -> None:
-    is_read_only = classifier.is_read_only
-    found = {code for code in _rows(SQL_SERVER) if is_read_only(NUMBERED[driver](int(code), ""))}
+    found = {code for code in _rows(SQL_SERVER) if is_read_only(classifier, NUMBERED[driver](int(code), ""))}
     assert found == {"976", "978", "983", "3906", "3908"}
 
 

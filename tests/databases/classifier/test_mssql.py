@@ -7,6 +7,7 @@ from sqlalchemy import exc
 from sqlalchemy.dialects import mssql
 
 from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.error_causes import is_timeout_or_conflict
 from tests.databases.classifier import shapes
 from tests.databases.classifier.shapes import DUPLICATE_KEY_ERRORS, KEY, NUMBERED, SQL_SERVER, duplicate_key_error
 from tests.support.generated import generated
@@ -231,4 +232,4 @@ def test_a_timeout_or_oversized_transaction_has_an_age_limit_only_in_the_handler
     claim = str(package.runtime.INBOX.backends["mssql"].claim.compile(dialect=mssql.dialect()))
     wrapped = [exc.OperationalError(statement, None, error) for statement in ("EXEC settle", claim, None)]
     classifier = package.classifier.CLASSIFIER
-    assert [classifier.is_timeout_or_conflict(error) for error in wrapped] == [is_timeout, False, False]
+    assert [is_timeout_or_conflict(classifier, error) for error in wrapped] == [is_timeout, False, False]

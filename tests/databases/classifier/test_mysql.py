@@ -9,6 +9,7 @@ from sqlalchemy import URL
 from sqlalchemy.exc import IntegrityError
 
 from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.error_causes import is_read_only
 from tests.databases.classifier.connections import MYSQL, Connection, connect
 from tests.databases.classifier.servers import NO_CONNECTION, deadlock, lock_wait, no_connection
 
@@ -149,7 +150,7 @@ def test_outages_of_proxies_and_hosted_servers(connection: Connection, classifie
         for number, text in SIGNALED
     }
     assert {case: classifier.diagnose(error).name for case, error in errors.items()} == SIGNALED
-    read_only = [text for (_, text), error in errors.items() if classifier.is_read_only(error)]
+    read_only = [text for (_, text), error in errors.items() if is_read_only(classifier, error)]
     assert read_only == [READ_ONLY_ENGINE, *READ_ONLY_INBOX]
 
 

@@ -133,7 +133,7 @@ def test_rollbacks_and_savepoints_still_work(app):
         with suppress(Rejected), block(app, session, [""]):
             raise Rejected
         with pytest.raises(app.package.AtomicityError, match="block has failed"):
-            session.execute(sa.select(1))
+            session.execute(sa.select(app.package.Marker))
         session.rollback()
         with suppress(sa.exc.IntegrityError), session.begin_nested(), block(app, session, [""]):
             app.insert(session, "twice")

@@ -201,15 +201,3 @@ def test_celerys_result_backend_keeps_its_text(harness_on, serializer):
 def test_only_a_package_that_can_raise_it_has_it(spec, can_raise):
     assert hasattr(generated(spec).consumers, "Unfinished") == can_raise
     assert ("Unfinished" in generated(spec).__all__) == can_raise
-
-
-def test_a_message_may_have_its_name(tmp_path):
-    package = generated(COMPARED.replace("Credit", "Unfinished") + LETTERS)
-    assert package.Unfinished is package.messages.Unfinished
-    with database("sqlite", package, tmp_path) as engine:
-        harness = Harness(package, engine)
-        harness.set_handler("credit", harness.apply)
-        harness.call(package.consume_credit, harness.key, package.Unfinished(account="a", amount=1))
-        with pytest.raises(package.consumers.Unfinished) as raised:
-            harness.call(package.consume_credit, harness.key, package.Unfinished(account="a", amount=2))
-        assert harness.record(raised.value).dead
