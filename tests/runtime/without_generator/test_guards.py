@@ -14,6 +14,7 @@ IGNORED_MODULES = (
     "test_binary_text_lists.py",  # MySQL only
     "test_character_sets.py",  # MySQL only
     "test_claim_count.py",  # installs other versions of SQLAlchemy
+    "test_long_statements.py",  # imports the generator's own runtime
     "test_mutations.py",  # edits the copied runtime
     "test_read_back_waits.py",  # MySQL only
     "test_unlisted_database.py",  # chooses the runtime itself
