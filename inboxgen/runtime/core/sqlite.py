@@ -146,6 +146,16 @@ class SQLiteHold(Hold):
 
     _unfinished: Any = None  # The driver's cursor.
 
+    def execute(self, send: Send, cursor: Any, sql: str, context: Any) -> None:
+        """Also refuse commits after an error, which the work could catch."""
+        try:
+            super().execute(send, cursor, sql, context)
+        except Exception:
+            if not (self._is_running or self.connection.invalidated or self._is_idle()):
+                with suppress(self._dialect.loaded_dbapi.Error):
+                    self._after_statement(None)
+            raise
+
     def keep(self, inbox: object, statement: object, row: object) -> None:
         """Also check the journal modes, now that the claim has its lock."""
         if not self.is_taken:

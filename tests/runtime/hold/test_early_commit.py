@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import async_session
 
-from tests.runtime.hold.application import BLOCK, CONSUME, GUARDED_FORMS, awaited, write
+from tests.runtime.hold.application import BLOCK, CONSUME, GUARDED_FORMS, awaited, sql, write
 from tests.runtime.hold.drivers import EVERY_DRIVER, MAIN_DRIVERS, POSTGRESQL, SQL_SERVER_DRIVERS, SQLITE, on
 from tests.runtime.hold.limits import REPEATS_WORK, listed_result
 from tests.runtime.hold.mistakes import COMMITS, commit_on_driver
@@ -135,3 +135,21 @@ def test_the_same_code_works_in_service_session(app):
         app.tables.clear()
         app.deliver(form, work)
         assert app.stored() == ("ab", 1)
+
+
+@on(*SQLITE)
+@pytest.mark.parametrize("form", [BLOCK, CONSUME])
+@pytest.mark.parametrize("statement", ["CREATE TABLE work (part TEXT)", "WITH a AS (SELECT 1) SELECT b FROM a"])
+def test_sqlite_refuses_a_driver_commit_after_a_failed_statement(app, form, statement):
+    """The hold's unfinished statement makes way for these, and must return even if they fail."""
+
+    def work(db):
+        with pytest.raises(sa.exc.OperationalError):
+            sql(db, statement)
+        commit_on_driver(db)
+
+    with pytest.raises(app.package_of(form).AtomicityError):
+        app.deliver(form, work)
+    assert app.stored() == NOTHING
+    app.deliver(form)
+    assert app.stored() == ("a", 1)
