@@ -31,6 +31,8 @@ _WRITE_CLAUSE = re.compile(r"\b(INSERT|(?<!FOR )(?<!KEY )UPDATE|DELETE|MERGE|INT
 _LAST_ID = re.compile(
     r"(?:(?!NEXTVAL)[^;])*?((LASTVAL|LAST_INSERT_(ROW)?ID) ?\( ?\)|@@IDENTITY)"
 )
+_UPDATE_OR_DELETE = re.compile(rf"(?i){COMMENTS}(UPDATE|DELETE)\b")
+_NEW_ID = re.compile(r"\b(NEXTVAL|LAST_INSERT_ID|DEFAULT|INSERT)\b")
 
 
 def may_write(sql: str) -> bool:
@@ -44,6 +46,13 @@ def may_write(sql: str) -> bool:
 def may_call_function(sql: str) -> bool:
     """Return whether a statement that looks like a read could write by a function."""
     return "(" in _NOT_KEYWORDS.sub(" ", sql) and not may_write(sql)
+
+
+def may_generate_id(sql: str) -> bool:
+    """Return whether a statement can change the connection's newest id."""
+    if _UPDATE_OR_DELETE.match(sql):
+        return bool(_NEW_ID.search(_words(sql)))
+    return may_write(sql) or may_call_function(sql)
 
 
 def last_id_call(sql: str) -> str | None:

@@ -31,9 +31,12 @@ def run_at_connect(app, statement):
 
 @on(*MAIN_DRIVERS)
 @each_form
-def test_the_work_cannot_take_the_markers_id_for_its_own(app, form):
+@pytest.mark.parametrize(
+    "earlier", ["SELECT id FROM customer", "UPDATE work SET part = lower(part)", "DELETE FROM work WHERE part IN ('z')"]
+)
+def test_the_work_cannot_take_the_markers_id_for_its_own(app, form, earlier):
     with pytest.raises(app.package_of(form).AtomicityError, match="would return the marker's id"):
-        app.deliver(form, lambda db: (sql(db, "SELECT id FROM customer").all(), write(db, str(last_id(db)))))
+        app.deliver(form, lambda db: (sql(db, earlier).close(), write(db, str(last_id(db)))))
     assert app.stored() == NOTHING
 
 
@@ -59,6 +62,18 @@ def test_a_function_can_generate_the_last_id(app, statements):
         BLOCK, lambda db: [values.extend(sql(db, text.format("late_order_id_seq")).one()) for text in statements]
     )
     assert values[0] == values[1]
+
+
+@on("psycopg", "pymysql")
+def test_an_update_can_generate_the_last_id(app):
+    ORDERS.create(app.tables.engine, checkfirst=True)
+    on_postgresql = app.engine.name == "postgresql"
+    new_id = "nextval('late_order_id_seq')" if on_postgresql else "LAST_INSERT_ID(id + 1000)"
+    with app.begin() as db:
+        old_id = insert_order(db)
+        assert app.claim(db)
+        sql(db, f"UPDATE late_order SET id = {new_id} WHERE id = {old_id}")
+        assert last_id(db) == old_id + (1 if on_postgresql else 1000)
 
 
 @on(*SQLITE)
