@@ -1,5 +1,6 @@
 """Rejects the values of a key that would make different messages look the same."""
 
+import re
 from collections.abc import Generator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -10,6 +11,7 @@ from uuid import UUID
 _NIL = UUID(int=0)
 _TEXTS = {"None", "null", "undefined", "[object Object]", str(_NIL), _NIL.hex}
 _BYTES = {text.encode() for text in _TEXTS} | {_NIL.bytes}
+_SURROGATE = re.compile(r"[\ud800-\udfff]")
 _accepted = ContextVar[list[object] | None]("accepted_placeholders", default=None)
 
 
@@ -70,7 +72,7 @@ class KeyChecks:
 
     def string(self, name: str, value: str, max_length: int) -> None:
         """Check a string that is stored as it is."""
-        self.exact_type(name, value, str)
+        self._text(name, value)
         # SQL Server counts UTF-16 code units.
         length = len(value.encode("utf-16-le")) // 2 if self.sql_server else len(value)
         if not 0 < length <= max_length:
@@ -103,7 +105,7 @@ class KeyChecks:
 
     def digest(self, name: str, value: str) -> None:
         """Check a string that is stored as its SHA-256 digest, so it has no limit."""
-        self.exact_type(name, value, str)
+        self._text(name, value)
         if not value:
             raise ValueError(f"{name} is empty. Give each message a unique id.")
 
@@ -139,3 +141,9 @@ class KeyChecks:
         self.exact_type(name, value, int)
         if not 0 <= value < 2**63:
             raise ValueError(f"{name} must be between 0 and 2**63 - 1, got {value}")
+
+    def _text(self, name: str, value: str) -> None:
+        self.exact_type(name, value, str)
+        # JSON allows these, but no driver can encode them.
+        if not value.isascii() and _SURROGATE.search(value):
+            raise ValueError(f"{name} must not contain a lone surrogate, got {value!r}")

@@ -16,7 +16,7 @@ VALID: dict[str, list[Any]] = {
 }
 UNSTORABLE: dict[str, list[Any]] = {
     "uuid": [UUID(int=0)],
-    "string(10)": ["", "a" * 11, "\0"],
+    "string(10)": ["", "a" * 11, "\0", "a\ud800"],
     "ascii(10)": ["", "a" * 11, "ä", "\0"],
     "bytes(10)": [b"", b"a" * 11],
     "bigint": [2**63, -(2**63) - 1],

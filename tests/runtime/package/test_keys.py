@@ -35,8 +35,7 @@ def test_wrong_type_is_rejected(kind: str, value: object) -> None:
 @pytest.mark.parametrize(("kind", "value"), pairs(UNSTORABLE))
 def test_unstorable_value_is_rejected(kind: str, value: object) -> None:
     with pytest.raises(ValueError):
-        made = package(f"{{id_: {kind}}}").MessageKey(id_=value)
-        made.columns()
+        package(f"{{id_: {kind}}}").MessageKey(id_=value)
 
 
 INVALID_POSITIONS: list[tuple[str, Any, type[Exception]]] = [
