@@ -36,11 +36,11 @@ class MessageKey:
 
 
 class Outcome(Enum):
-    """What happened to a delivery. Acknowledge it in either case."""
+    """What happened to a delivery. Acknowledge it, whichever this is."""
 
     PROCESSED = "processed"
     DUPLICATE = "duplicate"
-    IN_PROGRESS = "in progress"  # Never returned.
+    IN_PROGRESS = "in progress"  # Never returned, because a lock timeout raises.
 
 
 class Handled(NamedTuple):

@@ -1,1 +1,1 @@
-"""The code that awaits a handler, a session or a broker client."""
+"""The code that differs between `api: sync` and `api: async`."""

@@ -18,7 +18,7 @@ class Delivery:
     """One message in a `with` statement on a session's transaction."""
 
     def __init__(self, inbox: Inbox, session: Session, *, is_given: bool) -> None:
-        """Raise unless the delivery may commit. `is_given` is false for a factory's."""
+        """Raise unless `session` may commit. `is_given` if the caller passed it."""
         self._given = given = GivenSession(inbox, session) if is_given else None
         self._inbox = inbox
         self._session = session
@@ -104,7 +104,7 @@ class Delivery:
         if self._given:
             self._given.note_commit()
 
-    def close(self) -> None:
+    def stop_simulating(self) -> None:
         """Stop watching a test's transaction."""
         if self._simulated:
             self._simulated.close()

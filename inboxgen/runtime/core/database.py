@@ -113,7 +113,8 @@ class Database:
     # Whether a marker is read with a lock, so that the read can time out or deadlock.
     lookup_takes_locks: ClassVar[bool] = False
     has_read_committed: ClassVar[bool] = True
-    # Whether a claim looks for its marker first, and then runs in a savepoint.
+    # Whether a claim looks for its marker first, and then runs in a savepoint. Only SQL
+    # Server needs that.
     claims_cautiously: ClassVar[bool] = False
     is_local: ClassVar[bool] = False  # Whether it runs in this process.
 

@@ -1,4 +1,4 @@
-"""The exceptions that the core raises. Those that handlers raise are generated."""
+"""The exceptions that the core raises."""
 
 NO_MARKER = (
     "the claim was rejected, but no marker exists. After a key change, the previous "
@@ -12,7 +12,8 @@ class AtomicityError(Exception):
     """The marker and the effect cannot be committed together. Do not acknowledge.
 
     If `misconfigured` is true, the session, engine or table was rejected before the
-    handler ran. Redeliver the message later, and do not count it as a failure.
+    handler ran. Redeliver the message later, and do not count it as a failure. Check
+    that attribute first, because `classify` returns OTHER either way.
     """
 
     def __init__(self, *args: object, misconfigured: bool = False) -> None:

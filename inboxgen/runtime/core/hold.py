@@ -3,6 +3,9 @@
 The invariant: a COMMIT that SQLAlchemy sends stores either no new marker, or the marker
 with every statement of its work. A subclass keeps other commits from storing less.
 
+A hold exists from before the claim, and is taken once there is work to guard. It then
+has a witness: a cursor, savepoint or row whose absence shows a commit or a rollback.
+
 All inboxes of a process share a connection's hold, whichever copy of this module they
 have, so its public names must not depend on the spec. See shared_state.py.
 """
@@ -27,7 +30,7 @@ from sqlalchemy import (
 
 from .classifier import Verdict, package_of
 from .errors import AtomicityError
-from .hold_statements import ENDED, FINISHED, OVERLAP, State, Watch
+from .hold_statements import ENDED, FINISHED, OVERLAP, State, StatementGuard
 from .inbox import Inbox
 from .shared_state import HOLD
 from .sqlalchemy_internals import (
@@ -74,10 +77,10 @@ class Work:
             end()
 
 
-class Hold(Watch):
-    """Also stands between SQLAlchemy and the driver's commit and rollback.
+class Hold(StatementGuard):
+    """Adds the guard of the driver's commit and rollback to that of the statements.
 
-    The methods are in the order of a delivery.
+    The methods are in the order of a delivery. Only optional parts call some of them.
     """
 
     # Whether it can send statements together, where the driver allows that.
@@ -390,7 +393,7 @@ def _before_twophase_rollback(connection: Connection, *_: object) -> None:
 # Keys in a dialect's attributes, which the other copies of this module see too.
 _IS_WATCHED = "inboxgen_is_watched"
 _LOCK = "inboxgen_lock"
-# An attribute of Engine: a listener that needs no statement of a held transaction.
+# An attribute of Engine: request_session.py's listener, which held statements skip.
 BEFORE_HOLD = "inboxgen_before_hold"
 
 

@@ -82,7 +82,7 @@ class Inbox:
         databases: The databases in the spec.
         holds: The class of each database's hold, by its name or by a driver's.
         classifier: The classifier of their errors.
-        id: The name of a column, like the next three arguments.
+        id: The name of a column, like `consumer`, `received_at` and `processed_at`.
         extra: The spec's `extra_columns`, if it has any.
         lacks: For each optional part that the package lacks, the line that adds it.
     """
@@ -264,7 +264,7 @@ class Inbox:
                 self._checked.add(connection.dialect)
 
     def check_marker(self, row: sa.RowMapping, marker: Mapping[str, object]) -> None:
-        """Raise if a stored marker does not prove that its message was processed."""
+        """Let a subclass raise if a marker does not prove that its work was done."""
 
     def select_markers(self, database: Database) -> sa.Select[Any]:
         """Return a query for markers, whose rows can be trusted."""

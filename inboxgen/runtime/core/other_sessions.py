@@ -1,8 +1,8 @@
 """Find the writes that a handler leaves uncommitted outside the delivery's session.
 
 The marker would commit without them, so the message would be lost. Only writes by the
-handler's own thread or task count. A session that the handler has committed, rolled
-back or closed has none left.
+handler's own thread or task count. The writes of a session that the handler has closed
+are not detected, because that is how a program discards them on purpose.
 
 If the writes wait in an enclosing delivery, that one fails too. It would otherwise
 commit them without their marker, and the redelivery would repeat them.

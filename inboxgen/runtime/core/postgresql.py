@@ -1,6 +1,6 @@
 """PostgreSQL: its standby, its statements, drivers and syntax, and its errors.
 
-Its hold depends on the spec, and so has a module of its own.
+Its hold depends on the spec: see postgresql_hold.py or postgresql_cursorless_hold.py.
 """
 
 import re

@@ -96,9 +96,9 @@ class GivenSession:
             raise AtomicityError(_NOT_OURS_TO_END, misconfigured=True)
         self._inbox = inbox
         self._session = session
-        self._ended: set[str] = vars(session.identity_map).setdefault(
-            _ENDED_WORK, set()
-        )
+        # The work of each transaction that a delivery has ended, or is about to end.
+        attributes = vars(session.identity_map)
+        self._ended_work: set[str] = attributes.setdefault(_ENDED_WORK, set())
         self._is_simulated = False
 
     def begin(self, session: Session, is_simulated: bool) -> SessionTransaction:
@@ -112,9 +112,9 @@ class GivenSession:
 
     def connect(self, session: Session) -> Connection:
         """Prepare the connection for the claim, and flush the earlier changes."""
-        needed = set(self._ended)
+        needed = set(self._ended_work)
         was_connected = bool(_connections(session))
-        self._ended |= self._earlier_work() - {LOCK}
+        self._ended_work |= self._earlier_work() - {LOCK}
         mode = session.join_transaction_mode
         if self._is_simulated:
             session.join_transaction_mode = "create_savepoint"
@@ -131,7 +131,7 @@ class GivenSession:
 
     def note_commit(self) -> None:
         """Record that the earlier writes are stored."""
-        self._ended.discard(WRITE)
+        self._ended_work.discard(WRITE)
 
     def _earlier_work(self) -> set[str]:
         session = self._session
@@ -147,7 +147,7 @@ class GivenSession:
             reason = _LOST_SETTINGS.format("` and `".join(settings))
             raise AtomicityError(reason, misconfigured=True)
         if missing:
-            self._ended.discard(WRITE)  # It is no longer silent.
+            self._ended_work.discard(WRITE)  # It is no longer silent.
             raise AtomicityError(_LOST_WRITES, misconfigured=True)
 
     def _renew_snapshot(self, connection: Connection) -> None:

@@ -110,8 +110,8 @@ class SQLite(Database):
 # SQLite's hold: a statement that counts as a write, and is left unfinished.
 #
 # SQLite then refuses to commit. It also refuses savepoints and DROP TABLE, so that
-# statement is finished around any other than a query or a change of rows. A savepoint
-# shows whether the transaction has been rolled back.
+# statement is closed before, and started again after, anything but SELECT, INSERT,
+# UPDATE or DELETE. A savepoint shows whether the transaction has been rolled back.
 
 SET_WITNESS = f"SAVEPOINT {HOLD}"
 RELEASE_WITNESS = f"RELEASE {HOLD}"

@@ -1,2 +1,2 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
-"""The code that awaits a handler, a session or a broker client."""
+"""The code that differs between `api: sync` and `api: async`."""
