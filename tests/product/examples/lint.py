@@ -31,6 +31,8 @@ def main() -> int:
         inbox = load(spec)
         folder = OUTPUT / spec.stem
         shutil.rmtree(folder, ignore_errors=True)
+        # Otherwise the specs of this repository would count as the same project's.
+        subprocess.run(["git", "init", "--quiet", folder], check=True)
         generate(spec.read_bytes(), spec.name, folder)
         options = ["--isolated", "--no-cache", "--no-respect-gitignore", f"--select={RULES}"]
         options += [f"--target-version=py3{inbox.python[1]}", f"--config=src=['{inbox.package.parent}']"]
