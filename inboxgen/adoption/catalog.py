@@ -22,7 +22,7 @@ from inboxgen.adoption.table_names import quoted, readings, reject_alembic_table
 from inboxgen.model import MYSQL_DIALECTS, Dialect
 from inboxgen.model.choices import BUILT_IN_SCHEMAS
 from inboxgen.names import ALEMBIC_TABLE
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 
 _DEFAULT_SCHEMAS = {**BUILT_IN_SCHEMAS, Dialect.SQLITE: "main"}
 _DYNAMIC_DDL = re.compile(

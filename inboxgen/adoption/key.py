@@ -5,7 +5,7 @@ from typing import NamedTuple
 from inboxgen.adoption import AdoptionError
 from inboxgen.adoption.column_names import MESSAGE_ID, STATUS, holds_document, matching
 from inboxgen.adoption.table import Column, Table, UniqueKey
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 
 Key = tuple[Column, ...]
 

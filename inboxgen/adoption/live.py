@@ -23,7 +23,7 @@ from inboxgen.dialects import DATABASES
 from inboxgen.dialects.fragments import spelled_out
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox
 from inboxgen.names import ALEMBIC_TABLE
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 from inboxgen.spec.hints.typos import closest
 
 MAX_CONSUMERS = 200

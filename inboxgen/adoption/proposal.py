@@ -14,7 +14,7 @@ from inboxgen.adoption.spec_text import SpecWriter, bullets, comment, renamed_ke
 from inboxgen.adoption.standalone import GUIDE, inbox_name, key_warnings, spec_lines
 from inboxgen.adoption.table import Table
 from inboxgen.model import Dialect, Inbox
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 from inboxgen.spec.check import check
 from inboxgen.spec.report import Report
 from inboxgen.spec.rules import build

@@ -9,7 +9,7 @@ from inboxgen.adoption.column_names import best_match, matching
 from inboxgen.adoption.key import KeyGuess, guess_key
 from inboxgen.adoption.table import Column, Table
 from inboxgen.model import Dialect
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 
 
 @dataclass(frozen=True)

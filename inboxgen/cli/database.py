@@ -12,8 +12,8 @@ from sqlalchemy import exc
 
 from inboxgen.dialects.drivers import DRIVERS
 from inboxgen.model import Dialect
-from inboxgen.runtime.database_urls import UnusableURL, checked_url
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.engines.urls import UnusableURL, checked_url
+from inboxgen.runtime.support.shell import quote
 
 _CONNECT_SECONDS = 10
 # The drivers that would otherwise wait minutes for a host that does not answer.

@@ -2,7 +2,7 @@
 
 from pathlib import PureWindowsPath
 
-from inboxgen.runtime import shell
+from inboxgen.runtime.support import shell
 
 
 def make_folder(path: str) -> str:

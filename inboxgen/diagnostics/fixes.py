@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from itertools import chain
 from string import Formatter
 
-from inboxgen.runtime.shell import join
+from inboxgen.runtime.support.shell import join
 
 Option = tuple[str, ...]
 """An option's name, followed by its value if it takes one."""

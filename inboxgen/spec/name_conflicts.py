@@ -12,7 +12,7 @@ from inboxgen.model.choices import BUILT_IN_SCHEMAS
 from inboxgen.model.exports import exported_names
 from inboxgen.model.partitions import partition_names
 from inboxgen.names import ALEMBIC_TABLE
-from inboxgen.runtime.parameters import OWN_PREFIX
+from inboxgen.runtime.support.parameters import OWN_PREFIX
 from inboxgen.spec.report import Loc, Report
 from inboxgen.spec.reserved import EXTRA_FIELDS, KEY_FIELDS
 

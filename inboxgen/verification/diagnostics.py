@@ -11,7 +11,7 @@ from inboxgen.dialects.database import Database
 from inboxgen.model import Inbox
 from inboxgen.model.deployed import Deployed
 from inboxgen.runtime.commands.probe.texts import CONSEQUENCES, ESSENTIAL, WARNINGS
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 from inboxgen.verification.drift import Difference, Drift, find_drift
 from inboxgen.verification.probing import run_probes
 

@@ -9,7 +9,7 @@ from inboxgen.diagnostics.report import printable
 from inboxgen.pipeline.workspace import Workspace
 from inboxgen.repository.git import ignoring_rules
 from inboxgen.repository.lock.file import Lock
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 from inboxgen.spec.paths import relative
 
 MAX_LISTED_FILES = 8

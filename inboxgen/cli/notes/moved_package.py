@@ -6,7 +6,7 @@ from inboxgen.repository.plan.decisions import Action
 from inboxgen.repository.plan.planner import Plan
 from inboxgen.repository.reading import search_text
 from inboxgen.repository.tree import walk_repository
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 from inboxgen.spec.paths import absolute, relative, repository_root
 
 _MODELS = "models.py"  # Every package has this module.

@@ -3,7 +3,7 @@
 from inboxgen.diagnostics.report import printable
 from inboxgen.model import Inbox
 from inboxgen.repository.plan.planner import Plan
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 
 
 def takeover_warning(inbox: Inbox, plan: Plan) -> str:

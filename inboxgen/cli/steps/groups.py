@@ -3,7 +3,7 @@
 from inboxgen.cli.steps.consumers import added_consumers
 from inboxgen.model import Inbox
 from inboxgen.repository.plan.planner import Plan
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 
 # The command that creates a group at the end, and how to start it at another group's position.
 _POSITIONING = {

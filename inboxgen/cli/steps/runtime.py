@@ -14,7 +14,7 @@ from inboxgen.names import REQUIRES_MODULE, RUNTIME_DISTRIBUTION, RUNTIME_PACKAG
 from inboxgen.repository.plan.planner import Plan
 from inboxgen.repository.project import dependencies, project_folders, read_section
 from inboxgen.repository.workspaces import Workspace, workspace_of
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 from inboxgen.runtime.version import exact_version
 from inboxgen.spec.paths import relative
 from inboxgen.targets.package.core import RUNTIME

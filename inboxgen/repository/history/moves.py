@@ -21,7 +21,7 @@ from inboxgen.repository.lock.fingerprint import same_code
 from inboxgen.repository.revisions.environment import find_environment
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import Repository, read_file, walk_repository
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 from inboxgen.spec.paths import absolute, relative, repository_root, stays_inside
 
 

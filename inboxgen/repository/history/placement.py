@@ -13,7 +13,7 @@ from inboxgen.repository.lock.scripts import scripted_revisions
 from inboxgen.repository.revisions.databases import Databases
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from inboxgen.repository.tree import Presence, Repository
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 from inboxgen.spec import normal_form
 
 _NAME_IT = "name the one that your handlers write to in the spec"

@@ -12,7 +12,7 @@ from inboxgen.diagnostics.commands import as_phrase, make_folder, move
 from inboxgen.repository.lock.file import Lock, PendingRevision
 from inboxgen.repository.plan.planner import Plan
 from inboxgen.repository.revisions.graph import AlembicEnvironment
-from inboxgen.runtime.shell import quote
+from inboxgen.runtime.support.shell import quote
 
 REPLACED_FOLDER = ".inboxgen-replaced"
 """Holds the copies, next to the spec."""

@@ -8,7 +8,7 @@ from typing import TypeVar
 from sqlalchemy import Connection, Engine
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 
-from ..text import error_text
+from ..support.text import error_text
 from .api import IS_ASYNC as IS_ASYNC
 
 _IS_WINDOWS = sys.platform == "win32"

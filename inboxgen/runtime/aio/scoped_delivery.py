@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 
 from ..core.inbox import Inbox, Key
-from ..scopes import Redirection, is_thread_local
+from ..support.scopes import Redirection, is_thread_local
 from . import delivery
 from .scopes import redirected
 

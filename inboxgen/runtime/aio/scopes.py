@@ -3,7 +3,7 @@
 from collections.abc import AsyncGenerator
 from contextlib import asynccontextmanager
 
-from ..scopes import Redirection
+from ..support.scopes import Redirection
 
 
 @asynccontextmanager

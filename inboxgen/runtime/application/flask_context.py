@@ -10,7 +10,7 @@ from flask import Flask, current_app, has_app_context
 from flask.ctx import AppContext
 
 from ..core.errors import AtomicityError
-from ..text import error_text
+from ..support.text import error_text
 from .factory_call import literal_arguments
 from .imports import import_setting, is_importing
 

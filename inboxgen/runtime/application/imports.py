@@ -7,7 +7,7 @@ from types import FrameType
 from typing import Any
 
 from ..core.errors import AtomicityError
-from ..text import error_text
+from ..support.text import error_text
 
 
 def import_setting(setting: str, path: str) -> Any:

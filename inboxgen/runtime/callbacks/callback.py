@@ -10,10 +10,10 @@ from typing import cast
 
 from sqlalchemy.orm import Session
 
-from ..cancellation import is_being_cancelled
 from ..core.sqlalchemy_internals import wait_for
-from ..repeats import filter_tracebacks
-from ..text import describe
+from ..support.cancellation import is_being_cancelled
+from ..support.repeats import filter_tracebacks
+from ..support.text import describe
 from .follow_ups import FollowUps
 
 _CANNOT_AWAIT = (

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ..definition import InboxDefinition
+from ..inbox.definition import InboxDefinition
 from .guard import Guard
 
 

@@ -13,7 +13,7 @@ from ..core.errors import AtomicityError
 from ..core.hold import hold_of, hold_on
 from ..core.sql_text import parse_savepoint
 from ..core.sqlalchemy_internals import listen_at_any_time
-from ..definition import InboxDefinition
+from ..inbox.definition import InboxDefinition
 
 _COMMIT_IN_BLOCK = (
     "commit() was called inside the block. Commit after the block. Run a service that "

@@ -7,8 +7,8 @@ from collections.abc import Generator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
 
-from ..shell import quote
-from ..text import printable
+from ..support.shell import quote
+from ..support.text import printable
 
 _target: ContextVar[Mapping[str, str] | None] = ContextVar("target", default=None)
 

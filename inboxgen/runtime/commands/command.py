@@ -9,8 +9,8 @@ from argparse import ArgumentParser, Namespace
 
 from sqlalchemy import Connection
 
-from .engines import EngineSetup
-from .results import CommandResult
+from ..engines.setup import EngineSetup
+from ..support.command_results import CommandResult
 
 
 class Command:

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from .results import UsageError
+from ..support.command_results import UsageError
 
 
 class ConsumerNames:

@@ -9,9 +9,9 @@ from ..decoding.decoder import Decoder
 from ..decoding.errors import Undecodable
 from ..decoding.items import Item
 from ..decoding.values import field_names
-from ..text import error_text, printable
+from ..support.command_results import CommandResult
+from ..support.text import error_text, printable
 from .command import OfflineCommand
-from .results import CommandResult
 from .samples import Sample
 
 _Report = dict[str, object]

@@ -6,8 +6,8 @@ from typing import NamedTuple
 from uuid import UUID
 
 from ..core.keys import accepting_placeholders
-from ..definition import Key
-from .results import UsageError
+from ..inbox.definition import Key
+from ..support.command_results import UsageError
 
 
 def _parse_hex(text: str) -> bytes:

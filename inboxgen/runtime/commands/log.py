@@ -2,7 +2,7 @@
 
 from logging import Logger
 
-from ..definition import InboxDefinition
+from ..inbox.definition import InboxDefinition
 
 
 def operations_log(inbox: InboxDefinition) -> Logger:

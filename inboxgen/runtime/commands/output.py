@@ -8,9 +8,9 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import IO, AnyStr
 
-from ..text import printable
+from ..support.command_results import CommandResult
+from ..support.text import printable
 from . import exact_json
-from .results import CommandResult
 
 
 def escape_unencodable_output() -> None:

@@ -6,11 +6,11 @@ from dataclasses import dataclass
 
 from sqlalchemy import Connection
 
-from ..queries import read_clock
+from ..support.command_results import CommandResult
+from ..support.queries import read_clock
 from .command import TransactionCommand
 from .consumers import ConsumerNames
 from .keys import KeyArguments
-from .results import CommandResult
 from .status.claims import Claims, NewState
 from .status.messages import Messages
 

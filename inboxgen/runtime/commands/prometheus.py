@@ -7,9 +7,9 @@ from dataclasses import dataclass
 
 from sqlalchemy import Connection
 
+from ..support.command_results import CommandResult, metrics_result
 from .consumers import ConsumerNames
 from .exposition import Gauges, Labels, format_gauge
-from .results import CommandResult, metrics_result
 from .stats import Counts, Stats
 from .status.backlog import Backlog, Backlogs
 from .status.state import Status

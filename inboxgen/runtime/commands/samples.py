@@ -10,8 +10,8 @@ from pathlib import Path
 from ..decoding.delivery import Delivery
 from ..decoding.envelope import Envelope
 from ..decoding.kafka_records import record_headers
-from ..text import printable
-from .results import UsageError
+from ..support.command_results import UsageError
+from ..support.text import printable
 
 _FILE_HELP = "the message's body, or - for standard input"
 

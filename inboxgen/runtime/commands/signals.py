@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from threading import current_thread, main_thread
 from types import FrameType
 
-from .results import INTERRUPTED, CommandError
+from ..support.command_results import INTERRUPTED, CommandError
 
 _SIGNAL_EXIT_BASE = 128  # A shell reports this plus the number of the fatal signal.
 _STANDARD_ERROR = 2

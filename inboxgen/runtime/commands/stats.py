@@ -7,11 +7,11 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from ..queries import SECONDS_PER_DAY, ago, read, skip_uncommitted
+from ..support.command_results import CommandResult
+from ..support.queries import SECONDS_PER_DAY, ago, read, skip_uncommitted
 from .advice import advised
 from .command import TransactionCommand
 from .output import table
-from .results import CommandResult
 from .status.backlog import Backlogs
 from .status.messages import Messages
 from .status.state import Status

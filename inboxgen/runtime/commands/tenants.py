@@ -7,7 +7,7 @@ from sqlalchemy import Connection, Engine, event
 from sqlalchemy.engine.interfaces import DBAPIConnection
 from sqlalchemy.pool import ConnectionPoolEntry, PoolResetState
 
-from .results import UsageError
+from ..support.command_results import UsageError
 
 # In a pooled connection's `info`: its database before the first USE of this checkout.
 _FORMER_DATABASE = "inbox_former_database"

@@ -4,7 +4,7 @@ import re
 from argparse import ArgumentTypeError
 from datetime import UTC, datetime, timedelta
 
-from ..queries import SECONDS_PER_DAY
+from ..support.queries import SECONDS_PER_DAY
 
 _AGE = re.compile(r"(?P<count>[0-9]+)(?P<unit>[smhdw])")
 _SECONDS_PER_UNIT = {

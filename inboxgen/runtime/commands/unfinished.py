@@ -5,13 +5,13 @@ from dataclasses import dataclass
 
 from sqlalchemy import Connection
 
-from ..shell import join
+from ..support.command_results import CommandResult, UsageError
+from ..support.shell import join
 from .advice import advised
 from .command import TransactionCommand
 from .consumers import ConsumerNames
 from .keys import KeyArguments
 from .output import table
-from .results import CommandResult, UsageError
 from .status.messages import Messages
 from .status.state import FINISHED_STATES, Status, first_seen
 

@@ -6,10 +6,10 @@ from dataclasses import KW_ONLY, dataclass
 
 from sqlalchemy import Connection
 
+from ..support.command_results import CommandResult
 from .command import TransactionCommand
 from .consumers import ConsumerNames
 from .keys import KeyArguments
-from .results import CommandResult
 from .status.messages import Messages
 from .status.state import State, Status
 

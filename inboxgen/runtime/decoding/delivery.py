@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from ..text import error_text, printable
+from ..support.text import error_text, printable
 from .envelope import Envelope, Headers
 
 # These headers are added when a delivery is split, and are stored in dead letters.

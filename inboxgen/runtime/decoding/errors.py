@@ -3,7 +3,7 @@
 import re
 from typing import Any
 
-from ..text import error_text
+from ..support.text import error_text
 from . import Undecodable as Undecodable
 
 

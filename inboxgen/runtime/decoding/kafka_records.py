@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 
-from ..text import as_text
+from ..support.text import as_text
 from .delivery import Delivery
 from .envelope import Envelope
 from .errors import Undecodable, user_error_text

@@ -5,7 +5,7 @@ from contextlib import suppress
 from decimal import Decimal
 from uuid import UUID
 
-from ..text import error_text
+from ..support.text import error_text
 from .errors import Undecodable
 from .field_types import as_uuid
 from .items import Item

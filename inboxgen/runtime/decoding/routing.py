@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import Generic, TypeVar
 
-from ..text import printable
+from ..support.text import printable
 from .errors import Undecodable
 from .items import Item
 from .values import Value, text_if_utf8

@@ -4,7 +4,7 @@ from asyncio import CancelledError
 from collections.abc import Generator
 from contextlib import contextmanager
 
-from ..cancellation import is_being_cancelled
+from ..support.cancellation import is_being_cancelled
 
 
 class HandlerCancelled(Exception):

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from ..core.classifier import Classifier, Fault, Verdict
 from ..core.errors import AtomicityError, RefusedWithoutMarker
 from ..decoding.errors import Undecodable
-from ..error_causes import is_timeout_or_conflict
+from ..support.error_causes import is_timeout_or_conflict
 from .origins import is_own_error
 
 _PERMANENT_ERRORS = (AtomicityError, RefusedWithoutMarker, Undecodable)

@@ -5,8 +5,8 @@ from pathlib import PurePath
 from traceback import walk_tb
 from types import FrameType
 
-from ..own_modules import name_in_core
-from ..text import printable
+from ..support.own_modules import name_in_core
+from ..support.text import printable
 from .origins import is_runtime_frame, package_of_error
 
 _USER_OWNED_MODULES = ("handlers", "decoder", "payloads")

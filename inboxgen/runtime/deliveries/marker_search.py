@@ -5,7 +5,7 @@ from typing import TypeVar
 
 from sqlalchemy import Connection
 
-from ..definition import InboxDefinition, Key
+from ..inbox.definition import InboxDefinition, Key
 
 _K = TypeVar("_K", bound=Key)
 

@@ -7,7 +7,7 @@ does not say. An error belongs to the innermost inbox in its traceback.
 from traceback import walk_tb
 from types import FrameType
 
-from ..definition import InboxDefinition
+from ..inbox.definition import InboxDefinition
 
 _RUNTIME_PREFIX = __name__.removesuffix("deliveries.origins")
 

@@ -6,7 +6,7 @@ from typing import cast
 
 from sqlalchemy.exc import StatementError
 
-from ..text import describe, printable
+from ..support.text import describe, printable
 
 # Together, these leave room for the error's own text and location in a dead letter.
 _MAX_ERRORS = 6

@@ -5,8 +5,8 @@ from threading import Lock
 from time import monotonic
 from typing import NamedTuple
 
-from ..repeats import Repeats
-from ..text import printable
+from ..support.repeats import Repeats
+from ..support.text import printable
 from .rules import Ending
 
 _WARN_AFTER_SECONDS = 120

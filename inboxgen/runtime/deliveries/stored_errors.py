@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 from sqlalchemy.exc import StatementError
 
-from ..claim_notes import claim_token
-from ..text import error_text
+from ..support.claim_notes import claim_token
+from ..support.text import error_text
 from .locations import error_location
 from .related_errors import describe_related
 

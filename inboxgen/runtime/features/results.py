@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any, Generic, TypeVar
 
-from ..definition import InboxDefinition
-from ..text import describe
+from ..inbox.definition import InboxDefinition
+from ..support.text import describe
 
 _R = TypeVar("_R")
 # The JSON is ASCII, so this fits the 65,535 bytes of a MySQL TEXT column.

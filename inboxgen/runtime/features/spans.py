@@ -8,7 +8,7 @@ from logging import Logger
 from typing import Any, NamedTuple
 
 from ..decoding.delivery import Delivery
-from ..text import as_text, printable
+from ..support.text import as_text, printable
 
 # The brokers that have another name in the conventions.
 _SYSTEMS = {"sqs": "aws_sqs", "azure-service-bus": "servicebus"}

@@ -15,7 +15,7 @@ from typing import Any
 from ..core.classifier import Classifier, Verdict
 from ..core.errors import RefusedWithoutMarker
 from ..decoding.delivery import Delivery
-from ..text import printable
+from ..support.text import printable
 from .spans import Spans
 
 _BUCKET_SECONDS = (0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60)

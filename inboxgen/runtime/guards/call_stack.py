@@ -10,7 +10,7 @@ from inspect import currentframe
 from types import FrameType
 from typing import Any
 
-from ..own_modules import name_in_core
+from ..support.own_modules import name_in_core
 
 # The modules of an inbox that write, or that run a handler or a callback.
 _WRITING_MODULE = re.compile(r"""(?x)

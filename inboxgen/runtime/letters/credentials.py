@@ -10,7 +10,7 @@ from itertools import islice
 from typing import Any
 from urllib.parse import unquote
 
-from ..text import as_text
+from ..support.text import as_text
 
 # Patterns for the lower-case names of headers and parameters that hold credentials.
 # The name of a query parameter starts with its `?` or `&`.

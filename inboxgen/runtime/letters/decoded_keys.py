@@ -6,7 +6,7 @@ from typing import TypeVar
 from ..decoding.decoder import Decoder
 from ..decoding.delivery import Delivery
 from ..decoding.errors import Undecodable
-from ..definition import Key
+from ..inbox.definition import Key
 from .headers import stored_headers
 from .letter import Letter, Row
 from .store import DeadLetters

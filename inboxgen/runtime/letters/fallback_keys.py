@@ -4,7 +4,7 @@ import json
 from dataclasses import dataclass
 from typing import TypeVar
 
-from ..definition import Key
+from ..inbox.definition import Key
 from .keys import Parts, StoredKeys, identify
 from .letter import Row
 

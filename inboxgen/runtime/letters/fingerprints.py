@@ -10,9 +10,9 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
-from ..definition import InboxDefinition, Key
-from ..markers import differ
-from ..parameters import has_key
+from ..inbox.definition import InboxDefinition, Key
+from ..inbox.markers import differ
+from ..support.parameters import has_key
 from . import failure
 from .failure import Noted
 from .letter import Row

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from ..decoding.envelope import Headers
 from ..decoding.items import Format
-from ..text import as_text
+from ..support.text import as_text
 from .credentials import Credentials
 
 

@@ -10,7 +10,7 @@ from uuid import UUID
 
 from ..decoding.envelope import Envelope, Headers, Origin
 from ..decoding.kafka_records import RECORD_KEY_HEADER, TOMBSTONE_HEADER
-from ..text import as_text
+from ..support.text import as_text
 from .letter import Row
 
 _ENVELOPE = "x-inbox-envelope"  # its name among the stored headers

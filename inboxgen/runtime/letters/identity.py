@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import Protocol
 
-from ..definition import Key
+from ..inbox.definition import Key
 from .headers import producer_headers, write_headers
 from .keys import identify
 from .shared_bodies import PREFIX_LENGTH

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 
 from ..decoding.delivery import ITEM_HEADER
-from ..definition import Key
+from ..inbox.definition import Key
 from .identity import Identities
 from .keys import identify
 from .shared_bodies import PREFIX_LENGTH

@@ -7,7 +7,7 @@ from hashlib import sha256
 from typing import Any, Generic, TypeVar
 
 from ..core.keys import accepting_placeholders
-from ..definition import Key
+from ..inbox.definition import Key
 from .letter import Row
 
 _K = TypeVar("_K", bound=Key)

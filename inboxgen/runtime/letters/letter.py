@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
-from ..definition import Key
+from ..inbox.definition import Key
 from .status import ATOMICITY_ERRORS, LetterStatus
 
 Row = Mapping[str, Any]  # keyed by the model's attribute names

@@ -5,7 +5,7 @@ from typing import NamedTuple, TypeVar
 
 import sqlalchemy as sa
 
-from ..definition import Key
+from ..inbox.definition import Key
 from .keys import identify
 from .letter import Letter, Row, Values, has_body, is_dead
 from .store import DeadLetters

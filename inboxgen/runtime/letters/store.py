@@ -9,8 +9,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import DeclarativeBase
 
 from ..decoding.items import Format
-from ..definition import InboxDefinition, Key
-from ..text import as_text
+from ..inbox.definition import InboxDefinition, Key
+from ..support.text import as_text
 from .credentials import Credentials
 from .failure import Noted
 from .header_filter import HeaderFilter

@@ -6,7 +6,7 @@ from typing import Any, cast
 
 import sqlalchemy as sa
 
-from ..definition import InboxDefinition, Model
+from ..inbox.definition import InboxDefinition, Model
 from .letter import Row
 from .request_identities import ALL_REQUESTS
 from .status import SHARED

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import sqlalchemy as sa
 
 from ..core.database import Database
-from ..definition import InboxDefinition
+from ..inbox.definition import InboxDefinition
 
 DEFAULT_MAX_SIZE = 256 * 1024
 # In characters. The table's columns have room for them.

@@ -7,7 +7,7 @@ from functools import cache
 from importlib import import_module
 from typing import Any, cast
 
-from ..text import printable
+from ..support.text import printable
 from .encoders import from_string, wrong_type
 
 # RabbitMQ closes the connection if a message's headers exceed one frame.

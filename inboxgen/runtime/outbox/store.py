@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
-from ..text import printable
+from ..support.text import printable
 from .definition import MAX_ERROR_LENGTH, Outbox
 from .message import OutgoingMessage
 from .statements import RelayStatements

@@ -7,7 +7,7 @@ from sqlalchemy.orm import Session, scoped_session
 
 from ..caller.block import Block
 from ..caller.claim import Deduplicator
-from ..definition import Key
+from ..inbox.definition import Key
 from .sessions import AnySession, current_session
 
 

@@ -15,9 +15,9 @@ from sqlalchemy.exc import SQLAlchemyError
 from sqlalchemy.orm import Session
 
 from ..core.classifier import Fault
-from ..definition import InboxDefinition
-from ..error_causes import is_disconnect, is_read_only
-from ..text import describe
+from ..inbox.definition import InboxDefinition
+from ..support.error_causes import is_disconnect, is_read_only
+from ..support.text import describe
 from .sessions import Factory, open_session
 
 _T = TypeVar("_T")

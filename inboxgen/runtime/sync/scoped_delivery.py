@@ -6,7 +6,7 @@ from collections.abc import Callable
 from sqlalchemy.orm import Session, scoped_session
 
 from ..core.inbox import Inbox, Key
-from ..scopes import Redirection, is_thread_local
+from ..support.scopes import Redirection, is_thread_local
 from . import delivery
 from .scopes import redirected
 

@@ -12,12 +12,12 @@ from sqlalchemy.orm import Session, scoped_session
 
 from ..core.errors import AtomicityError
 from ..core.inbox import Inbox
-from ..scopes import is_thread_local
 from ..services.child_commits import ChildCommits
 from ..services.request_state import Request
 from ..services.savepoints import SharedSavepoints
 from ..services.scopes import Service
 from ..services.write_log import WriteLog, check_close, watch_close
+from ..support.scopes import is_thread_local
 from .current_session import AnySession, Factory
 from .services import ServiceSessions
 

@@ -4,7 +4,7 @@
 from collections.abc import Generator
 from contextlib import contextmanager
 
-from ..scopes import Redirection
+from ..support.scopes import Redirection
 
 
 @contextmanager

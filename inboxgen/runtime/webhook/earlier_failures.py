@@ -10,8 +10,8 @@ from ..decoding.decoder import Decoder
 from ..decoding.delivery import Delivery
 from ..letters.delivery_rows import has_body_of, identities_of
 from ..letters.store import DeadLetters
-from ..queries import skip_uncommitted
-from .request_queue import MAX_ROWS
+from ..support.queries import skip_uncommitted
+from ..worker.request_queue import MAX_ROWS
 
 
 class EarlierFailures:

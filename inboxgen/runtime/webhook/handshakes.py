@@ -7,7 +7,7 @@ import json
 from collections.abc import Collection
 from logging import Logger
 
-from ..text import printable
+from ..support.text import printable
 from .replies import Reply
 from .requests import Request
 

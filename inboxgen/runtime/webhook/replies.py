@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from ..deliveries.decisions import Action, Decision
-from ..text import printable
+from ..support.text import printable
 
 
 class Reply(NamedTuple):

@@ -12,8 +12,8 @@ from uuid import uuid4
 
 from sqlalchemy import Engine, event
 
-from ..commands.pooling import announced_pid
 from ..core.database import cached_by_sql
+from ..engines.pooling import announced_pid
 from ..guards.asyncpg_recovery import has_lost_statements
 
 _CACHE_SIZE = 100  # SQLAlchemy's default

@@ -7,7 +7,7 @@ from logging import Logger
 from typing import Any, NamedTuple
 
 from ..deliveries.settings import DeliverySettings
-from ..outages import Outage
+from ..support.outages import Outage
 from .destinations import Destinations
 
 

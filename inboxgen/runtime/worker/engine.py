@@ -9,9 +9,9 @@ from typing import Any
 
 from sqlalchemy import Engine, event, make_url
 
-from ..commands.engines import EngineSetup
-from ..commands.pooling import announced_pid
-from ..commands.socket_internals import find_socket
+from ..engines.pooling import announced_pid
+from ..engines.setup import EngineSetup
+from ..engines.socket_internals import find_socket
 from .asyncpg_cache import cache_on_direct_connections
 
 CONNECT_SECONDS = 10

@@ -9,7 +9,7 @@ import re
 from collections.abc import Mapping, Sequence
 from urllib.parse import unquote, unquote_plus
 
-from ..repeats import Repeats
+from ..support.repeats import Repeats
 from .split_password import hide_split_password
 
 _REDACTED = "***"

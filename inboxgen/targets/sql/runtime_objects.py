@@ -7,7 +7,6 @@ from typing import Any
 from sqlalchemy import Column, Table
 
 from inboxgen.model import LETTER_TYPES, Dialect, Inbox, LetterTable, VersionTable
-from inboxgen.runtime import definition
 from inboxgen.runtime.core.classifier import Classifier
 from inboxgen.runtime.core.database import Database
 from inboxgen.runtime.core.extra_columns import ExtraColumn, ExtraColumns
@@ -17,6 +16,7 @@ from inboxgen.runtime.core.postgresql import PostgreSQL
 from inboxgen.runtime.core.sqlite import SQLite
 from inboxgen.runtime.features.external.leases import Leases
 from inboxgen.runtime.features.ignore_older import table as version_table
+from inboxgen.runtime.inbox import definition
 from inboxgen.runtime.letters import table as letter_table
 from inboxgen.schema import build_letter_table, build_table, build_version_table
 

@@ -10,7 +10,7 @@ from tests.support.generated import Change, generated, package_sources
 # Shorter delays for every transport, and for those that have a `run` command.
 CONSTANTS = {
     "_core/deliveries/rules.MAX_DELAY_SECONDS": 0.1,
-    "_core/repeats._REPEAT_SECONDS": 0,  # cases count attempts in the log
+    "_core/support/repeats._REPEAT_SECONDS": 0,  # cases count attempts in the log
 }
 RUN_CONSTANTS = {
     "_core/{io}/worker/channel._BROKER_CHECK_SECONDS": 1,

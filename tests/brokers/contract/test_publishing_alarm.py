@@ -12,8 +12,9 @@ import pytest
 from celery.exceptions import Retry
 from sqlalchemy import create_engine
 
+from inboxgen.runtime.adapters import celery_tasks
 from inboxgen.runtime.aio.outbox.rabbitmq.publisher import RabbitPublisher as AsyncPublisher
-from inboxgen.runtime.brokers.celery import retry_connection, tasks
+from inboxgen.runtime.brokers.celery import retry_connection
 from inboxgen.runtime.outbox.brokers import celery
 from inboxgen.runtime.outbox.brokers.celery_app import default_app
 from inboxgen.runtime.sync.outbox.rabbitmq.publisher import RabbitPublisher
@@ -164,7 +165,7 @@ class TaskRetry:
             """No worker runs this."""
 
         task.push_request(id="m", called_directly=False, args=(), kwargs={"note": "x" * UNREAD})
-        tasks._retry(task, SimpleNamespace(headers={}, delay=1))
+        celery_tasks._retry(task, SimpleNamespace(headers={}, delay=1))
 
 
 async def cancel_and_close(url):

@@ -104,6 +104,7 @@ def test_upgrade_from_0_22_applies_each_message_once(tmp_path, monkeypatch, caps
     spec = SPEC + "dead_letters: {max_failures: 1}\n"
     module = "brokers/redis/entries"
     released = released_path(recorded("0.22", f"runtime/{module}.py")).read_text(encoding="utf-8")
+    released = released.replace("from ...text ", "from ...support.text ")
     old = package(
         *QUICK, Change(f"_core/{module}", package_sources(spec, ())[f"_core/{module}.py"], released), spec=spec
     )

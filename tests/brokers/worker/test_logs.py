@@ -13,8 +13,8 @@ import pytest
 from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.runtime import repeats
-from inboxgen.runtime.outages import Outage
+from inboxgen.runtime.support import repeats
+from inboxgen.runtime.support.outages import Outage
 from tests.support.databases import database
 from tests.support.generated import generated
 

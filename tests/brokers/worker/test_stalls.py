@@ -8,9 +8,9 @@ import pytest
 from sqlalchemy import create_engine, func
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.runtime import repeats
 from inboxgen.runtime.deliveries import stalls
 from inboxgen.runtime.deliveries.rules import Rules
+from inboxgen.runtime.support import repeats
 from tests.runtime.decoding.support import Package
 from tests.support.databases import database
 from tests.support.generated import generated
@@ -33,7 +33,7 @@ def warnings(caplog):
 @pytest.mark.parametrize("consumer", ["single", "batched"])
 def test_markers_of_an_open_transaction_are_reported_once(tmp_path, monkeypatch, caplog, consumer, table):
     def deliver_at(seconds):
-        for module in ("deliveries.stalls", "repeats"):
+        for module in ("deliveries.stalls", "support.repeats"):
             monkeypatch.setattr(package.core(module), "monotonic", lambda: seconds)
         deliveries = [package.delivery({}, {"message_id": name}) for name in "ab"]
         decisions = package.deliveries.handle_all(sessionmaker(impatient), consumer, deliveries)

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import exc
 
 from inboxgen.runtime.core.classifier import Classifier
-from inboxgen.runtime.error_causes import is_read_only
+from inboxgen.runtime.support.error_causes import is_read_only
 from tests.databases.classifier import shapes
 from tests.databases.classifier.shapes import KEY, NUMBERED
 

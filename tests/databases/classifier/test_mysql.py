@@ -9,7 +9,7 @@ from sqlalchemy import URL
 from sqlalchemy.exc import IntegrityError
 
 from inboxgen.runtime.core.classifier import Classifier
-from inboxgen.runtime.error_causes import is_read_only
+from inboxgen.runtime.support.error_causes import is_read_only
 from tests.databases.classifier.connections import MYSQL, Connection, connect
 from tests.databases.classifier.servers import NO_CONNECTION, deadlock, lock_wait, no_connection
 

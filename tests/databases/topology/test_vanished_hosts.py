@@ -19,9 +19,9 @@ import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import create_async_engine
 from sqlalchemy.util import greenlet_spawn
 
-from inboxgen.runtime.commands import keepalives
-from inboxgen.runtime.commands.engines import EngineSetup
-from inboxgen.runtime.commands.socket_internals import find_socket
+from inboxgen.runtime.engines import keepalives
+from inboxgen.runtime.engines.setup import EngineSetup
+from inboxgen.runtime.engines.socket_internals import find_socket
 from inboxgen.runtime.worker.engine import WorkerEngineSetup
 from tests.databases.topology.dropping_proxy import DroppingProxy
 from tests.support.generated import generated

@@ -139,13 +139,13 @@ def test_an_edit_is_detected(inboxgen):
 
 def test_check_reports_it_once(inboxgen):
     (CORE / "core/classifier.py").unlink()
-    (CORE / "text.py").unlink()
+    (CORE / "core/hold.py").unlink()
     answer = inboxgen("check")
     assert (answer.code, answer.out.splitlines()[-1]) == (1, "1 problem")
     assert answer.out.startswith(f"{CORE.as_posix()}: stale[S304]: this folder is out of date")
 
 
-@pytest.mark.parametrize("path", ["mine.py", "text/__init__.py"])
+@pytest.mark.parametrize("path", ["mine.py", "core/hold/__init__.py"])
 @pytest.mark.parametrize("command", [("check",), ("new", "orders.yaml", "--force")])
 def test_a_foreign_module_is_rejected(path, command, inboxgen):
     (CORE / path).parent.mkdir(exist_ok=True)

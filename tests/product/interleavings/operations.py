@@ -7,7 +7,7 @@ from functools import cache
 import sqlalchemy as sa
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.runtime.queries import SECONDS_PER_DAY, ago
+from inboxgen.runtime.support.queries import SECONDS_PER_DAY, ago
 from inboxgen.spec import load
 from inboxgen.targets.sql.purge import purge_scripts
 from tests.product.interleavings.broker import MAX_REDELIVERIES, Copy

@@ -249,7 +249,7 @@ class QueuedSite:
         self._dropped = dropped_before.union(dropped)
         try:
             command.run(sessionmaker(engine), options)
-        except self._module("_core.commands.results").CommandError:
+        except self._module("_core.support.command_results").CommandError:
             self._dropped = dropped_before
         except sa.exc.DBAPIError as error:  # The operator reads of a conflict or an outage.
             assert self._package.runtime.INBOX.classifier.classify(error).name == "TRANSIENT", error

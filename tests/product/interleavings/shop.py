@@ -6,7 +6,7 @@ from importlib import import_module
 
 from sqlalchemy.ext.asyncio import async_sessionmaker
 
-from inboxgen.runtime.queries import ago
+from inboxgen.runtime.support.queries import ago
 from tests.product.interleavings.broker import Broker, Message
 from tests.product.interleavings.explorer.access import PRIVATE, Access, Mode
 from tests.product.interleavings.tables import EFFECTS, empty_tables

@@ -36,7 +36,7 @@ def test_no_event_is_lost_or_repeated(open_database, on, shape):
     assert happened["applied"] and happened["dead"]
 
 
-RECEIVER, QUEUE = "_core/sync/webhook/receiver", "_core/webhook/request_queue"
+RECEIVER, QUEUE = "_core/sync/webhook/receiver", "_core/worker/request_queue"
 RETRY = "self._postpone([message.raw], decision.delay, RETRYING)"
 
 

@@ -15,7 +15,7 @@ from unittest.mock import patch
 import sqlalchemy as sa
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.runtime.queries import ago
+from inboxgen.runtime.support.queries import ago
 from tests.product.lifecycle.messages import Behavior, Message
 from tests.product.lifecycle.model import CONSUMERS, ON_UNKNOWN, Letter, State
 from tests.product.lifecycle.releases import RELEASES, SOURCE, import_module, migrate

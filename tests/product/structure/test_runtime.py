@@ -9,6 +9,7 @@ from inboxgen.runtime.core import shared_state
 from inboxgen.runtime.core.hold import Hold
 from tests.product.structure.runtime_modules import MODULES
 from tests.support import derive_sync
+from tests.support.pages import ROOT
 
 
 def imports(name):
@@ -51,6 +52,21 @@ def test_the_core_imports_only_itself_and_has_no_cycle():
     assert {*imported for imported in graph.values()} <= graph.keys()
     order = list(TopologicalSorter(graph).static_order())  # raises CycleError
     assert order.index("core.inbox") < order.index("core.hold") < order.index("core.claim")
+
+
+def test_the_manual_lists_every_folder_above_those_that_it_imports():
+    section = (ROOT / "docs/architecture.md").read_text(encoding="utf-8").partition("\n## The runtime\n")[2]
+    rows = re.findall(r"(?m)^\| (`\w+/`.*?) \|", section.partition("\n## ")[0])
+    folders = re.findall(r"`(\w+)/`", " ".join(rows))
+    assert {name.split("/")[0] for name in MODULES} == {*folders, "__init__.py", "version.py"}
+    upward = [
+        f"{name} imports {found}"
+        for name in MODULES
+        if "/" in name
+        for found in imports(name)
+        if found[0] == "." and folders.index(found.split(".")[1]) < folders.index(name.split("/")[0])
+    ]
+    assert upward == []
 
 
 def test_only_a_hold_assigns_to_its_fields():

@@ -13,7 +13,7 @@ import pytest
 import sqlalchemy
 from sqlalchemy import make_url
 
-from inboxgen.runtime.database_urls import UnusableURL, checked_url, may_expose_password
+from inboxgen.runtime.engines.urls import UnusableURL, checked_url, may_expose_password
 from inboxgen.runtime.worker.split_password import hide_split_password
 from tests.brokers.transport import rabbitmq, redis
 from tests.conftest import missing

@@ -229,18 +229,24 @@ def test_a_package_without_scoped_sessions_runs_services(app):
 
 SERVICES = {"sync/services", "sync/rebinding", "services/__init__", "services/write_log"}
 SERVICES |= {"sync/service_turns", "services/detached", "services/follow_ups", "services/function_writes"}
-SERVICES |= {"services/listeners", "optional_internals", "own_modules"}
+SERVICES |= {"services/listeners", "support/__init__", "support/optional_internals", "support/own_modules"}
 SERVICES |= {"services/binds", "services/request_info", "services/request_state"}
-SCOPES = {"scopes", "sync/scopes", "sync/scoped_delivery"}
-SCOPED_SERVICES = {"scopes", "sync/scoped_services", "services/scopes", "services/savepoints", "services/child_commits"}
+SCOPES = {"support/__init__", "support/scopes", "sync/scopes", "sync/scoped_delivery"}
+SCOPED_SERVICES = {
+    "support/scopes",
+    "sync/scoped_services",
+    "services/scopes",
+    "services/savepoints",
+    "services/child_commits",
+}
 
 
 @pytest.mark.parametrize(
     ("transaction", "extras", "added"),
     [
-        ("managed", "service_session", SERVICES),
+        ("managed", "service_session", SERVICES | {"sync/current_session"}),
         ("managed", "scoped_session", SCOPES),
-        ("managed", "service_session, scoped_session", SERVICES | SCOPES | SCOPED_SERVICES),
+        ("managed", "service_session, scoped_session", SERVICES | SCOPES | SCOPED_SERVICES | {"sync/current_session"}),
         ("caller", "service_session", SERVICES),
         ("caller", "scoped_session", set()),
         ("caller", "service_session, scoped_session", SERVICES | SCOPED_SERVICES),

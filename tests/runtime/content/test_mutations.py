@@ -59,7 +59,7 @@ RULES: dict[str, tuple[tuple[Change, ...], Callable[[Shop], str], str, str]] = {
         "DUPLICATE None",
     ),
     "the content of a completed message is compared": (
-        (Change("_core/markers", "differ(marker[inbox.fingerprint], fingerprint)", "False"),),
+        (Change("_core/inbox/markers", "differ(marker[inbox.fingerprint], fingerprint)", "False"),),
         other_content("credit"),
         "MISMATCH",
         "DUPLICATE",

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 import sqlalchemy as sa
 
-from inboxgen.runtime.queries import ago
+from inboxgen.runtime.support.queries import ago
 from tests.runtime.dead_letters.harness import fail
 from tests.support.outcomes import outcome_name
 

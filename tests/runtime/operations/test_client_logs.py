@@ -72,7 +72,7 @@ def test_info_records_and_the_text_of_other_exceptions_are_omitted(caplog):
 def test_a_repeated_line_is_logged_once_in_a_while_with_a_count(caplog, monkeypatch):
     logger = client_logger()
     for now in (0, 1, 299, 300):
-        monkeypatch.setattr("inboxgen.runtime.repeats.monotonic", lambda now=now: now)
+        monkeypatch.setattr("inboxgen.runtime.support.repeats.monotonic", lambda now=now: now)
         logger.error("refused after %dms", now)
     for partition in (0, 1):
         logger.error("partition %d was reset", partition)

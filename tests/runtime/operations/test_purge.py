@@ -15,7 +15,7 @@ from sqlalchemy import create_engine, event, select
 from sqlalchemy.orm import Session, sessionmaker
 
 from inboxgen.runtime.commands.purge.citus import CitusPurger
-from inboxgen.runtime.queries import IDS_PER_CITUS_NODE
+from inboxgen.runtime.support.queries import IDS_PER_CITUS_NODE
 from tests.runtime.external.harness import ExternalInbox
 from tests.runtime.operations.markers import OLD, WINDOW, YOUNG, left, mark, purge
 

@@ -10,7 +10,7 @@ import pytest
 from inboxgen.cli import run
 from inboxgen.diagnostics.report import Exit
 from inboxgen.runtime.commands.output import escape_unencodable_output, print_result, write_now
-from inboxgen.runtime.commands.results import CommandResult, metrics_result
+from inboxgen.runtime.support.command_results import CommandResult, metrics_result
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import pytest
 from inboxgen.dialects import DATABASES
 from inboxgen.runtime.commands.status.letter_states import letter_state
 from inboxgen.runtime.commands.status.state import OVERDUE_AFTER, LetterRow, MarkerRow, State, Status
-from inboxgen.runtime.queries import ago
+from inboxgen.runtime.support.queries import ago
 
 NOW = datetime(2030, 1, 1, tzinfo=UTC)
 SECOND = timedelta(seconds=1)

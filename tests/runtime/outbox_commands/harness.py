@@ -8,7 +8,7 @@ from uuid import uuid4
 
 import sqlalchemy as sa
 
-from inboxgen.runtime.queries import ago
+from inboxgen.runtime.support.queries import ago
 from tests.support.command_line import Call
 
 SECRET = "hunter2"

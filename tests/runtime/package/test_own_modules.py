@@ -5,7 +5,7 @@ from types import ModuleType
 
 import pytest
 
-from inboxgen.runtime.own_modules import name_in_core
+from inboxgen.runtime.support.own_modules import name_in_core
 from tests.support.generated import generated
 
 

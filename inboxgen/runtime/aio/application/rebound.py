@@ -6,7 +6,7 @@ from typing import TypeVar
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, AsyncSession
 
-from ...definition import InboxDefinition
+from ...inbox.definition import InboxDefinition
 from ..sessions import (
     FactoryWrapper,
     as_current,

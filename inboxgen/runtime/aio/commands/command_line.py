@@ -14,7 +14,8 @@ from ...commands.command import OfflineCommand, TransactionCommand
 from ...commands.disabled import explain_disabled
 from ...commands.output import escape_unencodable_output, print_note, print_result
 from ...commands.parser import Parser, mask_arguments
-from ...commands.results import (
+from ...core.errors import AtomicityError
+from ...support.command_results import (
     EXIT_INTERRUPTED,
     EXIT_OK,
     EXIT_UNHEALTHY,
@@ -23,7 +24,6 @@ from ...commands.results import (
     CommandResult,
     UsageError,
 )
-from ...core.errors import AtomicityError
 from ..flavor import run_to_end
 from ..maintenance import in_transaction
 from .command import SessionCommand

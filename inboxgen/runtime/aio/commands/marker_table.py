@@ -6,7 +6,7 @@ from logging import Logger
 from ...commands.output import driver_message
 from ...commands.probe.execution import Checks
 from ...commands.probe.startup import STEPS, run_step
-from ...commands.results import CommandError
+from ...support.command_results import CommandError
 from ..maintenance import in_transaction
 from ..sessions import Factory
 

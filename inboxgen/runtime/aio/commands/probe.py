@@ -9,8 +9,8 @@ from sqlalchemy.exc import DBAPIError
 from ...commands.probe.execution import Checks, find_missing, find_problems
 from ...commands.probe.findings import Findings
 from ...commands.probe.trial import Trial
-from ...commands.results import CommandResult
 from ...core.hold import hold_class
+from ...support.command_results import CommandResult
 from ..maintenance import in_transaction
 from ..sessions import Factory
 from .command import SessionCommand

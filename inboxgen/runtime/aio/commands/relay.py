@@ -9,12 +9,12 @@ from functools import partial
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncEngine
 
-from ...commands.engines import EngineSetup
 from ...commands.outbox.relay_arguments import RelayArguments
-from ...commands.results import CommandError, CommandResult, UsageError
 from ...deliveries.decisions import Unusable
+from ...engines.setup import EngineSetup
 from ...outbox.definition import Outbox
-from ...text import describe
+from ...support.command_results import CommandError, CommandResult, UsageError
+from ...support.text import describe
 from ...worker.arguments import touch_file
 from ...worker.engine import WorkerEngineSetup
 from ...worker.health import Health

@@ -43,16 +43,16 @@ from ...decoding.decoder import Decoder
 from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
-from ...definition import Key
 from ...deliveries.locations import error_location
 from ...deliveries.origins import is_own_error
 from ...deliveries.related_errors import describe_with_related
+from ...inbox.definition import Key
 from ...letters.failure import MismatchLetter, Noted
 from ...letters.letter import Letter, Row, broke_atomicity
 from ...letters.splitting import split_letter
 from ...letters.status import MISMATCH
 from ...letters.store import DeadLetters
-from ...text import describe, error_text, printable
+from ...support.text import describe, error_text, printable
 from ..letters.past_failures import PastFailures
 from ..letters.writes import write_with_retries
 from ..maintenance import in_transaction

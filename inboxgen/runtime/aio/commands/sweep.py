@@ -2,7 +2,7 @@
 
 from argparse import ArgumentParser, Namespace
 
-from ...commands.results import CommandResult, UsageError
+from ...support.command_results import CommandResult, UsageError
 from ..maintenance.sweep import DEFAULT_LIMIT, Sweeper
 from ..sessions import Factory
 from .command import SessionCommand

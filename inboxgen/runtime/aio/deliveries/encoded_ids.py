@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from typing import Generic, TypeVar
 
 from ...decoding.items import Item
-from ...definition import InboxDefinition, Key
 from ...deliveries.marker_search import first_marked
+from ...inbox.definition import InboxDefinition, Key
 from ..maintenance import in_transaction
 from ..sessions import Factory
 from .steps import Call

@@ -10,10 +10,10 @@ from sqlalchemy import func
 
 from ...decoding.decoder import Decoder
 from ...decoding.delivery import Delivery
-from ...definition import Key
 from ...deliveries import transitions
 from ...deliveries.causes import Causes
 from ...deliveries.stored_errors import stored_error
+from ...inbox.definition import Key
 from ...letters.decoded_keys import as_resend
 from ...letters.failure import Failure, Unfinished
 from ...letters.letter import Letter, Values
@@ -27,7 +27,7 @@ from ...letters.status import (
     Transition,
 )
 from ...letters.store import DeadLetters
-from ...text import describe, printable
+from ...support.text import describe, printable
 from ..letters.writes import change_letter
 from ..sessions import Factory
 

@@ -13,7 +13,6 @@ from typing import Generic, TypeVar
 from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
-from ...definition import Key
 from ...deliveries.counters import (
     ATTEMPTS_HEADER,
     FAILURES_HEADER,
@@ -25,7 +24,8 @@ from ...deliveries.counters import (
 )
 from ...deliveries.decisions import Action, Decision
 from ...deliveries.rules import Ending, Handled
-from ...text import printable
+from ...inbox.definition import Key
+from ...support.text import printable
 from ..sessions import Factory
 from .steps import AppSessions, Call
 

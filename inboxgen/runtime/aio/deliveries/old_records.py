@@ -10,8 +10,8 @@ from typing import Any, TypeVar
 
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
-from ...definition import InboxDefinition, Key
 from ...deliveries.marker_search import first_marked
+from ...inbox.definition import InboxDefinition, Key
 from ..maintenance import in_transaction
 from .steps import Call
 

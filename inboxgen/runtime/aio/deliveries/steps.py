@@ -5,17 +5,17 @@ from contextlib import AbstractContextManager
 from logging import ERROR, INFO, WARNING, Logger
 from typing import Any, Generic, NamedTuple, Protocol, TypeAlias, TypeVar
 
-from ...claim_notes import claim_note
 from ...decoding.decoder import Decoder
 from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
-from ...definition import Key
 from ...deliveries.counters import REASON_HEADER
 from ...deliveries.decisions import LEFT_TO_OTHER_COPIES, Action, Decision
 from ...deliveries.rules import Ending, Handled
-from ...outages import Outage
-from ...text import printable
+from ...inbox.definition import Key
+from ...support.claim_notes import claim_note
+from ...support.outages import Outage
+from ...support.text import printable
 from ..sessions import Factory
 
 _K = TypeVar("_K", bound=Key)

@@ -10,7 +10,6 @@ from typing import Generic, TypeVar
 
 from ...decoding.delivery import Delivery
 from ...decoding.items import Item
-from ...definition import Key
 from ...deliveries.counters import (
     ATTEMPTS_HEADER,
     REASON_HEADER,
@@ -20,8 +19,9 @@ from ...deliveries.counters import (
 )
 from ...deliveries.decisions import LEFT_TO_OTHER_COPIES, Action, Decision
 from ...deliveries.rules import Ending, Handled
+from ...inbox.definition import Key
 from ...letters.failure import Failure, Noted, Unfinished
-from ...text import describe, printable
+from ...support.text import describe, printable
 from ..sessions import Factory
 from . import unfinished
 from .failures import Failures

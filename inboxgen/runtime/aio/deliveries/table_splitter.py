@@ -11,12 +11,12 @@ from typing import Generic, TypeVar
 
 from ...decoding.delivery import Delivery
 from ...decoding.items import Item
-from ...definition import Key
 from ...deliveries.counters import attempts_of
 from ...deliveries.decisions import Decision
+from ...inbox.definition import Key
 from ...letters.shared_bodies import release_body
 from ...letters.status import LetterStatus
-from ...text import describe
+from ...support.text import describe
 from ..letters.writes import change_letter
 from ..maintenance import in_transaction
 from .steps import Call

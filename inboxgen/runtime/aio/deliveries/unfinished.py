@@ -5,7 +5,7 @@ from typing import TypeVar
 import sqlalchemy as sa
 
 from ...decoding.delivery import Delivery
-from ...definition import Key
+from ...inbox.definition import Key
 from ...letters.delivery_rows import has_body_of, identities_of
 from ...letters.status import FAILING, IN_FLIGHT
 from ..maintenance import in_transaction

@@ -8,8 +8,8 @@ from typing import TypeVar
 from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
-from ...definition import Key
 from ...features.ignore_older.topics import OffsetVersions
+from ...inbox.definition import Key
 from ..deliveries.steps import Call
 from ..maintenance import in_transaction
 from ..sessions import Factory

@@ -7,7 +7,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 
 from ...features.ignore_older.rules import NewVersion
 from ...features.ignore_older.table import VersionTable
-from ...outcomes import Report
+from ...inbox.outcomes import Report
 
 _S = TypeVar("_S", bound=AsyncSession)
 _M = TypeVar("_M")

@@ -9,7 +9,7 @@ from sqlalchemy import Connection
 from sqlalchemy.exc import StatementError
 
 from ...core.classifier import Fault
-from ...definition import InboxDefinition, Key
+from ...inbox.definition import InboxDefinition, Key
 from ...letters.failure import Change
 from ...letters.letter import Letter, Values
 from ...letters.status import Transition

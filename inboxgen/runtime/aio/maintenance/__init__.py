@@ -6,8 +6,8 @@ from typing import TypeVar
 from sqlalchemy import Connection
 
 from ...core.hold import Hold, hold_of
-from ...definition import InboxDefinition
-from ...failover import leaving_read_only_server
+from ...engines.failover import leaving_read_only_server
+from ...inbox.definition import InboxDefinition
 from ..flavor import core_connection
 from ..restart import forbid_restart, run_restartable
 from ..sessions import Factory, open_session

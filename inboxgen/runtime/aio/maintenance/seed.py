@@ -10,7 +10,7 @@ from sqlalchemy.exc import DBAPIError, IntegrityError
 from ...commands.seed.seeder import CopiedPage, Seeded, Seeder
 from ...commands.seed.source import Position
 from ...core.classifier import Fault
-from ...definition import InboxDefinition
+from ...inbox.definition import InboxDefinition
 from ..sessions import Factory
 from . import in_transaction
 

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from contextlib import AbstractAsyncContextManager, nullcontext
 
 from ...outbox.message import OutgoingMessage
-from ...text import describe
+from ...support.text import describe
 from . import flavor
 
 Send = Callable[[OutgoingMessage], object]

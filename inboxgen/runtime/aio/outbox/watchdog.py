@@ -11,13 +11,13 @@ from threading import Event, Lock, Thread
 
 from sqlalchemy import Engine
 
-from ...outages import Outage
 from ...outbox.attempt import Attempt
 from ...outbox.connections import separate_connection
 from ...outbox.definition import Outbox
 from ...outbox.renewals import ClaimRenewer
 from ...outbox.stalls import give_up
-from ...text import describe
+from ...support.outages import Outage
+from ...support.text import describe
 from ...worker.health import Health
 from ..worker import flavor as tasks
 from . import flavor

@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 
 from ...core.classifier import Verdict
 from ...core.errors import AtomicityError
-from ...definition import Key
+from ...inbox.definition import Key
 from ..deduplication import Deduplication
 from .trial import Trial, expect, expect_error, short_lock_timeout
 

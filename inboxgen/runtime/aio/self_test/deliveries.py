@@ -17,7 +17,7 @@ from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ...core.errors import AtomicityError
-from ...outcomes import Status
+from ...inbox.outcomes import Status
 from ..consume import Marking
 from ..sessions import engine_of
 from .trial import Trial, expect, expect_error, short_lock_timeout

@@ -8,7 +8,7 @@ import sqlalchemy as sa
 from sqlalchemy import event
 
 from ...outbox.definition import Outbox
-from ...queries import skip_uncommitted
+from ...support.queries import skip_uncommitted
 from .trial import Trial
 
 

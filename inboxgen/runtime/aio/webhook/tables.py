@@ -9,9 +9,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection
 
 from ...core.classifier import Fault
 from ...core.errors import AtomicityError
-from ...definition import InboxDefinition
+from ...inbox.definition import InboxDefinition
+from ...support.text import describe, printable, with_grantee
 from ...tables.declared import declared_tables
-from ...text import describe, printable, with_grantee
 from ..sessions import Factory, open_session
 from .flavor import run_within
 

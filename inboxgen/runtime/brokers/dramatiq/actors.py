@@ -21,7 +21,7 @@ from ...decoding.delivery import Delivery, describe_error
 from ...deliveries.counters import ATTEMPTS_HEADER, attempts_of
 from ...deliveries.decisions import Action, Decision
 from ...deliveries.interruptions import Conclude, LatestAttempt, watch_attempts
-from ...text import printable
+from ...support.text import printable
 from ..suspects import Suspects
 from ..task_content import content_of
 from .messages import read_message, track_delivery

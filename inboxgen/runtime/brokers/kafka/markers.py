@@ -6,8 +6,8 @@ from typing import Any, NamedTuple, Protocol
 
 import sqlalchemy as sa
 
-from ...definition import InboxDefinition
-from ...queries import read, skip_uncommitted
+from ...inbox.definition import InboxDefinition
+from ...support.queries import read, skip_uncommitted
 
 
 class LastMarker(NamedTuple):

@@ -15,7 +15,7 @@ from functools import partial
 from confluent_kafka import KafkaException
 
 from ...deliveries.decisions import Unusable
-from ...shell import quote
+from ...support.shell import quote
 from ...worker.arguments import UNCHANGED_TOPIC_IDS
 from .checkpoints import Checkpoint
 from .configuration import client_config

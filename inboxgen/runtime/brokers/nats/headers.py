@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from ...text import as_text
+from ...support.text import as_text
 
 _VERSION = b"NATS/1.0"
 

@@ -7,7 +7,7 @@ from nats.aio.msg import Msg
 from ...decoding.delivery import Delivery
 from ...decoding.envelope import Envelope, Origin
 from ...deliveries.counters import REASON_HEADER
-from ...text import as_text, printable
+from ...support.text import as_text, printable
 from .headers import RawHeaders
 from .settings import NatsSettings
 

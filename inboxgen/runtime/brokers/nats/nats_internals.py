@@ -6,7 +6,7 @@ from nats.aio.client import Client, __version__
 from nats.protocol import command
 
 from ...deliveries.decisions import Unusable
-from ...text import as_text
+from ...support.text import as_text
 from ..client_names import require_client_names
 from .headers import RawHeaders
 

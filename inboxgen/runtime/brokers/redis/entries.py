@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from ...decoding.delivery import Delivery
 from ...decoding.envelope import Envelope, Origin
-from ...text import as_text
+from ...support.text import as_text
 from .faststream_envelope import unwrap
 from .settings import RedisSettings
 

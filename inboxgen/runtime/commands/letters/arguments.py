@@ -3,9 +3,9 @@
 import sys
 from argparse import ArgumentParser, Namespace
 
+from ...support.command_results import UsageError
 from ..advice import advised
 from ..output import is_terminal
-from ..results import UsageError
 from ..times import parse_time
 
 _ACTIONS = ("summary", "list", "show", "replay", "drop", "check")

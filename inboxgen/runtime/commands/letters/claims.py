@@ -7,9 +7,9 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from ...definition import Key
-from ...markers import differ
-from ...queries import read_clock
+from ...inbox.definition import Key
+from ...inbox.markers import differ
+from ...support.queries import read_clock
 from ..status.claims import Claims
 from ..status.messages import Messages
 from ..status.state import DROPPED_WITHOUT_EFFECT, MarkerRow, State, Status

@@ -10,9 +10,9 @@ import sqlalchemy as sa
 from ...decoding.decoder import Decoder
 from ...letters.letter import Row
 from ...letters.status import DEAD, IN_FLIGHT
-from ...text import printable
+from ...support.command_results import CommandError, CommandResult
+from ...support.text import printable
 from ..advice import advised
-from ..results import CommandError, CommandResult
 from ..status.letters import pages
 from ..status.state import MarkerRow, State, Status
 from ..status.with_letters import MessagesWithLetters

@@ -3,7 +3,7 @@
 from datetime import UTC, datetime, timedelta
 
 from ...letters.letter import Row, has_body
-from ...text import printable
+from ...support.text import printable
 from ..advice import release_command
 from ..status.letter_states import is_incomparable
 from ..status.state import FINISHED_STATES, LetterRow, State, Status

@@ -7,8 +7,8 @@ from typing import Protocol, TypeVar
 import sqlalchemy as sa
 
 from ...decoding.delivery import Delivery
-from ...definition import Key
 from ...deliveries.stored_errors import stored_error
+from ...inbox.definition import Key
 from ...letters.failure import AmbiguousLetter, Failure, MismatchLetter, Noted
 from ...letters.headers import stored_headers
 from ...letters.letter import Row

@@ -7,9 +7,9 @@ from datetime import datetime, timedelta
 import sqlalchemy as sa
 
 from ...letters.letter import Row
-from ...queries import read, read_clock, skip_uncommitted
+from ...support.command_results import UsageError
+from ...support.queries import read, read_clock, skip_uncommitted
 from ..consumers import ConsumerNames
-from ..results import UsageError
 from ..status.letters import pages
 from ..status.state import Status
 from ..status.with_letters import MessagesWithLetters

@@ -9,8 +9,8 @@ import sqlalchemy as sa
 
 from ...letters.letter import Row
 from ...letters.status import DEAD
+from ...support.command_results import CommandResult
 from ..output import table
-from ..results import CommandResult
 from ..status.with_letters import MessagesWithLetters
 from .selection import Selection
 from .views import describe_backlogs, describe_empty

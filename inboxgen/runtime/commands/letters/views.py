@@ -13,10 +13,10 @@ from ...deliveries.stored_errors import split_location
 from ...letters.headers import stored_headers, write_headers
 from ...letters.letter import Row, has_body
 from ...letters.status import MISMATCH, WAITING
-from ...text import printable
+from ...support.command_results import EXIT_UNHEALTHY, CommandError, CommandResult
+from ...support.text import printable
 from ..advice import advised
 from ..output import is_terminal, print_note, table
-from ..results import EXIT_UNHEALTHY, CommandError, CommandResult
 from ..status.letters import pages
 from ..status.with_letters import MessagesWithLetters
 from .arguments import given_filters

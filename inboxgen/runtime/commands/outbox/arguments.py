@@ -3,8 +3,8 @@
 from argparse import ArgumentParser, ArgumentTypeError, Namespace
 from uuid import UUID
 
+from ...support.command_results import UsageError
 from ..advice import advised
-from ..results import UsageError
 from ..times import parse_age
 
 

@@ -8,11 +8,11 @@ from typing import Any
 import sqlalchemy as sa
 
 from ...outbox.definition import Outbox
-from ...queries import read, read_clock, skip_uncommitted
-from ...text import printable
+from ...support.command_results import CommandResult
+from ...support.queries import read, read_clock, skip_uncommitted
+from ...support.text import printable
 from .. import output
 from ..exposition import Gauges, format_gauge
-from ..results import CommandResult
 
 _MAX_LISTED_ERRORS = 10
 # Part of the reason that a relay stores for a message whose attempt hangs.

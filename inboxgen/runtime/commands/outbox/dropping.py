@@ -10,9 +10,9 @@ import sqlalchemy as sa
 
 from ...outbox.definition import MAX_ERROR_LENGTH, Outbox
 from ...outbox.statements import RelayStatements
-from ...queries import ago, read, skip_uncommitted
-from ...text import printable
-from ..results import CommandResult
+from ...support.command_results import CommandResult
+from ...support.queries import ago, read, skip_uncommitted
+from ...support.text import printable
 from .backlog import select_summaries
 
 _BATCH_SIZE = 500  # below SQL Server's lock escalation and its limit on parameters

@@ -4,6 +4,7 @@ from argparse import ArgumentParser, Namespace
 from dataclasses import dataclass
 from pathlib import Path
 
+from ...support.command_results import UsageError
 from ...worker.arguments import (
     GRACE_SECONDS,
     Client,
@@ -16,7 +17,6 @@ from ...worker.arguments import (
     require_separate_files,
 )
 from ...worker.health import STALL_SECONDS
-from ..results import UsageError
 
 
 @dataclass(frozen=True, kw_only=True)

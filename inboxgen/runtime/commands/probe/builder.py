@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import ClassVar
 
-from ...text import with_grantee
+from ...support.text import with_grantee
 from .checks import Check
 from .tables import Table, Tables, TextKey
 from .templates import TRAILING_SPACE, Catalog, Scope, Template, text

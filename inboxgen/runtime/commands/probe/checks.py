@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-from ...shell import quote
+from ...support.shell import quote
 from ..advice import with_target
 from .tables import FormerKey
 from .texts import DESCRIPTIONS, TENANT

@@ -6,9 +6,9 @@ from dataclasses import KW_ONLY, dataclass
 import sqlalchemy as sa
 from sqlalchemy.exc import NoSuchTableError
 
-from ...definition import InboxDefinition
+from ...engines.pooling import announced_pid
+from ...inbox.definition import InboxDefinition
 from ...tables.declared import declared_tables
-from ..pooling import announced_pid
 from .builder import CheckBuilder
 from .checks import Check, Row
 from .keys import fix_for, parse_keys

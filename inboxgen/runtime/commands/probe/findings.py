@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from ...support.command_results import CommandResult
 from ..output import driver_message
-from ..results import CommandResult
 from .checks import Check, Row
 from .texts import CONSEQUENCES, ESSENTIAL, WARNINGS
 

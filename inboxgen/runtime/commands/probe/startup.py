@@ -11,7 +11,7 @@ from logging import Logger
 
 import sqlalchemy as sa
 
-from ..results import CommandError
+from ...support.command_results import CommandError
 from .builder import CheckBuilder
 from .checks import Check, Row
 from .execution import Checks, fetch, find_problems, tenant_of

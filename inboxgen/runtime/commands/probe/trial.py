@@ -8,8 +8,8 @@ from uuid import UUID, uuid4
 import sqlalchemy as sa
 from sqlalchemy.orm import DeclarativeBase
 
-from ...definition import InboxDefinition, Key
-from ...queries import IDS_PER_CITUS_NODE, ago, skip_uncommitted
+from ...inbox.definition import InboxDefinition, Key
+from ...support.queries import IDS_PER_CITUS_NODE, ago, skip_uncommitted
 
 # The consumer names of the test marker and of a second row that acts as its effect.
 # The second must sort after the first. Otherwise, MySQL would block its insert behind

@@ -2,7 +2,7 @@
 
 import sqlalchemy as sa
 
-from ...queries import IDS_PER_CITUS_NODE
+from ...support.queries import IDS_PER_CITUS_NODE
 from .deletes import delete_all
 from .purger import Purger
 from .retention import Page

@@ -7,7 +7,7 @@ from dataclasses import KW_ONLY, dataclass
 
 import sqlalchemy as sa
 
-from ...queries import ago, read, skip_uncommitted
+from ...support.queries import ago, read, skip_uncommitted
 from ..status.with_letters import MessagesWithLetters
 from . import ACCEPTED_PREFIX_LENGTH, ACCEPTED_SUFFIX_PATTERN
 from .retention import Page, Retention, Selection

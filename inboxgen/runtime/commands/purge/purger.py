@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
-from ...queries import ago, skip_uncommitted
+from ...support.queries import ago, skip_uncommitted
 from .deletes import delete_unlocked, in_page
 from .retention import Page, Retention, Selection
 

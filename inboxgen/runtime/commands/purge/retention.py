@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
-from ...definition import InboxDefinition
-from ...queries import ago
+from ...inbox.definition import InboxDefinition
+from ...support.queries import ago
 
 
 class Page(NamedTuple):

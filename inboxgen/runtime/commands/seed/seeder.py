@@ -10,8 +10,8 @@ import sqlalchemy as sa
 
 from ...core.database import KeyParameter
 from ...core.keys import accepting_placeholders
-from ...definition import InboxDefinition, Key
-from ...queries import ago
+from ...inbox.definition import InboxDefinition, Key
+from ...support.queries import ago
 from .source import Position, Source
 from .values import to_string, to_time
 

@@ -4,7 +4,7 @@ from collections.abc import Collection
 from datetime import timedelta
 from typing import NamedTuple
 
-from ...shell import quote
+from ...support.shell import quote
 from ..advice import advised
 
 

@@ -6,9 +6,9 @@ from typing import Any, Literal
 
 import sqlalchemy as sa
 
-from ...definition import InboxDefinition
 from ...features.external.policies import Policy, policy_of
-from ...queries import ago
+from ...inbox.definition import InboxDefinition
+from ...support.queries import ago
 from ..advice import release_command
 from .markers import Markers
 from .state import KeyValues, MarkerRow

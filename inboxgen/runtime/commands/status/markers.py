@@ -6,9 +6,9 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from ...definition import InboxDefinition
-from ...parameters import has_key
-from ...queries import read, skip_uncommitted
+from ...inbox.definition import InboxDefinition
+from ...support.parameters import has_key
+from ...support.queries import read, skip_uncommitted
 from ..advice import advised
 from .state import KeyValues, MarkerRow
 

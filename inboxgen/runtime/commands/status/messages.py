@@ -5,8 +5,8 @@ from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
-from ...queries import read_clock
-from ...text import printable
+from ...support.queries import read_clock
+from ...support.text import printable
 from ..advice import advised
 from .backlog import Backlogs
 from .markers import Markers

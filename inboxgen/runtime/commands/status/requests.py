@@ -21,8 +21,8 @@ from ...letters.headers import stored_headers
 from ...letters.letter import Row
 from ...letters.request_identities import consumer_range, due_at, due_ranges
 from ...letters.status import IN_FLIGHT, WAITING
-from ...queries import read, read_clock
-from ...webhook.request_queue import LATE_AFTER
+from ...support.queries import read, read_clock
+from ...worker.request_queue import LATE_AFTER
 from .backlog import Backlog, Backlogs
 from .letters import Letters, pages
 from .state import KeyValues, LetterRow, RequestRow

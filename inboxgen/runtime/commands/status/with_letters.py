@@ -5,7 +5,7 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from ...queries import read_clock
+from ...support.queries import read_clock
 from .letter_states import describe_letter, is_incomparable, letter_state
 from .letters import ROWS_PER_QUERY, Letters
 from .markers import Markers

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 
 import sqlalchemy as sa
 
-from ...webhook.request_queue import LATE_AFTER
+from ...worker.request_queue import LATE_AFTER
 from ..advice import advised
 from .backlog import Backlogs, worker_advice
 from .letters import Letters

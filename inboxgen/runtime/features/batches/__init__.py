@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Never, TypeVar
 
 from ...core.errors import AtomicityError
-from ...outcomes import Report
+from ...inbox.outcomes import Report
 
 _R = TypeVar("_R")
 _H = TypeVar("_H")

@@ -4,8 +4,8 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Generic, TypeVar
 
 from ...core.rows import Row
-from ...definition import Key
-from ...outcomes import Report
+from ...inbox.definition import Key
+from ...inbox.outcomes import Report
 from . import Postponed
 
 _M = TypeVar("_M")

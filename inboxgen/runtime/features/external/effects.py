@@ -5,7 +5,7 @@ from inspect import isasyncgen, isawaitable, iscoroutine, isgenerator
 
 import sqlalchemy as sa
 
-from ...definition import InboxDefinition
+from ...inbox.definition import InboxDefinition
 from .leases import Leases
 from .policies import Policy
 from .statements import LeaseStatements

@@ -11,8 +11,8 @@ from typing import Any, NamedTuple, Never
 import sqlalchemy as sa
 
 from ...core.database import Database
-from ...definition import InboxDefinition, Model, Step, table_of
-from ...outcomes import Report
+from ...inbox.definition import InboxDefinition, Model, Step, table_of
+from ...inbox.outcomes import Report
 from .marker_updates import update_marker
 
 

@@ -5,7 +5,7 @@ from typing import Any
 import sqlalchemy as sa
 from sqlalchemy.ext.compiler import compiles
 
-from ...definition import InboxDefinition
+from ...inbox.definition import InboxDefinition
 
 
 class ExplicitUpdate(sa.Update):

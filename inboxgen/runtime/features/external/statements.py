@@ -3,7 +3,7 @@
 import sqlalchemy as sa
 
 from ...core.database import Database
-from ...definition import InboxDefinition
+from ...inbox.definition import InboxDefinition
 from .leases import Leases, literal
 from .marker_updates import update_marker
 

@@ -5,9 +5,9 @@ from typing import Any
 import sqlalchemy as sa
 
 from ...core.database import Database
-from ...definition import InboxDefinition
-from ...parameters import own_parameters
-from ...queries import skip_uncommitted
+from ...inbox.definition import InboxDefinition
+from ...support.parameters import own_parameters
+from ...support.queries import skip_uncommitted
 from .leases import Leases, literal
 from .marker_updates import ExplicitUpdate
 

@@ -10,8 +10,8 @@ from sqlalchemy.exc import IntegrityError
 
 from ...core.database import Database
 from ...core.hold import hold_on
-from ...definition import InboxDefinition, Model, table_of
-from ...queries import read
+from ...inbox.definition import InboxDefinition, Model, table_of
+from ...support.queries import read
 from .rules import NO_VERSION, NewVersion
 
 

@@ -13,7 +13,7 @@ from typing import NamedTuple
 import sqlalchemy as sa
 
 from ...decoding.delivery import Delivery
-from ...text import printable
+from ...support.text import printable
 from .rules import NewVersion
 from .table import StoredVersion, VersionTable
 

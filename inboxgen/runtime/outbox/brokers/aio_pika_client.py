@@ -9,7 +9,7 @@ from aiormq.exceptions import DeliveryError, PublishError
 
 from ...brokers.rabbitmq.aio_pika_client import Client
 from ...brokers.rabbitmq.pamqp_internals import properties_of
-from ...text import describe
+from ...support.text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
 from .alarm import Alarm
 from .amqp import address_of, content_of

@@ -8,7 +8,7 @@ from time import monotonic
 from typing import Any
 
 from ...deliveries.decisions import Unreachable, Unusable
-from ...text import describe
+from ...support.text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
 from .alarm import HEARTBEAT_SECONDS, Alarm
 from .py_amqp_internals import AlarmWatcher

@@ -5,7 +5,7 @@ from typing import Any
 
 from ...application.imports import import_setting
 from ...deliveries.decisions import Unusable
-from ...text import describe
+from ...support.text import describe
 
 _SETTING = "outbox.celery_app"
 celery: Any = import_module("celery")  # Celery has no type annotations

@@ -11,7 +11,7 @@ import pika
 
 from ...brokers.rabbitmq.pika_client import Client
 from ...brokers.rabbitmq.pika_internals import watch_for_close
-from ...text import describe
+from ...support.text import describe
 from ..message import CONFIRM_SECONDS, OutgoingMessage
 from .alarm import Alarm
 from .amqp import address_of, content_of

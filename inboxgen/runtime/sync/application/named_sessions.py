@@ -10,8 +10,8 @@ from sqlalchemy.orm import Session
 
 from ...application.imports import import_setting
 from ...core.errors import AtomicityError
-from ...definition import InboxDefinition
-from ...text import error_text
+from ...inbox.definition import InboxDefinition
+from ...support.text import error_text
 from ..sessions import LazyFactory, sessions_for
 
 

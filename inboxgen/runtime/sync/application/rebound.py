@@ -8,7 +8,7 @@ from typing import TypeVar
 from sqlalchemy import Connection, Engine
 from sqlalchemy.orm import Session
 
-from ...definition import InboxDefinition
+from ...inbox.definition import InboxDefinition
 from ..sessions import (
     FactoryWrapper,
     as_current,

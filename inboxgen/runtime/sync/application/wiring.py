@@ -12,7 +12,7 @@ from sqlalchemy import exc
 from ...application.imports import import_setting, is_importing
 from ...core.classifier import Fault
 from ...core.errors import AtomicityError
-from ...definition import InboxDefinition
+from ...inbox.definition import InboxDefinition
 from ..flavor import IS_ASYNC, run_like_a_handler
 from ..sessions import Factory, ensure_context, own_scope
 from ..transactions import transaction

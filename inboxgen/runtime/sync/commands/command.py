@@ -6,7 +6,7 @@ from argparse import Namespace
 from typing import Generic, TypeVar
 
 from ...commands.command import Command
-from ...commands.results import CommandResult
+from ...support.command_results import CommandResult
 
 _Sessions_contra = TypeVar("_Sessions_contra", contravariant=True)
 

@@ -10,18 +10,18 @@ from typing import Any
 from sqlalchemy import Engine, create_engine, event, exc, make_url
 
 from ...commands.command import Command
-from ...commands.engines import EngineSetup, check_database
 from ...commands.log import operations_log
 from ...commands.output import driver_message
 from ...commands.parser import Parser
-from ...commands.pooling import NameErrorReporter
-from ...commands.results import UsageError
 from ...commands.tenants import select_in_each_transaction
 from ...core.classifier import Fault
 from ...core.errors import AtomicityError
-from ...database_urls import MALFORMED, UnusableURL, checked_url, require_sync_driver
-from ...definition import InboxDefinition
-from ...text import with_grantee
+from ...engines.pooling import NameErrorReporter
+from ...engines.setup import EngineSetup, check_database
+from ...engines.urls import MALFORMED, UnusableURL, checked_url, require_sync_driver
+from ...inbox.definition import InboxDefinition
+from ...support.command_results import UsageError
+from ...support.text import with_grantee
 from ..application.named_sessions import import_sessions, session_error
 from ..application.rebound import Rebound
 from ..flavor import IS_ASYNC

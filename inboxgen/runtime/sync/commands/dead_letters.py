@@ -18,11 +18,11 @@ from ...commands.letters.replays import ReplayOptions
 from ...commands.letters.summary import summarize
 from ...commands.letters.views import LetterViews, describe_backlogs
 from ...commands.output import print_note
-from ...commands.results import CommandResult
 from ...commands.signals import deferring_signals
-from ...definition import Key
+from ...inbox.definition import Key
 from ...letters.shared_bodies import release_bodies
-from ...queries import read_clock
+from ...support.command_results import CommandResult
+from ...support.queries import read_clock
 from ..application.wiring import Wiring
 from ..letters.writes import write_with_retries
 from ..maintenance import in_transaction

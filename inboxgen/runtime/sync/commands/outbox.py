@@ -8,8 +8,8 @@ from ...commands.outbox.arguments import add_outbox_arguments, check_outbox_argu
 from ...commands.outbox.backlog import outbox_gauges, report_backlog
 from ...commands.outbox.dropping import SelectedRows, drop_message, report_count
 from ...commands.output import print_note, show_progress
-from ...commands.results import CommandError, CommandResult, metrics_result
 from ...outbox.definition import Outbox
+from ...support.command_results import CommandError, CommandResult, metrics_result
 from ..maintenance import in_transaction
 from ..sessions import Factory
 from .command import SessionCommand

@@ -6,8 +6,8 @@ from argparse import ArgumentParser, ArgumentTypeError, Namespace
 
 from ...commands.output import show_progress
 from ...commands.purge.purger import Purger
-from ...commands.results import CommandResult, UsageError
-from ...queries import SECONDS_PER_DAY
+from ...support.command_results import CommandResult, UsageError
+from ...support.queries import SECONDS_PER_DAY
 from ..maintenance.purge import run_purge
 from ..sessions import Factory
 from .command import SessionCommand

@@ -11,8 +11,8 @@ from functools import partial
 from math import inf
 from typing import TypeVar
 
-from ...commands.results import CommandError
 from ...deliveries.decisions import Unusable
+from ...support.command_results import CommandError
 from ...worker.health import STALL_SECONDS, Health
 from ...worker.health_files import HealthFiles
 from ...worker.split_password import hide_split_password

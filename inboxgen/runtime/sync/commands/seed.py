@@ -7,10 +7,10 @@ from argparse import ArgumentParser, Namespace
 from sqlalchemy.exc import DBAPIError
 
 from ...commands.output import driver_message, show_progress
-from ...commands.results import CommandError, CommandResult, UsageError
 from ...commands.seed.report import Progress, summarize
 from ...commands.seed.seeder import PAGE_SIZE, Seeder
 from ...core.classifier import Fault
+from ...support.command_results import CommandError, CommandResult, UsageError
 from ..maintenance.seed import run_seed
 from ..sessions import Factory
 from .command import SessionCommand

@@ -16,14 +16,14 @@ import sqlalchemy as sa
 from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
-from ...definition import Key
 from ...deliveries.counters import attempts_of
+from ...inbox.definition import Key
 from ...letters.decoded_keys import as_resend
 from ...letters.letter import Letter
 from ...letters.status import WAITING, LetterStatus
 from ...letters.store import DeadLetters
 from ...letters.writing import write_letter
-from ...queries import read_clock
+from ...support.queries import read_clock
 from ..letters.writes import write_with_retries
 from .steps import Call, Lookup
 from .table_splitter import TableSplitter

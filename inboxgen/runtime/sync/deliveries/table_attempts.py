@@ -11,7 +11,6 @@ from typing import Generic, TypeVar
 
 from ...decoding.delivery import Delivery
 from ...decoding.items import Item
-from ...definition import Key
 from ...deliveries.counters import (
     ATTEMPTS_HEADER,
     REASON_HEADER,
@@ -21,8 +20,9 @@ from ...deliveries.counters import (
 )
 from ...deliveries.decisions import LEFT_TO_OTHER_COPIES, Action, Decision
 from ...deliveries.rules import Ending, Handled
+from ...inbox.definition import Key
 from ...letters.failure import Failure, Noted, Unfinished
-from ...text import describe, printable
+from ...support.text import describe, printable
 from ..sessions import Factory
 from . import unfinished
 from .failures import Failures

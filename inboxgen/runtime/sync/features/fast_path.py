@@ -6,8 +6,8 @@ from typing import Any, TypeVar
 from sqlalchemy.exc import DBAPIError
 
 from ...core.classifier import Fault
-from ...outcomes import Report
-from ...text import describe
+from ...inbox.outcomes import Report
+from ...support.text import describe
 from ..consume import Marking
 
 _R = TypeVar("_R")

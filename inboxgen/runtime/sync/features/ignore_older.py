@@ -8,7 +8,7 @@ from sqlalchemy.orm import Session
 
 from ...features.ignore_older.rules import NewVersion
 from ...features.ignore_older.table import VersionTable
-from ...outcomes import Report
+from ...inbox.outcomes import Report
 
 _S = TypeVar("_S", bound=Session)
 _M = TypeVar("_M")

@@ -8,11 +8,11 @@ from typing import Generic, TypeVar
 import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
-from ...definition import Key
+from ...inbox.definition import Key
+from ...inbox.outcomes import Report
 from ...letters.failure import AmbiguousLetter, MismatchLetter, Noted
 from ...letters.status import ATOMICITY_ERRORS, MISMATCH, STATE_ERRORS
 from ...letters.store import DeadLetters
-from ...outcomes import Report
 from ..maintenance import in_transaction
 from ..sessions import Factory, require_factory, unscoped
 from .writes import write_with_retries

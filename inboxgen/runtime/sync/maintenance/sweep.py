@@ -12,11 +12,11 @@ from sqlalchemy.exc import DBAPIError
 from ...commands.log import operations_log
 from ...core.classifier import Fault
 from ...core.database import Database
-from ...definition import InboxDefinition
-from ...failover import leaving_read_only_server
+from ...engines.failover import leaving_read_only_server
 from ...features.external.policies import Policy, idempotency_key_of, policy_of
 from ...features.external.sweeps import Sweeps
-from ...parameters import own_parameters
+from ...inbox.definition import InboxDefinition
+from ...support.parameters import own_parameters
 from ..flavor import core_connection
 from ..sessions import Factory, open_session
 

@@ -10,7 +10,7 @@ from sqlalchemy.orm import Session
 
 from ...core.classifier import Verdict
 from ...core.errors import AtomicityError
-from ...definition import Key
+from ...inbox.definition import Key
 from ..deduplication import Deduplication
 from .trial import Trial, expect, expect_error, short_lock_timeout
 

@@ -18,7 +18,7 @@ from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import Session
 
 from ...core.errors import AtomicityError
-from ...outcomes import Status
+from ...inbox.outcomes import Status
 from ..consume import Marking
 from ..sessions import engine_of
 from .trial import Trial, expect, expect_error, short_lock_timeout

@@ -9,8 +9,8 @@ from typing import TypeVar
 from sqlalchemy import Connection
 
 from ...decoding.delivery import Delivery
-from ...definition import Key
 from ...deliveries.rules import Ending
+from ...inbox.definition import Key
 from ...letters.failure import Failure, Unfinished
 from ...letters.status import WORKER_CRASHED
 from ...webhook.resends import Resend, Resends

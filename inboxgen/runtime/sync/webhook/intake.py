@@ -6,9 +6,9 @@ from logging import Logger
 from time import monotonic
 
 from ...decoding.delivery import Delivery
-from ...text import describe
-from ...webhook.request_queue import LATE_AFTER, RequestQueue
+from ...support.text import describe
 from ...webhook.tenancy import TENANCY_HEADER, tenancy_of
+from ...worker.request_queue import LATE_AFTER, RequestQueue
 from ..letters.writes import write_with_retries
 from ..maintenance import in_transaction
 from ..restart import allowing_restart

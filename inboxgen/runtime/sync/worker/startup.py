@@ -9,8 +9,8 @@ from time import monotonic
 
 from ...core.classifier import Classifier, Fault
 from ...deliveries.decisions import Unreachable
-from ...outages import Outage
-from ...text import describe
+from ...support.outages import Outage
+from ...support.text import describe
 from ...worker.arguments import touch_file
 from ...worker.health import Health
 from ...worker.split_password import hide_split_password

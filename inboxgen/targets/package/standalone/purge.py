@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from inboxgen.dialects import databases_of
-from inboxgen.runtime.queries import ago
+from inboxgen.runtime.support.queries import ago
 from inboxgen.targets.package.operations.purge import PurgeContext
 
 

@@ -22,9 +22,9 @@ from ._core.core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.core.postgresql_hold import CursorHold
 from ._core.core.psycopg_internals import PsycopgHold
 from ._core.core.sqlite import SQLite, SQLiteHold
-from ._core.definition import InboxDefinition
 from ._core.guards.listeners import watch_deliveries
-from ._core.outcomes import Report
+from ._core.inbox.definition import InboxDefinition
+from ._core.inbox.outcomes import Report
 from .classifier import CLASSIFIER
 from .key import MessageKey
 from .models import Marker

@@ -14,9 +14,9 @@ from ._core.application.flask_context import FlaskApplication
 from ._core.core.errors import AtomicityError as AtomicityError
 from ._core.core.errors import RefusedWithoutMarker as RefusedWithoutMarker
 from ._core.core.sqlite import SQLite, SQLiteHold
-from ._core.definition import InboxDefinition
 from ._core.guards.listeners import watch_deliveries
-from ._core.outcomes import Report
+from ._core.inbox.definition import InboxDefinition
+from ._core.inbox.outcomes import Report
 from ._core.sync.application.context import AppContext
 from ._core.sync.application.named_sessions import lazy_sessions
 from ._core.sync.commits import open_service_session, register_callback

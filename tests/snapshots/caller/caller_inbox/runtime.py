@@ -18,7 +18,7 @@ from ._core.core.postgresql import PostgreSQL
 from ._core.core.postgresql_hold import CursorHold
 from ._core.core.psycopg_internals import PsycopgHold
 from ._core.core.sqlite import SQLite, SQLiteHold
-from ._core.definition import InboxDefinition
+from ._core.inbox.definition import InboxDefinition
 from ._core.sync.commits import open_service_session, register_callback
 from ._core.sync.sessions import AnySession, Factory
 from .classifier import CLASSIFIER

@@ -11,10 +11,10 @@ from dataclasses import replace
 
 from flask import Blueprint
 
+from ._core.adapters.flask_routes import OnGet, build_blueprint
+from ._core.adapters.flask_routes import Verify as Verify
 from ._core.sync.webhook.endpoint import Endpoint
 from ._core.webhook import handshakes
-from ._core.webhook.flask_routes import OnGet, build_blueprint
-from ._core.webhook.flask_routes import Verify as Verify
 from ._core.webhook.outages import OutageMemory
 from ._core.webhook.settings import WebhookSettings
 from .decoding import PARSER, key_of

@@ -10,7 +10,7 @@ from ._core.letters.failure import Failure as Failure
 from ._core.letters.keys import StoredKeys
 from ._core.letters.paths import Paths
 from ._core.letters.store import DeadLetters
-from ._core.webhook.request_queue import RequestQueue
+from ._core.worker.request_queue import RequestQueue
 from .decoding import DECODER, FORMAT
 from .key import MessageKey
 from .models import DeadLetter

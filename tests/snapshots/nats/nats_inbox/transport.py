@@ -4,8 +4,8 @@
 import logging
 from functools import partial
 
+from ._core.adapters.nats_receiver import NatsReceiver
 from ._core.aio.worker.supervisor import supervise
-from ._core.brokers.nats.receiver import NatsReceiver
 from ._core.brokers.nats.settings import NatsSettings
 from .worker import WORKER
 

@@ -7,7 +7,7 @@ from collections.abc import Callable, Mapping
 from uuid import UUID
 
 from . import messages
-from ._core.definition import table_of
+from ._core.inbox.definition import table_of
 from ._core.outbox import encoders
 from ._core.outbox.definition import Outbox, Route
 from ._core.outbox.message import OutgoingMessage as OutgoingMessage

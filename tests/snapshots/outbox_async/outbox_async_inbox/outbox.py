@@ -10,7 +10,7 @@ from . import messages
 from ._core.aio.outbox import relay
 from ._core.aio.outbox.publishing import add_message
 from ._core.aio.sessions import AnySession, Factory
-from ._core.definition import table_of
+from ._core.inbox.definition import table_of
 from ._core.outbox import encoders
 from ._core.outbox.definition import Outbox, Route
 from ._core.outbox.message import OutgoingMessage as OutgoingMessage

@@ -8,13 +8,13 @@ from sqlalchemy.ext.asyncio import AsyncSession
 
 from ....core.classifier import Fault
 from ....core.errors import AtomicityError, RefusedWithoutMarker
-from ....definition import Key
 from ....features.batches import MarkersCommitted
 from ....features.batches.progress import Outcomes, Progress
 from ....features.batches.statements import BatchStatements
-from ....markers import read_marker
-from ....outcomes import Report
-from ....text import describe
+from ....inbox.definition import Key
+from ....inbox.markers import read_marker
+from ....inbox.outcomes import Report
+from ....support.text import describe
 from ...consume import Marking
 from ...sessions import require_factory
 from ...transactions import check_isolation_level, transaction, wait_for_standby

@@ -5,10 +5,10 @@ from typing import TypeVar
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession
 
-from ....definition import Codec
 from ....features.batches.progress import Outcomes
-from ....markers import expect_none, store_result
-from ....outcomes import Report
+from ....inbox.definition import Codec
+from ....inbox.markers import expect_none, store_result
+from ....inbox.outcomes import Report
 from ...flavor import IS_ASYNC
 from .chunk import Chunk, Handling
 

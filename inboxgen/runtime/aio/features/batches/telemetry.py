@@ -5,7 +5,7 @@ from time import perf_counter
 from typing import Any, TypeVar
 
 from ....features.telemetry import Observer, Telemetry
-from ....outcomes import Report
+from ....inbox.outcomes import Report
 from .batch import Batch
 
 _S = TypeVar("_S")

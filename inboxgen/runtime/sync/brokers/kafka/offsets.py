@@ -9,7 +9,7 @@ from ....brokers.kafka.groups import Group
 from ....brokers.kafka.markers import LastMarker, Place, Positions, last_marker
 from ....brokers.kafka.recreation import RecreationCheck, check_end, end_offsets
 from ....brokers.kafka.settings import KafkaSettings
-from ....definition import InboxDefinition
+from ....inbox.definition import InboxDefinition
 from ....worker.protocol import Subscription
 from ...maintenance import in_transaction
 from ...sessions import Factory

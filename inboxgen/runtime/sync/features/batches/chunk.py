@@ -11,11 +11,11 @@ from ....core.classifier import Fault
 from ....core.errors import AtomicityError, RefusedWithoutMarker
 from ....core.hold import hold_of
 from ....core.other_sessions import current_watch
-from ....definition import Codec
 from ....features.batches import PROCESSED
 from ....features.batches.progress import Outcomes, Progress
 from ....features.batches.statements import STILL_OPEN, BatchStatements
-from ....text import describe
+from ....inbox.definition import Codec
+from ....support.text import describe
 from ...flavor import core_connection
 
 _S = TypeVar("_S", bound=Session)

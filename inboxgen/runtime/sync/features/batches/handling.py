@@ -7,10 +7,10 @@ from typing import TypeVar
 from sqlalchemy import Connection
 from sqlalchemy.orm import Session
 
-from ....definition import Codec
 from ....features.batches.progress import Outcomes
-from ....markers import expect_none, store_result
-from ....outcomes import Report
+from ....inbox.definition import Codec
+from ....inbox.markers import expect_none, store_result
+from ....inbox.outcomes import Report
 from ...flavor import IS_ASYNC
 from .chunk import Chunk, Handling
 

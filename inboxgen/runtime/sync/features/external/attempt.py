@@ -1,10 +1,10 @@
 # Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit.
 """Acquires a claim before the handler runs, and releases it if the handler fails."""
 
-from ....claim_notes import set_claim_note, set_claim_token
 from ....features.external.leases import Found
-from ....outcomes import Report
-from ....text import describe
+from ....inbox.outcomes import Report
+from ....support.claim_notes import set_claim_note, set_claim_token
+from ....support.text import describe
 from .lease import BaseClaim, find_tenant
 
 

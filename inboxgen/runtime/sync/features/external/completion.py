@@ -9,11 +9,11 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
 from ....core.classifier import Verdict
-from ....definition import Codec, InboxDefinition, Step
 from ....features.external.leases import Found
-from ....markers import expect_none
-from ....outcomes import Report
-from ....text import describe
+from ....inbox.definition import Codec, InboxDefinition, Step
+from ....inbox.markers import expect_none
+from ....inbox.outcomes import Report
+from ....support.text import describe
 from .lease import Lease
 
 _R = TypeVar("_R")

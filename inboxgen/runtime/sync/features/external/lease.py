@@ -11,11 +11,11 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 
 from ....core.database import Database
-from ....definition import Codec, InboxDefinition, Key, Step
 from ....features.external.effects import ExternalEffects, tenant_of
 from ....features.external.leases import Found
 from ....features.external.policies import idempotency_key_of, policy_of
-from ....outcomes import Report
+from ....inbox.definition import Codec, InboxDefinition, Key, Step
+from ....inbox.outcomes import Report
 from ...consume import Marking
 from ...restart import run_restartable
 from ...sessions import Factory, as_scoped, require_factory, unscoped

@@ -4,19 +4,19 @@ from collections.abc import Callable, Mapping
 from importlib import import_module
 from typing import Any
 
-from ...core.errors import AtomicityError
-from ...decoding.delivery import describe_error
-from ...definition import InboxDefinition
-from ...deliveries.decisions import Action, Decision
-from ...sync.deliveries.dispatcher import Dispatcher
-from ...sync.sessions import Factory
-from ...text import printable
-from ..suspects import Suspects
-from ..task_content import content_of
-from .canvas_internals import send_copies
-from .interruptions import requeue_when_interrupted
-from .requests import read_request
-from .retry_connection import retry_connection
+from ..brokers.celery.canvas_internals import send_copies
+from ..brokers.celery.interruptions import requeue_when_interrupted
+from ..brokers.celery.requests import read_request
+from ..brokers.celery.retry_connection import retry_connection
+from ..brokers.suspects import Suspects
+from ..brokers.task_content import content_of
+from ..core.errors import AtomicityError
+from ..decoding.delivery import describe_error
+from ..deliveries.decisions import Action, Decision
+from ..inbox.definition import InboxDefinition
+from ..support.text import printable
+from ..sync.deliveries.dispatcher import Dispatcher
+from ..sync.sessions import Factory
 
 OPTIONS = {
     "acks_late": True,  # after the commit

@@ -5,12 +5,12 @@ from typing import Any, NamedTuple, Never, Protocol, TypeVar
 
 import sqlalchemy as sa
 
-from .core.database import Database
-from .core.errors import RefusedWithoutMarker
-from .core.inbox import Inbox
-from .core.inbox import Key as Key
-from .core.inbox import Model as Model
-from .core.inbox import table_of as table_of
+from ..core.database import Database
+from ..core.errors import RefusedWithoutMarker
+from ..core.inbox import Inbox
+from ..core.inbox import Key as Key
+from ..core.inbox import Model as Model
+from ..core.inbox import table_of as table_of
 from .outcomes import Report
 
 _R = TypeVar("_R")

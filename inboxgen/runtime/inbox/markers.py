@@ -5,9 +5,9 @@ from typing import TypeVar
 
 import sqlalchemy as sa
 
+from ..support.parameters import has_key
 from .definition import Codec, InboxDefinition
 from .outcomes import Report
-from .parameters import has_key
 
 _R = TypeVar("_R")
 

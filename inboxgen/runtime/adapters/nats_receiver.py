@@ -11,22 +11,22 @@ from collections.abc import Sequence
 from nats.aio.msg import Msg
 from nats.errors import NoRespondersError
 
-from ...aio.worker.receiver import Receiver
-from ...deliveries.decisions import Action, Decision
-from ...worker.protocol import Message, Rejected, Subscription
-from .connection import NANOSECONDS, Connection, JetStreamError
-from .durables import Durable, find_full
-from .headers import RawHeaders
-from .messages import (
+from ..aio.worker.receiver import Receiver
+from ..brokers.nats.connection import NANOSECONDS, Connection, JetStreamError
+from ..brokers.nats.durables import Durable, find_full
+from ..brokers.nats.headers import RawHeaders
+from ..brokers.nats.messages import (
     copy_headers,
     dead_letter_stream,
     pointer_headers,
     read_message,
     shortened,
 )
-from .removals import RemovalWatch
-from .settings import NatsSettings
-from .setup import Setup
+from ..brokers.nats.removals import RemovalWatch
+from ..brokers.nats.settings import NatsSettings
+from ..brokers.nats.setup import Setup
+from ..deliveries.decisions import Action, Decision
+from ..worker.protocol import Message, Rejected, Subscription
 
 _MIN_PULL_SECONDS = 0.05  # a pull request without an expiry can stay open forever
 _TOO_LARGE = (10054, 10097)  # JetStream's error codes for a message and for its headers

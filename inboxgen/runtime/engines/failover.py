@@ -9,9 +9,9 @@ from contextlib import contextmanager
 
 from sqlalchemy import Engine
 
-from .definition import InboxDefinition
-from .error_causes import is_read_only
-from .optional_internals import discard_connections
+from ..inbox.definition import InboxDefinition
+from ..support.error_causes import is_read_only
+from ..support.optional_internals import discard_connections
 
 
 @contextmanager

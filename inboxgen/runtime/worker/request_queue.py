@@ -44,10 +44,10 @@ from ..letters.status import (
 )
 from ..letters.store import DeadLetters
 from ..letters.writing import fits
-from ..queries import skip_uncommitted
-from ..text import describe
-from ..worker.protocol import Message
-from .database_clock import DatabaseClock
+from ..support.database_clock import DatabaseClock
+from ..support.queries import skip_uncommitted
+from ..support.text import describe
+from .protocol import Message
 
 LEASE_SECONDS = 10
 # A request that has been due for longer has no worker, or too few.

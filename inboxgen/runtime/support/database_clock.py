@@ -6,7 +6,7 @@ from time import monotonic
 
 from sqlalchemy import Connection
 
-from ..queries import read_clock
+from .queries import read_clock
 
 _SYNCHRONIZE_SECONDS = 60
 

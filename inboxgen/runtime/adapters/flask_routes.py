@@ -11,9 +11,9 @@ from werkzeug import Response
 from werkzeug.wsgi import get_content_length
 
 from ..sync.webhook.endpoint import Endpoint
-from . import requests
-from .replies import Reply, unanswered, unreadable, unverified
-from .settings import WebhookSettings
+from ..webhook import requests
+from ..webhook.replies import Reply, unanswered, unreadable, unverified
+from ..webhook.settings import WebhookSettings
 
 Verify = Callable[[Request], bool | Response]
 OnGet = Callable[[Request], Response | None]

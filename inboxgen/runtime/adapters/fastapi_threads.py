@@ -3,8 +3,8 @@
 from fastapi.concurrency import run_in_threadpool
 
 from ..sync.webhook.endpoint import Endpoint
-from .replies import Reply
-from .requests import Request
+from ..webhook.replies import Reply
+from ..webhook.requests import Request
 
 
 class InThreads:

@@ -13,14 +13,14 @@ from typing import NamedTuple
 from nats.aio.msg import Msg
 from nats.errors import NoRespondersError
 
-from ...deliveries.counters import failures_of
-from ...deliveries.decisions import Decision
-from ...worker.protocol import Message, Rejected
-from .connection import NANOSECONDS, Connection, JetStreamError
-from .durables import Durable
-from .headers import RawHeaders
-from .receiver import NatsReceiver
-from .setup import find
+from ..brokers.nats.connection import NANOSECONDS, Connection, JetStreamError
+from ..brokers.nats.durables import Durable
+from ..brokers.nats.headers import RawHeaders
+from ..brokers.nats.setup import find
+from ..deliveries.counters import failures_of
+from ..deliveries.decisions import Decision
+from ..worker.protocol import Message, Rejected
+from .nats_receiver import NatsReceiver
 
 _MAX_AGE_SECONDS = 24 * 3600  # counters are never deleted, but expire
 _NO_MESSAGE = 10037  # JetStream's error code

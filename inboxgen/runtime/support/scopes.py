@@ -26,7 +26,7 @@ from typing import Any
 
 from sqlalchemy.util import ScopedRegistry
 
-from .core.errors import AtomicityError
+from ..core.errors import AtomicityError
 
 _AMBIGUOUS = (
     "the scoped session cannot tell which delivery or service the running thread "

@@ -9,9 +9,9 @@ from pathlib import Path
 from sqlalchemy import Engine, event, make_url
 from sqlalchemy.engine.interfaces import DBAPIConnection
 
+from ..support.command_results import UsageError
 from .keepalives import detect_vanished_hosts
 from .pooling import connect_args_for
-from .results import UsageError
 
 
 class EngineSetup:

@@ -12,15 +12,15 @@ from typing import Any
 
 from redis.exceptions import AskError, NoPermissionError, ReadOnlyError, ResponseError
 
-from ...aio.worker.receiver import Receiver
-from ...deliveries.counters import REASON_HEADER, attempts_of, failures_of
-from ...deliveries.decisions import Decision
-from ...worker.protocol import Message, Rejected, Subscription
-from .entries import Converter, Entry, dead_letter_stream
-from .settings import RedisSettings
-from .setup import connect, prepare_group
-from .tls import explaining_tls_errors
-from .trimming import TrimWatch
+from ..aio.worker.receiver import Receiver
+from ..brokers.redis.entries import Converter, Entry, dead_letter_stream
+from ..brokers.redis.settings import RedisSettings
+from ..brokers.redis.setup import connect, prepare_group
+from ..brokers.redis.tls import explaining_tls_errors
+from ..brokers.redis.trimming import TrimWatch
+from ..deliveries.counters import REASON_HEADER, attempts_of, failures_of
+from ..deliveries.decisions import Decision
+from ..worker.protocol import Message, Rejected, Subscription
 
 IDLE = 60_000  # milliseconds until an entry is claimed, and so its longest delay
 # All workers share these names: deleting a Redis consumer drops its pending entries.

@@ -5,7 +5,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, NestedTransaction
 
-from .core.sqlalchemy_internals import require_connection_names, require_names
+from ..core.sqlalchemy_internals import require_connection_names, require_names
 
 _require = partial(require_names, library="SQLAlchemy", purpose="hold a transaction")
 

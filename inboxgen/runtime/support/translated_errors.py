@@ -2,7 +2,7 @@
 
 from sqlalchemy import Dialect, exc
 
-from .core.errors import AtomicityError
+from ..core.errors import AtomicityError
 from .error_causes import find_cause
 
 

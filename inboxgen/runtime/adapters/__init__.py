@@ -1,0 +1,1 @@
+"""Connects a library that is only sync or only async to sync/ or aio/."""
