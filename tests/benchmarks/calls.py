@@ -227,19 +227,25 @@ class Server:
             self._inbox = import_module(PACKAGE)
 
     def take_turn(self, path):
+        turn = self.prepare(path)
+        started, cpu_started = perf_counter(), process_time()
+        self.take(turn)
+        seconds, cpu_seconds = perf_counter() - started, process_time() - cpu_started
+        return seconds / turn.messages, cpu_seconds / turn.messages, turn.effects
+
+    def prepare(self, path):
         if path not in self._paths:
             paths_class = AsyncPaths if self._is_async else Paths
             self._paths[path] = paths_class(self._create_sessions(), self._inbox, self._setup.singles)
             gc.freeze()  # otherwise the imports cause a full collection in some measured turn
-        turn = self._paths[path].prepare(path)
-        started, cpu_started = perf_counter(), process_time()
+        return self._paths[path].prepare(path)
+
+    def take(self, turn):
         if self._is_async:
             self._runner.run(_await_each(turn))
         else:
             for argument in turn.arguments:
                 turn.function(argument)
-        seconds, cpu_seconds = perf_counter() - started, process_time() - cpu_started
-        return seconds / turn.messages, cpu_seconds / turn.messages, turn.effects
 
     def _create_sessions(self):
         if self._setup.has_worker_engine:

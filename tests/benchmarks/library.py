@@ -127,7 +127,7 @@ class Caller:
 
 
 @contextmanager
-def _started(setup):
+def started(setup):
     command = [sys.executable, "-m", "tests.benchmarks.calls"]
     with subprocess.Popen(command, cwd=ROOT, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         try:
@@ -138,7 +138,7 @@ def _started(setup):
             process.kill()
 
 
-def measure(variants, databases, options, *, on_one_core=False, start=_started):
+def measure(variants, databases, options, *, on_one_core=False, start=started):
     """Return the Costs of each variant. Raise an error if the databases do not get the expected number of effects."""
     random = Random(options.seed)
     costs = no_costs(variants)
@@ -156,7 +156,7 @@ def no_costs(variants):
 
 
 @contextmanager
-def warm_callers(variants, databases, start=_started):
+def warm_callers(variants, databases, start=started):
     """Yield a new process for each setup of the variants. Afterwards, check the effects of their turns."""
     before = sum(database.count_effects() for database in databases)
     with ExitStack() as stack:

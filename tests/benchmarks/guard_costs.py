@@ -1,0 +1,69 @@
+"""What a standalone `consume_*` costs on each driver, in the client's instructions and in round trips.
+
+Unlike times, these counts hardly depend on what else the machine is doing. This needs Valgrind.
+
+Run: python -m tests.benchmarks.guard_costs
+"""
+
+from argparse import ArgumentParser
+from pathlib import Path
+from tempfile import TemporaryDirectory
+
+from tests.benchmarks import counted_drivers
+from tests.benchmarks.callgrind import WARM_UP_TURNS, count_instructions, require_valgrind
+from tests.benchmarks.calls import SINGLES, Setup
+from tests.benchmarks.choices import STANDALONE_MANAGED, generate_package
+from tests.benchmarks.counted_drivers import BASELINES, WITH_INBOX
+from tests.benchmarks.drivers import DRIVERS
+from tests.benchmarks.figures import ROOT, print_header, print_row
+from tests.benchmarks.library import Database, check_effects, started, url_text
+from tests.benchmarks.round_trips import counting
+
+
+def count_round_trips(url, folder):
+    """Return the round trips per message by path, and the rows written."""
+    counts = {}
+    with counting(url) as proxy, started(Setup(url_text(proxy.url), folder)) as caller:
+        for path in (*BASELINES, *WITH_INBOX):
+            for _ in range(WARM_UP_TURNS):
+                caller.take_turn(path)
+            before = proxy.trips
+            caller.take_turn(path)
+            counts[path] = (proxy.trips - before) / SINGLES
+    return counts, caller.effects
+
+
+def cells(counts, unit):
+    """Return those without an inbox, by hand and with one. The last two also have the count for a duplicate."""
+    plain, *others = (f"{count / unit:,.0f}" for count in counts.values())
+    return plain, " / ".join(others[:2]), " / ".join(others[2:])
+
+
+def measure(driver, root):
+    folder = generate_package(root, STANDALONE_MANAGED, driver.api, ROOT)
+    with driver.database() as url:
+        database = Database(driver.for_setup(url), folder)
+        instructions, expected = count_instructions(counted_drivers, [url_text(url), folder])
+        trips, effects = count_round_trips(url, folder) if url.host else (dict.fromkeys(instructions, 0), 0)
+        check_effects(database.count_effects(), expected + effects)
+    ratio = instructions["consume"] / instructions["by_hand"]
+    print_row(driver.title, *cells(instructions, 1000), f"{ratio:.2f}", *cells(trips, 1))
+
+
+def main():
+    parser = ArgumentParser(description=__doc__)
+    parser.add_argument("--drivers", nargs="+", choices=DRIVERS, default=list(DRIVERS))
+    options = parser.parse_args()
+    require_valgrind(parser)
+    print_header(
+        "Driver",
+        *("Thousand instructions: no inbox", "By hand", "`consume_*`", "New, against by hand"),
+        *("Round trips: no inbox", "By hand", "`consume_*`"),
+    )
+    with TemporaryDirectory() as root:
+        for name in options.drivers:
+            measure(DRIVERS[name], Path(root))
+
+
+if __name__ == "__main__":
+    main()
