@@ -281,10 +281,14 @@ class SQLiteHold(Hold):
     def _finish(self) -> None:
         if self._unfinished is not None:
             if self._dialect.is_async:
-                wait_for(self._unfinished.close())
+                wait_for(self._finish_async())
             else:
                 self._unfinished.close()
             self._unfinished = None
+
+    async def _finish_async(self) -> None:
+        """Unlike the cursor's own coroutine, this keeps it out of a traceback."""
+        await self._unfinished.close()
 
     def _rows(self, sql: str) -> Any:
         if self._dialect.is_async:
