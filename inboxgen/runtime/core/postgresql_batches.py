@@ -1,9 +1,6 @@
-"""Claims a batch on PostgreSQL with one INSERT.
+"""Claims a batch on PostgreSQL with one INSERT."""
 
-Each column is one array, so one statement serves every size.
-"""
-
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 import sqlalchemy as sa
@@ -12,48 +9,35 @@ from sqlalchemy.orm import Session
 from .batches import Keys
 from .caller_claim import claimed_keys, record_claims
 from .claim import send_pending_savepoint
-from .database import insert_if_new
 from .errors import RefusedWithoutMarker
 from .event_loop import blocked_task
 from .hold import Hold
 from .inbox import Inbox, Key
 from .postgresql import HAS_STANDBY, WRITE_WAL, PostgreSQL
-
-# pg8000 has arrays too, but sends the string "null" in one as NULL.
-ARRAY_DRIVERS = ("psycopg", "psycopg2", "asyncpg")
+from .postgresql_arrays import insert_arrays, unnest
 
 
 class ArrayClaims:
-    """The statements of one inbox. `key_types` has the elements' type for each column.
+    """The statements of one inbox."""
 
-    A string is TEXT, because a cast to VARCHAR(n) would truncate it, and merge keys.
-    """
-
-    def __init__(self, inbox: Inbox, key_types: Mapping[str, Any]) -> None:
+    def __init__(self, inbox: Inbox) -> None:
         self._inbox = inbox
-        self._names = [*key_types]
         table, database = inbox.table, inbox.backends["postgresql"].database
         assert isinstance(database, PostgreSQL)
-        extra = dict.fromkeys(inbox.extra.names if inbox.extra else (), sa.Text)
-        keys, rows = _unnest(key_types), _unnest({**key_types, **extra})
+        key = {column.name: column for column in inbox.unique_key[:-1]}
+        self._names = [*key]
+        extra = {n: table.c[n] for n in (inbox.extra.names if inbox.extra else ())}
+        insert = insert_arrays(inbox, key | extra, inbox.consumer)
+        self.insert = insert.returning(*key.values())
+
+        keys = unnest(key)
         consumer = sa.bindparam(inbox.consumer, type_=sa.String)
-
-        values: dict[str, Any] = {name: rows.c[name] for name in (*key_types, *extra)}
-        values[inbox.consumer] = consumer.label(inbox.consumer)
-        values |= {
-            inbox.received_at: database.now(),
-            inbox.processed_at: database.now(),
-        }
-        in_order = sa.select(*values.values()).order_by(rows.c.ordinality)
-        insert = insert_if_new(table, inbox.unique_key).from_select([*values], in_order)
-        self.insert = insert.returning(*(table.c[name] for name in key_types))
-
-        matches = [table.c[name] == keys.c[name] for name in key_types]
+        matches = [column == keys.c[name] for name, column in key.items()]
         matches.append(table.c[inbox.consumer] == consumer)
         matches += [
-            database.same_text(table.c[name], keys.c[name])
-            for name, element in key_types.items()
-            if element is sa.Text
+            database.same_text(column, keys.c[name])
+            for name, column in key.items()
+            if column.type.python_type is str
         ]
         proof = database.prove(table, matches, keys).add_columns(HAS_STANDBY)
         self.find = proof.order_by(keys.c.ordinality)
@@ -66,7 +50,7 @@ class ArrayClaims:
         # Only a single claim detects a wait that would freeze an event loop.
         if not keys or blocked_task(connection):
             return None
-        if connection.dialect.driver not in ARRAY_DRIVERS:
+        if connection.dialect.name != "postgresql":
             return None
         send_pending_savepoint(self._inbox, session, connection)
         inserted = self._insert(hold, consumer, keys)
@@ -121,10 +105,3 @@ class ArrayClaims:
         columns = map(list, zip(*keys, strict=True))
         arrays: dict[str, object] = dict(zip(self._names, columns, strict=True))
         return {**arrays, self._inbox.consumer: consumer}
-
-
-def _unnest(types: Mapping[str, Any]) -> sa.FromClause:
-    """Return a table with a column for each array, and with numbered rows."""
-    arrays = [sa.bindparam(name, type_=sa.ARRAY(types[name])) for name in types]
-    rows = sa.func.unnest(*arrays).table_valued(*types, with_ordinality="ordinality")
-    return rows.render_derived(name="unnested")

@@ -24,7 +24,7 @@ from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.sql_reader import split
 
-ARRAY_DRIVERS = [name for name in drivers_of("postgresql") if name != "pg8000"]  # pg8000 claims each key by itself.
+ARRAY_DRIVERS = drivers_of("postgresql")
 
 
 @pytest.fixture(params=["none", "copy"])

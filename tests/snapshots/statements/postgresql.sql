@@ -14,10 +14,10 @@ VALUES (:id, :aggregatetype, :aggregateid, :type, :payload, :headers, statement_
 SELECT
     (SELECT age(xmin) > 0 OR tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7) AS is_proven
      FROM ONLY "inbox"
-     WHERE "inbox"."message_id" = unnested.message_id AND "inbox"."consumer" = :consumer) AS is_proven,
+     WHERE "inbox"."message_id" = unnested."message_id" AND "inbox"."consumer" = :consumer) AS is_proven,
          current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery() AS inbox__has_standby
-FROM unnest(:message_id)
-WITH ORDINALITY AS unnested(message_id, ordinality),
+FROM unnest(CAST(:message_id AS UUID[]))
+WITH ORDINALITY AS unnested("message_id", ordinality),
 (SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults
 ORDER BY unnested.ordinality;
 
@@ -26,9 +26,9 @@ ORDER BY unnested.ordinality;
 --   A row: that message is new.
 --   No row for a message: its claim is rejected. The next statement checks whether it is a duplicate.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
-SELECT unnested.message_id, :consumer AS consumer, statement_timestamp(), statement_timestamp()
-FROM unnest(:message_id)
-WITH ORDINALITY AS unnested(message_id, ordinality)
+SELECT unnested."message_id", :consumer AS consumer, statement_timestamp(), statement_timestamp()
+FROM unnest(CAST(:message_id AS UUID[]))
+WITH ORDINALITY AS unnested("message_id", ordinality)
 ORDER BY unnested.ordinality
 ON CONFLICT ("message_id", "consumer") DO NOTHING
 RETURNING "inbox"."message_id";
@@ -241,33 +241,36 @@ ON CONFLICT ("<INBOX>_id", "consumer") DO NOTHING;
 
 -- Used by: app_sessions, batch, outbox
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
-INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") SELECT batch.inbox__value0,
-    :consumer AS anon_1, statement_timestamp(), statement_timestamp()
-FROM unnest(CAST(:message_id AS UUID[])) WITH ORDINALITY AS batch(inbox__value0, place) ORDER BY batch.place
+INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at") SELECT unnested.inbox__value0,
+    :consumer AS consumer, statement_timestamp(), statement_timestamp()
+FROM unnest(CAST(:message_id AS UUID[])) WITH ORDINALITY AS unnested(inbox__value0, ordinality)
+    ORDER BY unnested.ordinality
 ON CONFLICT ("message_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Used by: each
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint") SELECT batch.inbox__value0,
-    :consumer AS anon_1, statement_timestamp(), statement_timestamp(), batch.inbox__value1
+INSERT INTO "inbox" ("event_id", "fingerprint", "consumer", "received_at", "processed_at")
+    SELECT unnested.inbox__value0, unnested.inbox__value1, :consumer AS consumer, statement_timestamp(),
+    statement_timestamp()
 FROM unnest(CAST(:event_id AS TEXT[]), CAST(:fingerprint AS TEXT[])) WITH ORDINALITY
-    AS batch(inbox__value0, inbox__value1, place) ORDER BY batch.place
+    AS unnested(inbox__value0, inbox__value1, ordinality) ORDER BY unnested.ordinality
 ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Used by: extra_columns_worker
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "currency", "event_type")
-    SELECT batch.inbox__value0, :consumer AS anon_1, statement_timestamp(), statement_timestamp(), batch.inbox__value1,
-    batch.inbox__value2
+INSERT INTO "inbox" ("event_id", "currency", "event_type", "consumer", "received_at", "processed_at")
+    SELECT unnested.inbox__value0, unnested.inbox__value1, unnested.inbox__value2, :consumer AS consumer,
+    statement_timestamp(), statement_timestamp()
 FROM unnest(CAST(:event_id AS TEXT[]), CAST(:currency AS TEXT[]), CAST(:event_type AS TEXT[])) WITH ORDINALITY
-    AS batch(inbox__value0, inbox__value1, inbox__value2, place) ORDER BY batch.place
+    AS unnested(inbox__value0, inbox__value1, inbox__value2, ordinality) ORDER BY unnested.ordinality
 ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Used by: sqs_lambda
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
-INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at") SELECT batch.inbox__value0,
-    :consumer AS anon_1, statement_timestamp(), statement_timestamp()
-FROM unnest(CAST(:event_id AS TEXT[])) WITH ORDINALITY AS batch(inbox__value0, place) ORDER BY batch.place
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at") SELECT unnested.inbox__value0,
+    :consumer AS consumer, statement_timestamp(), statement_timestamp()
+FROM unnest(CAST(:event_id AS TEXT[])) WITH ORDINALITY AS unnested(inbox__value0, ordinality)
+    ORDER BY unnested.ordinality
 ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Used by: dead_letters, external

@@ -23,7 +23,6 @@ from collections.abc import Iterable
 from contextlib import AbstractContextManager
 from typing import Any, TypeVar
 
-import sqlalchemy as sa
 from sqlalchemy.orm import Session, scoped_session
 
 from ._core.core.caller_claim import claim as _claim
@@ -48,7 +47,7 @@ __all__ = [
     "classify",
 ]
 _Item = TypeVar("_Item")
-_TOGETHER = _RowClaims(_INBOX, otherwise=_ArrayClaims(_INBOX, {"message_id": sa.Uuid}))
+_TOGETHER = _RowClaims(_INBOX, otherwise=_ArrayClaims(_INBOX))
 
 
 def claim_credit(session: Session | scoped_session[Any], key: MessageKey) -> bool:

@@ -5,8 +5,6 @@ from collections.abc import Iterable
 from contextlib import AbstractAsyncContextManager
 from typing import TypeVar
 
-import sqlalchemy as sa
-
 from ._core.aio.batch_block import BatchBlock as _BatchBlock
 from ._core.aio.current_session import AnySession
 from ._core.core.postgresql_batches import ArrayClaims as _ArrayClaims
@@ -15,7 +13,7 @@ from .key import MessageKey
 from .runtime import INBOX as _INBOX
 
 _Item = TypeVar("_Item")
-_TOGETHER = _RowClaims(_INBOX, otherwise=_ArrayClaims(_INBOX, {"message_id": sa.Uuid}))
+_TOGETHER = _RowClaims(_INBOX, otherwise=_ArrayClaims(_INBOX))
 
 
 def claim_credit_batch(

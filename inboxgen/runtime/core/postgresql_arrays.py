@@ -1,11 +1,17 @@
-"""Binds a list of values as one PostgreSQL array."""
+"""Sends each column of a batch as one array, so one statement serves every size."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 from uuid import UUID
 
 import sqlalchemy as sa
 from sqlalchemy.types import UserDefinedType
+
+from .database import insert_if_new
+from .inbox import Inbox
+
+# Columns of the inbox table, by the name of the parameter that has their values.
+Columns = Mapping[str, sa.Column[Any]]
 
 # TEXT has no length. A cast to VARCHAR(n) would truncate values, and so merge keys.
 _ELEMENT_TYPES = {UUID: "UUID", int: "BIGINT", bytes: "BYTEA", str: "TEXT"}
@@ -34,6 +40,29 @@ def array_parameter(name: str, column: sa.Column[Any]) -> sa.Cast[Sequence[objec
     """Return a parameter that takes a sequence of values for `column`."""
     array = _Array(_ELEMENT_TYPES[column.type.python_type])
     return sa.cast(sa.bindparam(name, type_=array), array)
+
+
+def unnest(columns: Columns) -> sa.FromClause:
+    """Return a table with a column for each parameter, and with numbered rows."""
+    arrays = map(array_parameter, columns, columns.values())
+    rows = sa.func.unnest(*arrays).table_valued(*columns, with_ordinality="ordinality")
+    return rows.render_derived(name="unnested")
+
+
+def insert_arrays(inbox: Inbox, columns: Columns, consumer: str) -> sa.Insert:
+    """Return the claim of any number of markers. `consumer` names a parameter."""
+    rows = unnest(columns)
+    now = inbox.backends["postgresql"].database.now
+    values: dict[str, Any] = {
+        **{column.name: rows.c[name] for name, column in columns.items()},
+        inbox.consumer: sa.bindparam(consumer, type_=sa.String).label(inbox.consumer),
+        inbox.received_at: now(),
+        inbox.processed_at: now(),
+    }
+    # The order of the rows is the order of their locks.
+    in_order = sa.select(*values.values()).order_by(rows.c.ordinality)
+    insert = insert_if_new(inbox.table, inbox.unique_key)
+    return insert.from_select([*values], in_order, include_defaults=False)
 
 
 def _array_text(values: Sequence[object]) -> str:
