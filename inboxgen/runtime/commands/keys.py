@@ -5,9 +5,9 @@ from collections.abc import Callable, Mapping
 from typing import NamedTuple
 from uuid import UUID
 
-from ..core.keys import accepting_placeholders
 from ..inbox.definition import Key
 from ..support.command_results import UsageError
+from ..support.placeholders import accepting_placeholders
 
 
 def _parse_hex(text: str) -> bytes:

@@ -1,8 +1,6 @@
 """Rejects the values of a key that would make different messages look the same."""
 
 import re
-from collections.abc import Generator
-from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from uuid import UUID
@@ -12,18 +10,8 @@ _NIL = UUID(int=0)
 _TEXTS = {"None", "null", "undefined", "[object Object]", str(_NIL), _NIL.hex}
 _BYTES = {text.encode() for text in _TEXTS} | {_NIL.bytes}
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
-_accepted = ContextVar[list[object] | None]("accepted_placeholders", default=None)
-
-
-@contextmanager
-def accepting_placeholders() -> Generator[list[object], None, None]:
-    """Let a command build a key that is already stored. Yield the placeholders seen."""
-    placeholders: list[object] = []
-    token = _accepted.set(placeholders)
-    try:
-        yield placeholders
-    finally:
-        _accepted.reset(token)
+# While a command builds a key that is already stored, the placeholders that it has met.
+ACCEPTED = ContextVar[list[object] | None]("accepted_placeholders", default=None)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -53,7 +41,7 @@ class KeyChecks:
             is_placeholder = value in _TEXTS or value.isspace()
         if not is_placeholder:
             return
-        if (accepted := _accepted.get()) is None:
+        if (accepted := ACCEPTED.get()) is None:
             raise ValueError(
                 f"{name} is {value!r}, a placeholder that all messages without an id "
                 "would share. Give each message a unique id."

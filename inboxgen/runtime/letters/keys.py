@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 from hashlib import sha256
 from typing import Any, Generic, TypeVar
 
-from ..core.keys import accepting_placeholders
 from ..inbox.definition import Key
+from ..support.placeholders import accepting_placeholders
 from .letter import Row
 
 _K = TypeVar("_K", bound=Key)

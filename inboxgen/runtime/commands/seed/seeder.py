@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 import sqlalchemy as sa
 
 from ...core.database import KeyParameter
-from ...core.keys import accepting_placeholders
 from ...inbox.definition import InboxDefinition, Key
+from ...support.placeholders import accepting_placeholders
 from ...support.queries import ago
 from .source import Position, Source
 from .values import to_string, to_time

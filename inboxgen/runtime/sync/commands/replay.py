@@ -39,7 +39,6 @@ from ...commands.log import operations_log
 from ...commands.status.state import FINISHED_STATES, State, Status
 from ...commands.status.with_letters import MessagesWithLetters
 from ...core.classifier import Verdict
-from ...core.keys import accepting_placeholders
 from ...decoding.decoder import Decoder
 from ...decoding.delivery import Delivery
 from ...decoding.errors import Undecodable
@@ -53,6 +52,7 @@ from ...letters.letter import Letter, Row, broke_atomicity
 from ...letters.splitting import split_letter
 from ...letters.status import MISMATCH
 from ...letters.store import DeadLetters
+from ...support.placeholders import accepting_placeholders
 from ...support.text import describe, error_text, printable
 from ..letters.past_failures import PastFailures
 from ..letters.writes import write_with_retries
