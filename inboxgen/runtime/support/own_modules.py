@@ -16,7 +16,7 @@ def name_in_core(module: str) -> str | None:
     package, _, name = module.rpartition("._core.")
     if not package:
         return None
-    # An application can have a `_core` too. Every inbox's has this module, unless the
-    # package has been unloaded, which leaves its listeners behind.
-    is_inbox = f"{package}._core.core.sqlalchemy_internals" in sys.modules
+    # An application can have a `_core` too. An inbox of any release has this name,
+    # unless its package has been unloaded, which leaves its listeners behind.
+    is_inbox = hasattr(sys.modules.get(f"{package}.classifier"), "Verdict")
     return name if is_inbox or f"{package}._core" not in sys.modules else None

@@ -21,4 +21,5 @@ def test_other_places(core):
 @pytest.mark.parametrize("module", ["bakery._core.services.audit", "bakery.services", "inboxgen_runtimes.hooks", ""])
 def test_modules_of_the_application(monkeypatch, module):
     monkeypatch.setitem(sys.modules, "bakery._core", ModuleType("bakery._core"))
+    monkeypatch.setitem(sys.modules, "bakery.classifier", ModuleType("bakery.classifier"))
     assert name_in_core(module) is None

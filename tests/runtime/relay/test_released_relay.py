@@ -7,6 +7,7 @@ from importlib.util import module_from_spec, spec_from_file_location
 
 import pytest
 
+from inboxgen.runtime.support.own_modules import name_in_core
 from tests.runtime.relay.table import PAST, Broker, Table
 from tests.support.releases import recorded, released_tree
 
@@ -27,6 +28,10 @@ def released_package():
         patch.setitem(sys.modules, PACKAGE, module_from_spec(spec))
         spec.loader.exec_module(sys.modules[PACKAGE])
         yield
+
+
+def test_its_listeners_are_not_taken_for_the_applications():
+    assert name_in_core(f"{PACKAGE}._core.guards.replication") == "guards.replication"
 
 
 @pytest.mark.parametrize("is_old_first", [True, False])
