@@ -18,7 +18,7 @@ ITEM = r"^ *(?:- |\| )"  # the start of a list item or a table row
 
 # Each other section of guards.md than "What the guards reject", with its number of list items and table rows.
 OTHER_SECTIONS = {
-    "The hold": 11,
+    "The hold": 14,  # tests/runtime/hold/test_late_statements.py has the cases for late statements.
     "Commits in another session": 3,
     "Commits that bypass SQLAlchemy": 4,
     "Statements after the transaction has ended": 0,
