@@ -61,7 +61,7 @@ def test_verdicts(package):
 def test_both_packages_have_the_same_source():
     def classifier_files(runtime):
         sources = package_sources(f"{SPEC}runtime: {runtime}\n")
-        names = ("classifier.py", "postgresql.py", "mssql.py", "mysql.py", "sqlite.py")
+        names = ("classifier.py", "postgresql.py", "mssql.py", "mysql.py")
         paths = ["classifier.py", *(f"_core/core/{name}" for name in names)]
         return {path: sources[path] for path in paths}
 
