@@ -54,11 +54,12 @@ def insert_arrays(inbox: Inbox, columns: Columns, consumer: str) -> sa.Insert:
     rows = unnest(columns)
     now = inbox.backends["postgresql"].database.now
     values: dict[str, Any] = {
-        **{column.name: rows.c[name] for name, column in columns.items()},
+        **{column.name: None for column in inbox.unique_key},  # The key comes first.
         inbox.consumer: sa.bindparam(consumer, type_=sa.String).label(inbox.consumer),
         inbox.received_at: now(),
         inbox.processed_at: now(),
     }
+    values |= {column.name: rows.c[name] for name, column in columns.items()}
     # The order of the rows is the order of their locks.
     in_order = sa.select(*values.values()).order_by(rows.c.ordinality)
     insert = insert_if_new(inbox.table, inbox.unique_key)

@@ -249,18 +249,18 @@ ON CONFLICT ("message_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Used by: each
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
-INSERT INTO "inbox" ("event_id", "fingerprint", "consumer", "received_at", "processed_at")
-    SELECT unnested.inbox__value0, unnested.inbox__value1, :consumer AS consumer, statement_timestamp(),
-    statement_timestamp()
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "fingerprint")
+    SELECT unnested.inbox__value0, :consumer AS consumer, statement_timestamp(), statement_timestamp(),
+    unnested.inbox__value1
 FROM unnest(CAST(:event_id AS TEXT[]), CAST(:fingerprint AS TEXT[])) WITH ORDINALITY
     AS unnested(inbox__value0, inbox__value1, ordinality) ORDER BY unnested.ordinality
 ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
 
 -- Used by: extra_columns_worker
 -- Claim the rest of a batch, with an array for each column. Rolled back unless all are new.
-INSERT INTO "inbox" ("event_id", "currency", "event_type", "consumer", "received_at", "processed_at")
-    SELECT unnested.inbox__value0, unnested.inbox__value1, unnested.inbox__value2, :consumer AS consumer,
-    statement_timestamp(), statement_timestamp()
+INSERT INTO "inbox" ("event_id", "consumer", "received_at", "processed_at", "currency", "event_type")
+    SELECT unnested.inbox__value0, :consumer AS consumer, statement_timestamp(), statement_timestamp(),
+    unnested.inbox__value1, unnested.inbox__value2
 FROM unnest(CAST(:event_id AS TEXT[]), CAST(:currency AS TEXT[]), CAST(:event_type AS TEXT[])) WITH ORDINALITY
     AS unnested(inbox__value0, inbox__value1, inbox__value2, ordinality) ORDER BY unnested.ordinality
 ON CONFLICT ("event_id", "consumer") DO NOTHING RETURNING 1;
