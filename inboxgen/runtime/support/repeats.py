@@ -12,7 +12,7 @@ from .text import printable_traceback
 
 _REPEAT_SECONDS = 300
 _MAX_PROBLEMS = 1000
-_RUNTIME_FOLDER = str(Path(__file__).parent)
+_RUNTIME_FOLDER = str(Path(__file__).parents[1])
 
 
 class Occurrence(NamedTuple):
