@@ -18,5 +18,6 @@ def name_in_core(module: str) -> str | None:
         return None
     # An application can have a `_core` too. An inbox of any release has this name,
     # unless its package has been unloaded, which leaves its listeners behind.
-    is_inbox = hasattr(sys.modules.get(f"{package}.classifier"), "Verdict")
+    classifier = sys.modules.get(f"{package}.classifier")
+    is_inbox = "Verdict" in getattr(classifier, "__dict__", ())  # This runs no hook.
     return name if is_inbox or f"{package}._core" not in sys.modules else None
