@@ -174,8 +174,8 @@ def test_finds_a_replay_that_releases_the_attempt_of_another(open_database):
     )
     import_clock = Change(
         "_core/sync/commands/replay",
-        "from ...text import",
-        "from ...queries import read_clock\nfrom ...text import",
+        "from ...support.text import",
+        "from ...support.queries import read_clock\nfrom ...support.text import",
     )
     scenario = operations(replays_of_unsent_mail, (release_later_attempts, import_clock))
     with pytest.raises(Violation, match="applied twice"):
