@@ -31,7 +31,7 @@ Only if this transaction has written: check that no trigger wrote that marker du
 ONLY leaves out child tables, to which a trigger could have written. The last line matters only during a rename,
 when the table's name belongs to a view: it supplies the xmin and tableoid that a view lacks.""",
     "claim batch block": """\
-Claim a batch (not with pg8000). The arrays are sorted by key, because batches in different orders would deadlock.
+Claim a batch. The arrays are sorted by key, because batches in different orders would deadlock.
   A row: that message is new.
   No row for a message: its claim is rejected. The next statement checks whether it is a duplicate.""",
     "prove batch block": """\

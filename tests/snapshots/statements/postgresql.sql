@@ -22,7 +22,7 @@ WITH ORDINALITY AS unnested("message_id", ordinality),
 ORDER BY unnested.ordinality;
 
 -- Used by: batch_claim, batch_claim_async
--- Claim a batch (not with pg8000). The arrays are sorted by key, because batches in different orders would deadlock.
+-- Claim a batch. The arrays are sorted by key, because batches in different orders would deadlock.
 --   A row: that message is new.
 --   No row for a message: its claim is rejected. The next statement checks whether it is a duplicate.
 INSERT INTO "inbox" ("message_id", "consumer", "received_at", "processed_at")
