@@ -10,6 +10,7 @@ from pathlib import Path
 from shutil import which
 from tempfile import TemporaryDirectory
 
+from tests.benchmarks.calls import Turn
 from tests.benchmarks.figures import ROOT
 
 # Callgrind writes its count whenever this C function is called, which nothing else here does.
@@ -47,12 +48,7 @@ def count_instructions(module, setup):
     return counts, written
 
 
-def take(turn):
-    for argument in turn.arguments:
-        turn.function(argument)
-
-
-def count(title, prepare_turn, take=take):
+def count(title, prepare_turn, take=Turn.take):
     """Take one turn between two boundaries, and print its title, its number of messages and the rows written."""
     warm_ups = [prepare_turn() for _ in range(WARM_UP_TURNS)]
     turn = prepare_turn()

@@ -49,6 +49,10 @@ class Turn(NamedTuple):
     messages: int
     effects: int
 
+    def take(self):
+        for argument in self.arguments:
+            self.function(argument)
+
 
 class Paths:
     """The ways to process messages. Each method prepares a turn, which is not part of the measured time."""
@@ -244,8 +248,7 @@ class Server:
         if self._is_async:
             self._runner.run(_await_each(turn))
         else:
-            for argument in turn.arguments:
-                turn.function(argument)
+            turn.take()
 
     def _create_sessions(self):
         if self._setup.has_worker_engine:
