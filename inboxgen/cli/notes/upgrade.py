@@ -17,5 +17,5 @@ def upgrade_warning(plans: Iterable[Plan]) -> str:
     release = ".".join(map(str, oldest)) or "0.3 or earlier"
     return (
         f"warning: this is an upgrade from inboxgen {release} to {__version__}. Before you deploy, "
-        "follow the steps for that release and each later one: `inboxgen explain docs/upgrading.md`\n"
+        "follow the steps that apply to that release: `inboxgen explain docs/upgrading.md`\n"
     )

@@ -1,9 +1,7 @@
 """On SQLite, `purge` never deletes an adopted table's new rows because their times are not text."""
 
-import re
 import sqlite3
 from contextlib import closing
-from textwrap import dedent
 
 import pytest
 from sqlalchemy import NullPool, create_engine
@@ -22,7 +20,6 @@ SPECS = {"standalone": RETAINED.replace("runtime: copy", "runtime: none"), "runt
 NOW = "datetime('now')"
 SECONDS = "CAST(strftime('%s', 'now') AS INTEGER)"
 MILLISECONDS = f"{SECONDS} * 1000"
-NOTE = "- **If you adopted a table in place on SQLite"
 # The declared type of the time columns, and the current time. A TEXT column stores a number as text.
 NUMBERS = {
     "milliseconds": ("DATETIME", MILLISECONDS),
@@ -82,11 +79,6 @@ def run(url, statement):
         return connection.execute(statement).fetchall()
 
 
-def statements_of_the_upgrade_note():
-    (note,) = (item for item in re.split(r"\n(?=- )", section("upgrading.md", "From 0.19")) if item.startswith(NOTE))
-    return [block.text for block in blocks(dedent(note.partition("\n\n")[2]))]
-
-
 @pytest.mark.parametrize("numbers", NUMBERS)
 def test_the_adoption_stops_at_numbers(numbers, spec, repository, sqlite_url):
     create_with_numbers(sqlite_url, numbers)
@@ -132,7 +124,7 @@ def test_the_upgrade_note_protects_a_table_that_is_already_adopted(numbers, spec
     store(sqlite_url, "expired", *["date('now', '-1 year')"] * 2)
     store(sqlite_url, "number", now, now)
     store(sqlite_url, "text", NOW, NOW)
-    query, update = statements_of_the_upgrade_note()
+    query, update = (block.text for block in blocks(section("upgrading.md", "Adopted times on SQLite")))
     assert [row[1] for row in run(sqlite_url, query)] == ["number"]
     run(sqlite_url, update)
     assert run(sqlite_url, query) == []

@@ -25,7 +25,8 @@ def test_only_the_first_run_warns_and_its_command_shows_the_steps(tmp_path, comm
     answer = tree.inboxgen(*command)
     assert upgrades(answer) == [named]
     (warning,) = (line for line in answer.output.splitlines() if "this is an upgrade" in line)
-    assert f"\n## From {PREVIOUS}\n" in run_printed(warning, "inboxgen explain", cwd=tree.root)
+    page = run_printed(warning, "inboxgen explain", cwd=tree.root)
+    assert re.findall("(?m)^## (.*)", page) == ["Steps", f"From {PREVIOUS}", "From earlier releases"]
     assert upgrades(tree.inboxgen(*command)) == []
     assert upgrades(tree.new(f"{tree.spec}# An edit.\n")) == []
 

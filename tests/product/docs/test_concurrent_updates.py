@@ -157,7 +157,7 @@ def test_all_advice_to_lock_a_row_flushes_first_and_reloads():
         ROOT / "inboxgen/testing.py",
         *ROOT.glob("templates/package/handlers/*.j2"),
         *ROOT.glob("examples/**/*.py"),
-        *(page for page in DOCS.rglob("*.md") if page.name != "upgrading.md"),  # The upgrade notes quote old advice.
+        *DOCS.rglob("*.md"),
     ]
     complete = re.compile(r"session\.flush\(\).*with_for_update.*populate_existing=True", re.DOTALL)
     advice = [
