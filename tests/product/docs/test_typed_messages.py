@@ -3,6 +3,7 @@
 import json
 import math
 import re
+from dataclasses import asdict
 from datetime import UTC, datetime
 from decimal import Decimal
 from importlib import import_module
@@ -11,7 +12,8 @@ import pytest
 from pydantic import TypeAdapter, ValidationError
 
 from tests.product.docs.terminal import Terminal
-from tests.support.generated import generated
+from tests.runtime.decoding.support import KAFKA, Package
+from tests.support.generated import generated, package_sources
 from tests.support.pages import blocks, read_page, split_at
 
 PAGE = read_page("typed-messages.md")
@@ -24,10 +26,16 @@ def message_classes(*entries):
     return import_module(f"{package.__name__}.messages")
 
 
-def parse(field_type, text, **options):
+def follow_recipe(adapter, body):
+    names = {"json": json, "Decimal": Decimal, "order_paid": adapter, "body": body}
+    exec(re.search(r"(?m)^event = .*\nmessage = .*", PAGE)[0], names)
+    return names["message"]
+
+
+def parse(field_type, text):
     """Return the value that the page's recipe gives for a field with that JSON text."""
     adapter = TypeAdapter(message_classes(f'OrderPaid: {{value: "{field_type}"}}').OrderPaid)
-    return adapter.validate_python(json.loads(f'{{"value": {text}}}', **options)).value
+    return follow_recipe(adapter, f'{{"value": {text}}}').value
 
 
 @pytest.mark.slow
@@ -82,18 +90,65 @@ def test_a_union_takes_a_refund_for_a_payment_but_an_adapter_for_each_type_does_
     assert eval(by_type, names) == classes.Refunded(cents=5)
 
 
+# Each field's type, its JSON text and its value.
+FIELDS = {
+    "exact": ("decimal", "1.000000000000000001", Decimal("1.000000000000000001")),
+    "price": ("decimal(4, 2)", "19.99", Decimal("19.99")),
+    "weight": ("float", "0.1", 0.1),
+    "file": ("bytes", '"aGk="', b"hi"),
+    "files": (["bytes?"], '["-_8", "+/8=", null]', [b"\xfb\xff", b"\xfb\xff", None]),
+    "day": ("datetime", '"20260102"', datetime(2026, 1, 2)),
+    "ruby": ("datetime?", '"2026-01-02 03:04:05 UTC"', datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)),
+    "java": ("datetime", '"2026-01-02T03:04:05Z[Etc/UTC]"', datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)),
+    "late": ("datetime(s)", "20000001000", datetime(2603, 10, 11, 11, 50, tzinfo=UTC)),
+    "fraction": ("datetime(s)", "1767323045.1234569", datetime(2026, 1, 2, 3, 4, 5, 123456, tzinfo=UTC)),
+    "early": ("datetime(ms)", "86400000", datetime(1970, 1, 2, tzinfo=UTC)),
+    "micro": ("datetime(us)", '"1767323045123456"', datetime(2026, 1, 2, 3, 4, 5, 123456, tzinfo=UTC)),
+    "nano": ("datetime(ns)", "1767323045123456789", datetime(2026, 1, 2, 3, 4, 5, 123456, tzinfo=UTC)),
+}
+EVERY_FIELD = "OrderPaid: " + json.dumps({name: field_type for name, (field_type, _, _) in FIELDS.items()})
+BODY = "{" + ", ".join(f'"{name}": {text}' for name, (_, text, _) in FIELDS.items()) + "}"
+VALUES = {name: value for name, (_, _, value) in FIELDS.items()}
+
+
+def test_the_recipe_and_the_decoder_read_the_same_values():
+    adapter = TypeAdapter(message_classes(EVERY_FIELD).OrderPaid)
+    message = follow_recipe(adapter, BODY)
+    assert asdict(message) == VALUES
+    assert adapter.validate_json(adapter.dump_json(message)) == message
+    assert adapter.validate_python(adapter.dump_python(message)) == message
+
+    worker = Package(f"{KAFKA}consumers: {{credit: {{handles: OrderPaid}}}}\nmessages:\n  {EVERY_FIELD}\n")
+    assert asdict(worker.decoding.read_order_paid(worker.delivery(BODY.encode()))) == VALUES
+
+
+def test_a_message_can_be_the_body_of_a_fastapi_route():
+    fastapi = pytest.importorskip("fastapi")
+    order_paid = message_classes(EVERY_FIELD).OrderPaid
+    app = fastapi.FastAPI()
+
+    @app.post("/")
+    def echo(message: order_paid) -> order_paid:
+        assert (message.file, message.early) == (VALUES["file"], VALUES["early"])
+        return message
+
+    client = pytest.importorskip("fastapi.testclient").TestClient(app)
+    assert client.post("/", json=json.loads(BODY)).json()["file"] == "aGk="
+    assert client.get("/openapi.json").status_code == 200
+
+
+@pytest.mark.parametrize(("field_type", "is_copied"), [("decimal", False), ("date", False), ("bytes", True)])
+def test_only_a_package_with_such_a_field_gets_the_annotations(field_type, is_copied):
+    sources = package_sources(f"{SPEC}  OrderPaid: {{value: {field_type}}}\n")
+    assert ("_core/support/field_forms.py" in sources) == ("Annotated" in sources["messages.py"]) == is_copied
+
+
 @pytest.mark.parametrize(
     ("field_type", "text", "expected"),
     [
-        ("decimal", "1234567890123.45", Decimal("1234567890123.45")),
-        ("decimal", "1234567890123456.78", Decimal("1234567890123456.8")),
         ("decimal(4, 2)", '"100.999"', Decimal("100.999")),
-        ("datetime", '"20260102"', datetime(1970, 8, 23, 11, 48, 22, tzinfo=UTC)),
-        ("datetime(s)", "20000000000", datetime(2603, 10, 11, 11, 33, 20, tzinfo=UTC)),
-        ("datetime(s)", "20000001000", datetime(1970, 8, 20, 11, 33, 21, tzinfo=UTC)),
-        ("datetime(ms)", "1767323045000", datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)),
-        ("datetime(ms)", "86400000", datetime(1972, 9, 27, tzinfo=UTC)),
-        ("bytes", '"aGk="', b"aGk="),
+        ("datetime", "1767323045", datetime(2026, 1, 2, 3, 4, 5, tzinfo=UTC)),
+        ("json", "[0.1]", [Decimal("0.1")]),
         ("int", "true", 1),
         ("int", '"10.00"', 10),
         ("float", '"NaN"', pytest.approx(math.nan, nan_ok=True)),
@@ -106,19 +161,8 @@ def test_pydantic_gives_the_stated_value(field_type, text, expected):
 
 
 @pytest.mark.parametrize(
-    ("field_type", "text"),
-    [
-        ("datetime", '"2026-01-02 03:04:05 UTC"'),
-        ("datetime", '"2026-01-02T03:04:05+01:00[Europe/Berlin]"'),
-        ("datetime(us)", "1767323045123456"),
-        ("datetime(ns)", "1767323045123456789"),
-        ("reference", '"2026/a.tif"'),
-    ],
+    ("field_type", "text"), [("bytes", '"not base64!"'), ("datetime(ms)", "true"), ("reference", '"2026/a.tif"')]
 )
 def test_pydantic_rejects_the_stated_value(field_type, text):
     with pytest.raises(ValidationError):
         parse(field_type, text)
-
-
-def test_parse_float_keeps_every_digit():
-    assert parse("decimal", "1234567890123456.78", parse_float=Decimal) == Decimal("1234567890123456.78")
