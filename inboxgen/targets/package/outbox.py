@@ -1,12 +1,15 @@
 """The context of `package/outbox.py.j2`."""
 
+from collections.abc import Iterator
 from dataclasses import dataclass
 
-from inboxgen.model import FIELD_TYPES, Inbox, Message, MessageField, OutboxSettings
+from inboxgen.model import FIELD_TYPES, Inbox, Message, MessageField, OutboxBroker, OutboxSettings
 from inboxgen.model.message import with_nested
+from inboxgen.model.producer import split_path
 from inboxgen.runtime.outbox.definition import DEFAULT_MAX_SIZE
 from inboxgen.targets.package.messages import function_suffix
 from inboxgen.targets.package.readers import wire_name
+from inboxgen.targets.rendering.render import python_literal
 
 
 @dataclass(frozen=True)
@@ -39,6 +42,30 @@ class OutboxContext:
     def message_encoder(self, message: Message) -> str:
         """Return the name of a message's encoder."""
         return f"_encode_{function_suffix(message)}"
+
+    def model_options(self, model: Message) -> str:
+        """Return the further arguments of a model's encoder, each after a comma."""
+        # A task's arguments never pass through the decoder.
+        options = ", parse_float=float" if self.outbox.broker is OutboxBroker.CELERY else ""
+        paths = sorted({path for owner, path in self._routing_paths() if owner == model})
+        return f"{options}, routed_by={python_literal(tuple(paths))}" if paths else options
+
+    def _routing_paths(self) -> Iterator[tuple[Message, str]]:
+        """Follow the paths of the key and the type into each published body, as far as its fields are declared."""
+        producer = self.inbox.producer
+        if producer is None or producer.preset or producer.each:  # These describe another sender's messages.
+            return
+        paths = map(split_path, [*dict(producer.key).values(), producer.type])
+        for steps in (steps for root, steps in paths if root in ("body", "whole_body")):
+            for message in self.published.values():
+                yield from self._follow(message, steps)
+
+    def _follow(self, message: Message, steps: tuple[str, ...]) -> Iterator[tuple[Message, str]]:
+        if steps and message.parser:
+            yield message, ".".join(steps)
+        for field in message.fields:
+            if field.message and steps[:1] == (self.sent_name(field.name),):
+                yield from self._follow(field.message, steps[1:])
 
     def field_encoder(self, field: MessageField) -> str:
         """Return the expression for a field's encoder."""

@@ -1,5 +1,6 @@
 """A consumer reads a published Pydantic model unchanged. Anything else raises before a write."""
 
+import json
 import re
 import traceback
 from dataclasses import dataclass
@@ -131,7 +132,13 @@ def reject_text(value):
     return value
 
 
+@dataclass
+class Box:
+    content: Any
+
+
 CHANGES = "Credited.value changes"
+FLOAT = "Credited.value has a float that would arrive as a Decimal"
 UNREADABLE = {
     "Secret": (SecretStr, SECRET, CHANGES),
     "Nan": (float | None, float("nan"), CHANGES),
@@ -139,6 +146,11 @@ UNREADABLE = {
     "Ambiguous": (Opened | Closed, Closed(), CHANGES),
     "Untyped": (dict[str, Any], {SECRET: ID}, CHANGES),
     "Extra": (Extensible, Extensible(reference=ID), CHANGES),
+    "Float": (dict[str, Any], {SECRET: [0.1]}, FLOAT),
+    "ExtraFloat": (Extensible, Extensible(fee=2.0), FLOAT),
+    "FloatInSet": (set[Any], {0.5}, FLOAT),
+    "FloatInDataclass": (Box, Box(0.5), FLOAT),
+    "FloatOrDecimal": (Decimal | float, 0.5, FLOAT),
     "Doubled": (Annotated[str, AfterValidator(lambda text: text * 2)], SECRET, CHANGES),
     "Renamed": (Annotated[str, Field(serialization_alias="other")], SECRET, "value [missing]"),
     "Strict": (Annotated[datetime, Strict()], datetime(2030, 1, 2), "value [datetime_type]"),
@@ -159,7 +171,7 @@ def test_consumer_reads_what_was_published(open_shop):
 
 
 def test_differences_that_lose_nothing_are_accepted(open_shop):
-    message = Credited(details={"a": (0.1,)}, local=SECRET, times=[datetime(2030, 10, 27, 2, tzinfo=RepeatedHour())])
+    message = Credited(details={"a": (1,)}, local=SECRET, times=[datetime(2030, 10, 27, 2, tzinfo=RepeatedHour())])
     message._cache = SECRET
     assert SECRET not in stored(open_shop(spec=spec("Credited", "account_id")), message).payload
 
@@ -185,6 +197,17 @@ def test_value_that_would_not_arrive_is_rejected(annotation, value, text):
         own_classes.model_encoder(model, "Credited")(model(value=value), "Credited")
     assert SECRET not in "".join(traceback.format_exception(raised.value))
     assert raised.value.__context__ is None
+
+
+@pytest.mark.parametrize(
+    ("annotation", "value"),
+    [(float, 0.1), (dict[str, str | float], {"a": 0.1}), (int | float, 2.0), (Decimal, 0.1), (Decimal, 0)],
+)
+def test_number_with_a_type_is_published_even_if_it_was_not_validated(annotation, value):
+    model = create_model("Credited", value=(annotation, ...))
+    own_classes = generated(spec("Credited", "account_id"))._core.outbox.own_classes
+    body = own_classes.model_encoder(model, "Credited")(model.model_construct(value=value), "Credited")
+    assert json.dumps(body, default=float) == json.dumps({"value": value})
 
 
 @pytest.mark.parametrize(

@@ -44,6 +44,10 @@ class Ordinary(BaseModel):
     kind: str = "Ordinary"
 
 
+class Enclosing(BaseModel):
+    meta: Computed = Field(Computed(), alias="metaData")
+
+
 class Original(BaseModel):
     amount: int
 
@@ -104,10 +108,19 @@ def received(shop, message, model=None):
     return decoding.route_ledger(decoding.Delivery(body=stored(shop, message).payload.encode(), headers=headers))
 
 
-@pytest.mark.parametrize(("suffix", "fee"), [("", Decimal("19.99")), (JSON_MODE, 19.99)])
-def test_untyped_float_arrives_as_a_decimal_except_in_json_mode(open_shop, suffix, fee):
-    message = received(open_shop(spec=spec(suffix)), Untyped(details={"fee": 19.99}, extra=19.99))
-    assert message.details["fee"] == message.extra == fee
+def test_untyped_float_is_rejected_and_arrives_in_json_mode(open_shop):
+    message = Untyped(details={"fee": 19.99}, extra=19.99)
+    assert_rejected(generated(spec()), ValueError, f"append `{JSON_MODE}` to the message's path", message)
+    assert repr(received(open_shop(spec=spec(JSON_MODE)), message)) == repr(message)
+
+
+def test_celery_task_gets_an_untyped_float(open_shop):
+    celery = spec(models=[Untyped]).replace("outbox:\n", "outbox:\n  broker: celery\n  celery_app: shop.tasks:app\n")
+    shop = open_shop(spec=celery)
+    stored(shop, Untyped(details={"fee": 19.99}))
+    sent = []
+    shop.package.outbox.relay_once(shop.sessions, sent.append)
+    assert [message.fields() for message in sent] == [{"details": {"fee": 19.99}}]
 
 
 @pytest.mark.parametrize("model", [Fraction, Strict])
@@ -151,6 +164,25 @@ def test_event_published_twice_is_processed_once_only_with_its_own_id(shop, pass
 def test_computed_field_is_not_sent_but_a_default_is(shop):
     assert json.loads(stored(shop, Computed()).payload) == {}
     assert json.loads(stored(shop, Ordinary()).payload) == {"kind": "Ordinary"}
+
+
+def test_computed_field_that_the_spec_reads_is_rejected(open_shop):
+    source = spec(models=[Computed, Ordinary, Enclosing, Original]).replace("header.message_id", "body.metaData.kind")
+    shop = open_shop(spec=source.replace("header.type", "body.kind"))
+    assert_rejected(shop.package, ValueError, "Computed.kind is a computed field", Computed())
+    assert_rejected(shop.package, ValueError, "Enclosing.metaData.kind is a computed field", Enclosing())
+    assert received(shop, Ordinary()) == Ordinary()
+    assert json.loads(stored(shop, Original(amount=5)).payload) == {"amount": 5}
+
+
+def test_computed_field_inside_a_declared_message_is_rejected():
+    package = generated(KAFKA + f"""
+producer: {{type: body.meta.kind}}
+messages: {{Meta: "{__name__}:Computed", Paid: {{meta: Meta}}}}
+consumers: [ledger]
+outbox: {{publishes: {{Paid: {{to: events}}}}}}
+""")
+    assert_rejected(package, ValueError, "Paid.meta.kind is a computed field", package.Paid(meta=Computed()))
 
 
 @pytest.mark.parametrize(
