@@ -57,6 +57,13 @@ class StripeModes:
         return not is_live and "test" not in served
 
 
+def relayed_event(item: Item) -> Value:
+    """Return Stripe's event in EventBridge's. Raise Undecodable for another sender."""
+    if not str(item.body().at("source").raw).startswith("aws.partner/stripe.com/"):
+        raise Undecodable("it is not from Stripe")
+    return item.body().at("detail")
+
+
 def _served_modes() -> set[str]:
     # Read for each event, because an application may load `.env` after its imports.
     modes = set(os.environ.get(_VARIABLE, "").replace(",", " ").split())

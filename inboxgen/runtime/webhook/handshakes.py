@@ -4,12 +4,16 @@ Each function returns the reply to a handshake, or None if the request is an eve
 """
 
 import json
+import re
 from collections.abc import Collection
 from logging import Logger
 
 from ..support.text import printable
 from .replies import Reply
 from .requests import Request
+
+_SLACK_TYPES = (b"url_verification", b"app_rate_limited")
+_SLACK_SSL_CHECK = re.compile(rb"(\w+=[^&]*&)*ssl_check=1(&.*)?")  # a form
 
 
 def cloudevents(request: Request) -> Reply | None:
@@ -29,13 +33,28 @@ def github(request: Request, ping_consumers: Collection[str] = ()) -> Reply | No
     return Reply(204) if is_ping and request.consumer not in ping_consumers else None
 
 
-def slack(request: Request) -> Reply | None:
-    """Echo the challenge of a URL verification."""
-    if b"url_verification" not in request.body:  # saves parsing every event twice
-        return None
+def slack(
+    request: Request, log: Logger, notice_consumers: Collection[str] = ()
+) -> Reply | None:
+    """Echo the challenge of a URL verification, and accept Slack's notices.
+
+    `notice_consumers` handle `app_rate_limited` as an event.
+    """
+    if _SLACK_SSL_CHECK.fullmatch(request.body):
+        return Reply(200)
+    if not any(name in request.body for name in _SLACK_TYPES):
+        return None  # saves parsing every event twice
     match _parse(request.body):
         case {"type": "url_verification", "challenge": str(challenge)}:
             return _json_reply({"challenge": challenge})
+        case {"type": "app_rate_limited", **notice}:
+            log.error(
+                "%s: Slack has rate-limited the app, and is dropping events of the "
+                "workspace %s. Subscribe to fewer events, and fetch the missed ones",
+                request.consumer,
+                printable(str(notice.get("team_id")), limit=40),
+            )
+            return None if request.consumer in notice_consumers else Reply(200)
         case _:
             return None
 

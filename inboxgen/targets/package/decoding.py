@@ -238,6 +238,15 @@ class DecodingContext:
         """The expression for the object that holds a message's fields."""
         return path_value(self.inbox, self._producer.content)
 
+    def message_value(self, reader: MessageReader) -> str:
+        """Return the expression for a handled message, given the variable `item`."""
+        message = reader.call(self.content_value)
+        if self._producer.preset != "shopify":
+            return message
+        root, steps = split_path(self._producer.content)
+        arguments = [message, "item", *map(python_literal, steps if root == "body" else ())]
+        return f"unless_stub({', '.join(arguments)})"
+
     @property
     def type_value(self) -> str:
         """The expression for a message's type, or empty if messages have none."""
@@ -245,7 +254,9 @@ class DecodingContext:
 
     @property
     def stripe_event(self) -> str:
-        """The expression for Stripe's event, or empty for another producer."""
+        """The expression for Stripe's event, or empty if the producer sends none."""
+        if self._producer.preset == "eventbridge":  # It relays the events of many senders.
+            return "relayed_event(item)"
         if self._producer.preset != "stripe":
             return ""
         return path_value(self.inbox, stripe_event_path(self._producer.content, self._producer.type))

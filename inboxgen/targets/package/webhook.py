@@ -24,7 +24,7 @@ _VERIFY_TEMPLATES = {
 _HANDSHAKES = {
     "event-grid": "handshakes.event_grid",
     "github": "handshakes.github",
-    "slack": "handshakes.slack",
+    "slack": "partial(handshakes.slack, log=_log)",
     "sns": "partial(handshakes.sns, log=_log)",
 }
 _PATH_SEGMENT = re.compile(r"\w[\w.-]*", re.ASCII)
@@ -74,11 +74,17 @@ class RoutesContext(WebhookContext):
         """The expression for the function that answers the provider's handshake, or empty."""
         if self.decoding.is_cloudevents:
             return "handshakes.cloudevents"
-        consumers = self.inbox.consumers
-        handle_ping = tuple(each.name for each in consumers if any(route.type == "ping" for route in each.routes))
-        if self.preset == "github" and handle_ping:
-            return f"partial(handshakes.github, ping_consumers={python_literal(handle_ping)})"
+        if self.preset == "github" and (names := self._consumers_of("ping")):
+            return f"partial(handshakes.github, ping_consumers={python_literal(names)})"
+        # A notice has no inner event, so only the outer type can route it.
+        routes_notices = self.preset == "slack" and self.inbox.producer and self.inbox.producer.type == "body.type"
+        if routes_notices and (names := self._consumers_of("app_rate_limited")):
+            return f"partial(handshakes.slack, log=_log, notice_consumers={python_literal(names)})"
         return _HANDSHAKES.get(self.preset, "")
+
+    def _consumers_of(self, type_: str) -> tuple[str, ...]:
+        """Return the names of the consumers that list a type in `handles`."""
+        return tuple(each.name for each in self.inbox.consumers if any(route.type == type_ for route in each.routes))
 
     @property
     def checks_at_startup(self) -> bool:

@@ -6,6 +6,7 @@ import pytest
 
 from tests.brokers.webhooks.batches import SPECS
 from tests.runtime.decoding.support import KAFKA, Package
+from tests.support.typed_producers import EVENT, EVERY_TYPE, mapping_consumers
 
 VARIABLE = "STRIPE_WEBHOOK_MODE"
 EVENTS = {
@@ -49,7 +50,8 @@ def test_without_dead_letters_the_event_is_not_acknowledged(deploy):
 
 
 def test_an_ignored_type_needs_no_mode(deploy):
-    site = deploy("producer: stripe\ndead_letters: true\nconsumers: {credit: {ignore: [paid]}}")
+    consumers = f"messages: {{{EVENT}}}\nconsumers: {{credit: {{{EVERY_TYPE}, ignore: [paid]}}}}"
+    site = deploy(f"producer: stripe\ndead_letters: true\n{consumers}")
     assert site.mount(verify=lambda request: True).post(event("test-connect")) == 204
     assert site.is_untouched()
 
@@ -79,14 +81,21 @@ def test_replay_applies_a_live_event_once_the_mode_is_corrected(start, monkeypat
 
 
 WRAPPED = "{preset: stripe, key: {event_id: body.detail.id}, type: body.detail.type, content: body.detail.data.object}"
+RELAYED = "{preset: eventbridge, content: body.detail.data.object}"
+CONSUMERS = f"messages: {{{EVENT}}}\nconsumers: {{credit: {{{EVERY_TYPE}}}, ledger: {{{EVERY_TYPE}, batch: each}}}}\n"
+
+
+def relayed(name, source="aws.partner/stripe.com/ed_1"):
+    """Return EventBridge's event, whose own `account` is that of AWS."""
+    return {"id": name, "source": source, "account": "506417113029", "detail-type": "paid", "detail": event(name)}
 
 
 @pytest.mark.parametrize("mode", RESULTS)
-@pytest.mark.parametrize("producer", ["stripe", WRAPPED], ids=["plain", "wrapped"])
+@pytest.mark.parametrize("producer", ["stripe", WRAPPED, RELAYED], ids=["plain", "wrapped", "eventbridge"])
 def test_worker(tmp_path, monkeypatch, mode, producer):
     monkeypatch.setenv(VARIABLE, mode)
-    package = Package(f"{KAFKA}producer: {producer}\nconsumers: {{credit: {{}}, ledger: {{batch: each}}}}\n")
-    deliveries = [package.delivery({"detail": event(name)} if producer == WRAPPED else event(name)) for name in EVENTS]
+    package = Package(f"{KAFKA}producer: {producer}\n{CONSUMERS}")
+    deliveries = [package.delivery(event(name) if producer == "stripe" else relayed(name)) for name in EVENTS]
     applied, dead = RESULTS[mode]
     with package.sessions(tmp_path) as sessions:
         for consumer in ("credit", "ledger"):
@@ -96,8 +105,17 @@ def test_worker(tmp_path, monkeypatch, mode, producer):
             assert [name for name in EVENTS if decisions[name].action.name != "ACKNOWLEDGE"] == dead
 
 
+@pytest.mark.parametrize("mode", RESULTS)
+def test_eventbridge_events_of_other_senders_have_no_mode(monkeypatch, mode):
+    monkeypatch.setenv(VARIABLE, mode)
+    package = Package(f"{KAFKA}producer: {RELAYED}\n{CONSUMERS}")
+    decoder = package.decoding.DECODER
+    items = [decoder.item_of(package.delivery(relayed(name, "shop.billing"))) for name in EVENTS]
+    assert [decoder.ignored_types("credit", item) for item in items] == [()] * 4
+
+
 def test_an_unknown_mode_stops_the_import(monkeypatch):
-    package = Package(f"{KAFKA}producer: stripe\nconsumers: [misspelled]\n")
+    package = Package(f"{KAFKA}producer: stripe\n{mapping_consumers('misspelled')}")
     monkeypatch.setenv(VARIABLE, "production")
     with pytest.raises(RuntimeError, match=f"{VARIABLE} has an unknown mode"):
         _ = package.decoding
