@@ -6,7 +6,7 @@ from inspect import currentframe, unwrap
 from threading import RLock
 from traceback import walk_stack
 
-from flask import Flask, current_app, has_app_context
+from flask import Flask, current_app, has_app_context, has_request_context
 from flask.ctx import AppContext
 
 from ..core.errors import AtomicityError
@@ -41,6 +41,14 @@ class FlaskApplication:
             if self._created is None:
                 self._created = self._create(named)
             return self._created.app_context()
+
+    def is_in_request(self) -> bool:
+        """Return whether the running code is in a request."""
+        return has_request_context()
+
+    def has_context(self) -> bool:
+        """Return whether the running code is in an application context."""
+        return has_app_context()
 
     def while_loading(self) -> AppContext | None:
         """Return a new context if another thread could not load the application now."""

@@ -19,6 +19,7 @@ broker: {kind: rabbitmq, client: pika, lock_duration: 5m}
 dead_letters: true
 migrations: none
 """
+NAMED_APPLICATION = SPEC.replace(f"context: {__name__}:context", f"flask: {__name__}:app")
 
 db = SQLAlchemy()
 app = Flask(__name__)

@@ -13,7 +13,7 @@ from inboxgen.runtime.worker.logs import configure_logging
 from tests.generator.layouts.applications import repository
 from tests.runtime.applications import flask_shop
 from tests.runtime.applications.conftest import module, on_postgresql, publish
-from tests.runtime.applications.flask_shop import Post, db
+from tests.runtime.applications.flask_shop import NAMED_APPLICATION, Post, db
 from tests.support.generated import generated
 from tests.support.stand_ins.aws_lambda import event_of
 from tests.support.stand_ins.sqs import Stored
@@ -137,21 +137,16 @@ def test_lambda_handler_checks_and_uses_the_application(shop):
     assert shop.committed() == (["a", "b"], 2)
 
 
-NAMED_APPLICATION = flask_shop.SPEC.replace(
-    "context: tests.runtime.applications.flask_shop:context", "flask: tests.runtime.applications.flask_shop:app"
-)
-
-
 @on_postgresql
-def test_the_named_application_serves_a_worker_and_a_request(shop):
+def test_the_named_application_serves_a_worker_and_a_job(shop):
     shop.package = generated(NAMED_APPLICATION)
     shop.handle(publish)
     module(shop.package, "wiring").check_wiring(consumers=["publish"])
     assert shop.deliver(title="worker") == "PROCESSED"
     with flask_shop.app.app_context():
         db.session.add(Post(title="never committed"))
-        assert shop.deliver(title="view") == "PROCESSED"
-    assert shop.committed() == (["view", "worker"], 2)
+        assert shop.deliver(title="job") == "PROCESSED"
+    assert shop.committed() == (["job", "worker"], 2)
 
 
 @on_postgresql
