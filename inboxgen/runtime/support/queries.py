@@ -27,7 +27,9 @@ def ago(dialect: str, seconds: int) -> sa.ColumnElement[datetime]:
         days, seconds = divmod(seconds, SECONDS_PER_DAY)
         timestamp = _AGO[dialect].format(seconds)
         return sa.literal_column(f"DATEADD(day, -{days}, {timestamp})", sa.DateTime())
-    return sa.literal_column(_AGO[dialect].format(seconds), sa.DateTime())
+    # A dialect that extends PostgreSQL's, such as timescaledb, has a name of its own.
+    timestamp = _AGO.get(dialect, _AGO["postgresql"]).format(seconds)
+    return sa.literal_column(timestamp, sa.DateTime())
 
 
 def skip_uncommitted(query: _Select, table: sa.FromClause) -> _Select:

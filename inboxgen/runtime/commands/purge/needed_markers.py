@@ -7,6 +7,7 @@ from dataclasses import KW_ONLY, dataclass
 
 import sqlalchemy as sa
 
+from ...support.dialects import dialect_name
 from ...support.queries import ago, read, skip_uncommitted
 from ..status.with_letters import MessagesWithLetters
 from . import ACCEPTED_PREFIX_LENGTH, ACCEPTED_SUFFIX_PATTERN
@@ -27,7 +28,7 @@ class LetterRetention:
     ) -> Selection:
         """Select the expired markers of `consumers` that no dead letter needs now."""
         needed = _NeededMarkers(self, connection)
-        is_expired = self.is_expired(connection.dialect.name, consumers)
+        is_expired = self.is_expired(dialect_name(connection.dialect), consumers)
 
         def select(
             connection: sa.Connection, page: Page | None
@@ -64,7 +65,7 @@ class _NeededMarkers:
     def __init__(self, rules: LetterRetention, connection: sa.Connection) -> None:
         self._rules = rules
         self._retention = rules.retention
-        self._dialect = connection.dialect.name
+        self._dialect = dialect_name(connection.dialect)
         self._read_at = time.monotonic()
         self._ids: set[int] = set()
         # The age in seconds of each consumer's oldest dead letter without a known key.

@@ -6,6 +6,7 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
+from ...support.dialects import dialect_name
 from ...support.queries import ago, skip_uncommitted
 from .deletes import delete_unlocked, in_page
 from .retention import Page, Retention, Selection
@@ -56,7 +57,7 @@ class Purger:
         select_last = sa.select(sa.func.max(page.c.id))
         if not self.seeded:  # The first page of recent markers is the end.
             is_old = page.c.received_at <= ago(
-                connection.dialect.name, retention.seconds
+                dialect_name(connection.dialect), retention.seconds
             )
             if retention.adopted:  # Rows without a timestamp must not end the scan.
                 is_old |= page.c.received_at.is_(None)
@@ -84,7 +85,7 @@ class Purger:
     ) -> Purged:
         """Delete a page's selected markers."""
         condition = selection(connection, page)
-        statement = self.delete_statement(connection.dialect.name, condition)
+        statement = self.delete_statement(dialect_name(connection.dialect), condition)
         deleted = connection.execute(statement, page._asdict())
         return Purged(
             deleted.scalar_one() if deleted.returns_rows else deleted.rowcount

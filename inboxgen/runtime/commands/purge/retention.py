@@ -6,6 +6,7 @@ from typing import NamedTuple
 import sqlalchemy as sa
 
 from ...inbox.definition import InboxDefinition
+from ...support.dialects import dialect_name
 from ...support.queries import ago
 
 
@@ -80,6 +81,6 @@ class Retention:
     ) -> Selection:
         """Select every expired marker of `consumers`."""
         is_expired = self.is_expired(
-            connection.dialect.name, self.consumer.in_(consumers)
+            dialect_name(connection.dialect), self.consumer.in_(consumers)
         )
         return lambda _connection, _page: is_expired
