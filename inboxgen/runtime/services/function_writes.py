@@ -1,12 +1,15 @@
 """Asks the database whether a statement such as `SELECT pay(1)` has written.
 
 That costs two round trips, so `write_log` asks only if another session could undo the
-statement. A function cannot write on SQLite or SQL Server.
+statement. The counters also reveal a write on the driver's connection. SQLite and SQL
+Server have none, but a function cannot write there.
 """
 
 from typing import Any
 
 from sqlalchemy import Connection
+
+from ..support.dialects import dialect_name
 
 _POSTGRESQL = (
     "SELECT sum(pg_stat_get_xact_tuples_inserted(relation) "
@@ -30,7 +33,7 @@ class FunctionWrites:
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
-        self._query = _COUNTERS.get(connection.dialect.name, "")
+        self._query = _COUNTERS.get(dialect_name(connection.dialect), "")
 
     def count_before(self, sql: str, context: Any) -> None:
         """Read the counters, unless that would disturb the statement's result."""
@@ -41,14 +44,20 @@ class FunctionWrites:
         # On MySQL, these functions describe the previous statement.
         looks_back = "FOUND_ROWS" in sql.upper() or "ROW_COUNT" in sql.upper()
         if not (is_streamed or looks_back):
-            setattr(context, _COUNTS, self._read())
+            setattr(context, _COUNTS, self.read())
 
     def has_written(self, context: object) -> bool:
         """Return whether the counters have changed since `count_before`, if it ran."""
-        before: object = getattr(context, _COUNTS, None)
-        return before is not None and before != self._read()
+        return self.differ_from(getattr(context, _COUNTS, None))
 
-    def _read(self) -> object:
+    def differ_from(self, counts: object) -> bool:
+        """Return whether the counters have changed since `read` returned `counts`."""
+        return counts is not None and counts != self.read()
+
+    def read(self) -> object:
+        """Return the counters, or None if the database has none."""
+        if not self._query:
+            return None
         options: dict[str, Any] = {_IS_COUNTER: True}
         execute = self._connection.exec_driver_sql
         return execute(self._query, execution_options=options).all()

@@ -30,3 +30,13 @@ def test_marker_of_a_block_that_fails_is_deleted(app):
             raise Rejected
         session.rollback()
     assert app.committed() == {"before"}
+
+
+@on("mysql", "mariadb")
+def test_a_rollback_after_the_block_does_not_repeat_work_that_has_committed(app):
+    with app.session() as session:
+        with app.block(session):
+            app.insert(session, "effect")
+            session.connection().connection.dbapi_connection.commit()
+        session.rollback()
+    assert app.committed() == {"effect", "credit"}

@@ -89,6 +89,24 @@ def test_undoing_an_enclosing_services_write_fails_the_delivery(app, mode, write
     assert_fails(mode, handle)
 
 
+@on("postgresql", "mysql", "mariadb")
+@pytest.mark.reduced_matrix
+def test_undoing_a_write_on_the_drivers_connection_fails_the_delivery(app, mode):
+    def handle(session, overlaps=True):
+        with mode.service_session(session) as reader:
+            read(reader)
+            if not overlaps:
+                reader.commit()
+            with mode.service_session(session) as writer:
+                writer.connection().connection.cursor().execute(INSERT.replace(":message", f"'{app.message}'"))
+                writer.commit()
+            reader.close()
+
+    assert_fails(mode, handle)
+    assert mode.deliver(lambda session: handle(session, overlaps=False))
+    assert app.committed() == {"credit", "effect"}
+
+
 READS = {
     "orm": sa.select(Setting),
     "locking": sa.select(Entry).where(Entry.message == "none").with_for_update(),
