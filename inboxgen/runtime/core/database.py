@@ -10,6 +10,8 @@ from typing import Any, ClassVar, NamedTuple, TypeVar
 import sqlalchemy as sa
 from sqlalchemy.ext.compiler import compiles
 
+from .errors import AtomicityError
+
 SQLALCHEMY_VERSION = tuple(map(int, re.findall(r"\d+", sa.__version__)[:3]))
 # Older versions read a claim's row count after closing the cursor, which resets the
 # count in drivers such as psycopg.
@@ -40,6 +42,10 @@ def cached_by_sql(function: Callable[[str], _T]) -> Callable[[str], _T]:
     """
     cached = lru_cache(maxsize=256)(function)
     return lambda sql: function(sql) if len(sql) > _MAX_CACHED_LENGTH else cached(sql)
+
+
+class MissingKey(AtomicityError):
+    """The marker table has no unique key that could reject a copy."""
 
 
 class Driver(NamedTuple):

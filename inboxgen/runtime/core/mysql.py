@@ -22,6 +22,7 @@ from .database import (
     PARAMETER_ERRORS,
     Database,
     Driver,
+    MissingKey,
     Syntax,
 )
 from .errors import AtomicityError
@@ -61,6 +62,8 @@ _ISOLATION_LEVEL = re.compile(rf"""(?ix){COMMENTS}SET\s+(?:SESSION\s+|@@SESSION\
     (?:TRANSACTION\s+ISOLATION\s+LEVEL\s+|(?:transaction|tx)_isolation\s*=\s*')
     (SERIALIZABLE|RE[A-Z]+[ -][A-Z]+)""")
 _STORAGE_ENGINE = re.compile(r"^\) ENGINE=(\w+)", re.MULTILINE)
+_UNIQUE_KEY = re.compile(r"^ *(?:UNIQUE|PRIMARY) KEY [^(]*\((.*?)\)", re.MULTILINE)
+_COUNTER = re.compile(r"^ *(\S+) .* AUTO_INCREMENT\b(?!=)", re.MULTILINE)
 
 
 def _get_autocommit(connection: Any) -> object:
@@ -124,7 +127,7 @@ class MySQL(Database):
     def check_table(
         self, connection: sa.Connection, table: sa.Table, log: Logger
     ) -> bool:
-        """Require InnoDB. A query on information_schema could open the snapshot."""
+        """Require InnoDB and a key. information_schema could open the snapshot."""
         quote = connection.dialect.identifier_preparer.quote
         names = filter(None, (connection.schema_for_object(table), table.name))
         path = ".".join(map(quote, names))
@@ -147,7 +150,20 @@ class MySQL(Database):
                 f"Run: ALTER TABLE {path} ENGINE=InnoDB",
                 misconfigured=True,
             )
+        if found and not _has_deduplicating_key(str(definition)):
+            raise MissingKey(
+                f"table {table.name} has lost its unique key, so every copy would be "
+                "processed. Run `inboxgen verify`, and restore the key.",
+                misconfigured=True,
+            )
         return True
+
+
+def _has_deduplicating_key(definition: str) -> bool:
+    """Accept any unique key without the id, as another release's key will do."""
+    own_id = set(_COUNTER.findall(definition))
+    keys = _UNIQUE_KEY.findall(definition)
+    return any(own_id.isdisjoint(key.split(",")) for key in keys)
 
 
 # --------------------------------------------------------------------------------------

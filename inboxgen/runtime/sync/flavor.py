@@ -8,6 +8,7 @@ from typing import TypeVar
 from sqlalchemy import Connection, Engine
 from sqlalchemy.orm import Session
 
+from ..application.imports import is_importing
 from .api import IS_ASYNC as IS_ASYNC
 
 _T = TypeVar("_T")
@@ -26,6 +27,9 @@ def needs_rollback(_session: Session) -> bool:
 
 def run_like_a_handler(function: Callable[[], None]) -> None:
     """Run `function` in another thread, without the contexts of this one."""
+    if is_importing():  # That thread could wait forever for a module of this one.
+        Context().run(function)
+        return
     with ThreadPoolExecutor(max_workers=1) as pool:
         pool.submit(lambda: Context().run(function)).result()
 

@@ -123,6 +123,16 @@ def test_a_named_module_can_end_with_the_check(run, app, call):
     assert run(app, DATABASE + call, "import shop") == "finished"
 
 
+def test_the_factory_can_import_the_module_that_is_checking(run):
+    shop = DATABASE + "def new_session():\n    import shop\n    return shop.sessions.session_factory()\ncheck()"
+    assert run("sessions: 'shop:new_session'", shop, "import shop") == "finished"
+
+
+def test_a_check_on_import_leaves_the_threads_session_alone(run):
+    shop = DATABASE + "sessions.execute(text('SELECT 1'))\ncheck()\nassert sessions().in_transaction()"
+    assert run(SESSIONS, shop, "import shop") == "finished"
+
+
 def test_a_named_module_can_end_with_the_async_check(run):
     shop = """
 import asyncio

@@ -10,10 +10,11 @@ from sqlalchemy import exc
 
 from ...application.imports import import_setting, is_importing
 from ...core.classifier import Fault
+from ...core.database import MissingKey
 from ...core.errors import AtomicityError
 from ...inbox.definition import InboxDefinition
 from ..flavor import IS_ASYNC, run_like_a_handler
-from ..sessions import Factory, ensure_context, own_scope
+from ..sessions import Factory, ensure_context, unscoped
 from ..transactions import transaction
 from .named_sessions import session_error
 
@@ -63,26 +64,19 @@ class Wiring:
 
     async def _check_sessions(self, sessions: Factory) -> None:
         try:
-            if not IS_ASYNC and is_importing():
-                await self._load_settings(sessions)
             context = self._worker_context(sessions)
+            if not IS_ASYNC and is_importing():
+                # The check then runs in this thread, whose own session may be in use.
+                sessions = unscoped(sessions)
             await run_like_a_handler(lambda: self._begin(context, sessions))
+        except MissingKey:
+            return  # Claims raise that too, and `run` prints the SQL for the key.
         except Exception as error:
             if isinstance(error, (AtomicityError, exc.SQLAlchemyError)):
                 raise
             if self.inbox.classifier.diagnose(error) is not Fault.OTHER:
                 raise
             raise session_error(error) from error
-
-    async def _load_settings(self, sessions: Factory) -> None:
-        """Import the objects that `app` names, in the calling thread.
-
-        The check's thread would wait forever for a module that its caller is importing.
-        """
-        # Entering these imports `app.context` and `app.sessions`.
-        async with self._worker_context(sessions), own_scope(sessions):
-            if self.inbox.session_class:
-                self.inbox.session_class()
 
     def _worker_context(self, sessions: Factory) -> AbstractAsyncContextManager[None]:
         # An asynchronous check stays in its task, where the transaction enters one.
