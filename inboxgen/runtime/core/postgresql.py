@@ -5,7 +5,7 @@ Its hold depends on the spec: see postgresql_hold.py or postgresql_cursorless_ho
 
 import re
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, closing, nullcontext
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, ClassVar, NamedTuple
@@ -23,6 +23,7 @@ from .database import (
     Syntax,
     insert_if_new,
 )
+from .errors import AtomicityError
 
 # --------------------------------------------------------------------------------------
 # Detect a COMMIT that PostgreSQL's synchronous standby has not confirmed.
@@ -230,6 +231,25 @@ class PostgreSQL(Database):
     def replication_barrier(self, marker: sa.RowMapping) -> sa.Executable | None:
         """Write to the WAL if the server has a synchronous standby."""
         return WRITE_WAL if marker[HAS_STANDBY.name] else None
+
+
+def require_reply_in_step(
+    connection: sa.Connection, dbapi: Any, *, after: str = ""
+) -> None:
+    """Close a pg8000 connection that reads each reply late, and raise.
+
+    It would not report a failed COMMIT. `after` is SQL that shares the round trip.
+    """
+    name = "inbox_in_step"  # An adapter could change a value, but not a column's name.
+    with closing(dbapi.cursor()) as cursor:
+        cursor.execute(f"{after}SELECT 1 AS {name}")
+        names = [column[0] for column in cursor.description or ()]
+    if names != [name]:
+        connection.invalidate()
+        raise AtomicityError(
+            "pg8000 has left a reply unread, so the commit could not be confirmed. Do "
+            "not catch an encoding error from a raw cursor. Use the session instead."
+        )
 
 
 # --------------------------------------------------------------------------------------

@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from .checked_hold import CheckedHold
 from .hold_statements import Send
+from .postgresql import require_reply_in_step
 
 _MAY_SWITCH = re.compile(
     r'(?i)set_config|SET\s+(\w+\s+)?"?(all|role|schema|search_path)\b'
@@ -42,6 +43,11 @@ class CursorlessHold(CheckedHold):
     def _send_claim(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
         """Leave the id to be read, because no driver reports it."""
         return self._send(send, cursor, sql, context)
+
+    def _release(self) -> None:
+        if self._dialect.driver == "pg8000":
+            require_reply_in_step(self.connection, self._dbapi)
+        super()._release()
 
     def _has_first_marker(self) -> bool:
         """Look with the claim's role and path. Deferred triggers need the work's."""

@@ -18,7 +18,7 @@ from sqlalchemy import CursorResult, Executable
 from .errors import AtomicityError
 from .hold import Hold
 from .hold_statements import COUNTED, ENDED, UNSTREAMED, Send
-from .postgresql import error_fields
+from .postgresql import error_fields, require_reply_in_step
 from .shared_state import HOLD
 
 _REFUSAL = "inbox: the work of a message must not commit"  # No setting has this name.
@@ -96,7 +96,10 @@ class CursorHold(Hold):
         self._run(DECLARE)
 
     def _release(self) -> None:
-        self._run(CLOSE)
+        if self._dialect.driver == "pg8000":
+            require_reply_in_step(self.connection, self._dbapi, after=f"{CLOSE}; ")
+        else:
+            self._run(CLOSE)
 
     def _commit(self) -> None:
         self._check_driver()
@@ -111,7 +114,7 @@ class CursorHold(Hold):
             raise
 
     def _close_and_commit(self) -> None:
-        self._run(CLOSE)
+        self._release()
         self._dbapi.commit()
 
     def _run(self, sql: str) -> None:

@@ -4,11 +4,13 @@ import sys
 from contextlib import contextmanager, suppress
 
 import pytest
+from sqlalchemy import NullPool
 from sqlalchemy.exc import StatementError
 
-from tests.runtime.hold.application import BLOCK, RETURNED, driver_of, sql, write
+from tests.runtime.hold.application import BLOCK, GUARDED_FORMS, RETURNED, driver_of, sql, write
 from tests.runtime.hold.drivers import on
 from tests.runtime.hold.interruptions import SoftTimeLimit
+from tests.runtime.hold.packages import WITHOUT_CURSOR
 
 # The call in each driver that follows the sending of a statement.
 READS_REPLY = {"_read_query_result", "_readresponse", "recv", "_do_get_result"}
@@ -69,3 +71,27 @@ def test_a_bad_parameter_outside_a_claim_keeps_the_transaction(app, parameters):
         with suppress(KeyError, UnicodeEncodeError, RuntimeError, TypeError):
             db.connection().exec_driver_sql("INSERT INTO work VALUES (%(part)s)", parameters)
     assert app.stored().work.replace("?", "") == "ab"
+
+
+@on("pg8000")
+@pytest.mark.parametrize("form", GUARDED_FORMS)
+@pytest.mark.parametrize("spec", [{}, WITHOUT_CURSOR], ids=["cursor", "no cursor"])
+def test_an_encoding_error_on_a_raw_cursor_cannot_hide_a_failed_commit(app, form):
+    def work(db):
+        sql(db, "CREATE TEMPORARY TABLE once (id int UNIQUE INITIALLY DEFERRED)")
+        sql(db, "INSERT INTO once VALUES (1), (1)")
+        with suppress(UnicodeEncodeError):
+            db.connection().connection.cursor().execute("INSERT INTO work VALUES (%s)", ("\ud83d",))
+
+    assert app.send(form, work, write) == (("AtomicityError", RETURNED), "a", 1)
+
+
+@on("pg8000")
+def test_a_custom_adapter_is_not_taken_for_an_unread_reply(app):
+    def work(db):
+        for oid in (23, 25):  # integer, text
+            driver_of(db).register_in_adapter(oid, lambda text: f"<{text}>")
+        write(db)
+
+    app.connect(poolclass=NullPool)
+    assert app.send(BLOCK, work) == ((RETURNED,), "a", 1)
