@@ -71,7 +71,8 @@ def test_printed_upgrade_works_in_a_new_environment_and_with_two_heads(tmp_path,
     spec.write_text("inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n")
     output = repository.inboxgen("new", "my service/orders.yaml", "--init-alembic").output
     assert "set DATABASE_URL" in output
-    assert f"run pytest {QUOTE}my service/tests/test_orders_inbox.py{QUOTE} " in output
+    checklist = run_printed(output, "inboxgen checklist", cwd=tmp_path)
+    assert f"run pytest {QUOTE}my service/tests/test_orders_inbox.py{QUOTE} " in checklist
     assert "orders: create inbox" in run_printed(output, "alembic", cwd=tmp_path, env=variables)
 
     (spec.parent / "migrations/versions/own.py").write_text("revision = 'own'\ndown_revision = None\n")

@@ -1,10 +1,9 @@
-"""A first `new` lists the steps that can wait under a heading of their own. A later run has one list."""
+"""A first `new` leaves the steps that can wait to `inboxgen checklist`. A later run has one list."""
 
 import re
 
 import pytest
 
-from inboxgen.cli.steps.listing import ManualStep, Stage, format_steps
 from tests.support.alembic_projects import write
 from tests.support.printed import run_command
 from tests.support.releases import Tree
@@ -41,17 +40,14 @@ def tree(tmp_path):
 
 
 def assert_lists(output, expected):
-    """Assert that `output` has exactly these headings and steps, numbered throughout. A step is given by a phrase."""
+    """Assert that `output` has exactly these headings and steps. A step is given by a phrase."""
     lists = dict(re.findall(r"(?m)^(Next|Before production):\n((?:  .*\n)*)", output))
     assert list(lists) == list(expected), output
-    numbers = []
     for heading, phrases in expected.items():
         steps = re.findall(r"(?m)^  (\d+)\. (.*)", lists[heading])
         assert len(steps) == len(phrases), output
-        for (number, text), phrase in zip(steps, phrases, strict=True):
-            assert phrase in text, output
-            numbers.append(int(number))
-    assert numbers == list(range(1, len(numbers) + 1))
+        for position, ((number, text), phrase) in enumerate(zip(steps, phrases, strict=True), 1):
+            assert (int(number), phrase in text) == (position, True), output
 
 
 @pytest.mark.parametrize(
@@ -76,26 +72,22 @@ def assert_lists(output, expected):
     ],
     ids=["caller", "managed", "seed", "worker with an outbox"],
 )
-def test_a_first_run_has_two_lists(tree, spec, now, before_production):
-    assert_lists(tree.generate(spec=spec), {"Next": now, "Before production": before_production})
+def test_a_first_run_leaves_the_later_steps_to_the_checklist(tree, spec, now, before_production):
+    assert_lists(tree.generate(spec=spec), {"Next": now})
+    assert_lists(tree.checklist(), {"Before production": before_production})
 
 
 def test_amending_the_dialects_still_precedes_the_migration(tree):
     write(tree.root, {"db.py": "from models import Base\nBase.metadata.create_all(engine)\n"})
     output = tree.generate("--configure", spec=CALLER.replace("sqlite", "postgresql"))
     now = ["--amend", MIGRATE, "before create_all()", RECIPE, REDELIVER]
-    assert_lists(output, {"Next": now, "Before production": [PURGE, SENDS, TEST, ROUTE_TEST, LINT]})
+    assert_lists(output, {"Next": now})
 
 
 @pytest.mark.parametrize(("options", "migration"), [([], []), (["--amend"], ["Migrate first"])], ids=["edit", "amend"])
-def test_a_later_run_has_one_list_in_which_no_step_moves(tree, options, migration):
+def test_a_later_run_has_one_list_with_every_step(tree, options, migration):
     spec = f"{SPEC}runtime: copy\n"
     tree.generate("--configure", spec=spec.replace("retention: 30d\n", ""))
     output = tree.generate(*options, spec=spec.replace("[credit]", "[credit, email]"))
-    steps = [*migration, PURGE, "fill in orders_inbox/handlers/email.py", "call consume_email", TEST, LINT]
+    steps = [*migration, "fill in orders_inbox/handlers/email.py", "call consume_email", PURGE, TEST, LINT]
     assert_lists(output, {"Next": steps})
-
-
-@pytest.mark.parametrize("stage", Stage)
-def test_a_heading_without_steps_is_omitted(stage):
-    assert format_steps([ManualStep("deploy", stage)], is_first_run=True) == f"{stage.value}:\n  1. deploy\n"

@@ -59,7 +59,8 @@ def test_generated_test_imports_the_package_by_its_dotted_name(tmp_path, spec_pa
     tree = repository(
         tmp_path, {"src/shop/__init__.py": "", spec_path: f"{WITH_RUNTIME}migrations: none\n{settings}\n"}
     )
-    assert "run pytest checks/db/test_orders_inbox.py " in tree.inboxgen("new", spec_path).output
+    assert tree.inboxgen("new", spec_path).code == 0
+    assert "run pytest checks/db/test_orders_inbox.py " in tree.checklist(spec_path)
     script = "import test_orders_inbox; print(test_orders_inbox.consumers.__name__)"
     imported = subprocess.check_output([sys.executable, "-c", script], cwd=tmp_path / "checks/db", text=True)
     assert imported == "shop.orders_inbox.consumers\n"

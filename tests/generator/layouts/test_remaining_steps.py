@@ -52,7 +52,7 @@ def test_printed_ruff_setting_excludes_the_new_files_except_handlers(tmp_path):
 )
 def test_only_missing_exclusions_are_listed(tmp_path, files, expected):
     output = repository(tmp_path, files).generate(spec=f"{NESTED}migrations: none\n")
-    edits = output.partition("formatters and coverage:\n")[2].partition("Before production:\n")[0]
+    edits = output.partition("formatters and coverage:\n")[2].partition("Before production")[0]
     assert [line.strip() for line in edits.splitlines()] == expected
 
 

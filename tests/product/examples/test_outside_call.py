@@ -35,7 +35,7 @@ def new(root, spec):
     options = [] if (root / "orders.lock").exists() else ["--init-alembic"]
     answer = Repository(root).inboxgen("new", "orders.yaml", *options)
     assert answer.code == 0, answer.output
-    return answer.output
+    return answer.output + (Repository(root).checklist() if options else "")
 
 
 def test_an_inbox_without_an_external_effect_gets_no_warning(tmp_path):
