@@ -1,4 +1,4 @@
 """Implements `deduplicate_*`, a block inside the application's transaction.
 
-Nothing here listens to every engine or session of the process.
+Nothing in this folder listens to every engine or session of the process.
 """

@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session, SessionTransaction
 
 from .begin_block import watch_session
 from .block_internals import is_in_with_statement, reopen
-from .claim import connection_of, insert_marker
+from .claim import BEFORE_CLAIM, connection_of, insert_marker
 from .errors import AtomicityError
 from .event_loop import claim_without_freezing
 from .hold import Hold, hold_on
@@ -53,11 +53,21 @@ def claim(session: Session, inbox: Inbox, consumer: str, key: Key) -> bool:
 def start_claims(inbox: Inbox, session: Session) -> Hold:
     """Check the session and its connection, and return the transaction's hold."""
     reject_foreign_block(session)
-    hold = hold_on(inbox, connection_of(inbox, session))
+    hold = hold_on(inbox, connect_for_claim(inbox, session))
     hold.keep_until_commit()
     watch_session(_root(session), hold, has_marker=False)
     mark_changed_for_zope(session)
     return hold
+
+
+def connect_for_claim(inbox: Inbox, session: Session) -> Connection:
+    """Return the connection. Raise if a `begin` block lacks an earlier one's tenant."""
+    connection = connection_of(inbox, session)  # A listener may select the tenant.
+    attributes = vars(_root(session))
+    if check := attributes.get(BEFORE_CLAIM):
+        check()
+        del attributes[BEFORE_CLAIM]  # It would not see the statements under a hold.
+    return connection
 
 
 def record_claims(

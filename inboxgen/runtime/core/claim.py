@@ -17,6 +17,8 @@ SAVEPOINT = "inboxgen_claim"
 # The execution option of a connection under `testing.simulate_commits`. Its value is
 # the class `SimulatedCommit`, which only a package with that extra has.
 SIMULATED_OPTION = "inbox_simulates_commits"
+# An attribute of a session's transaction: the check that `begin` leaves to the claim.
+BEFORE_CLAIM = "inboxgen_before_claim"
 SKIPPED_COMMIT = (
     "session.commit() did not commit the transaction. Check for a session subclass or "
     "an event listener that skips the commit or hides its error, such as one for "

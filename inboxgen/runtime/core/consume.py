@@ -40,8 +40,9 @@ class Delivery:
                 session.join_transaction_mode = "create_savepoint"
         elif is_in_foreign_transaction(session, bind):
             raise _misconfigured(
-                "the session is already in a transaction. Commit or roll back its "
-                "connection first. Under a test's rollback fixture, use "
+                "the session is already in a transaction. Run the earlier statements "
+                "through the session instead of its connection. Under a test's "
+                "rollback fixture, use "
                 f"testing.simulate_commits{inbox.needs('simulate_commits')}."
             )
 

@@ -1,9 +1,10 @@
 """Runs a delivery in the application's own session, which stays open.
 
 The delivery continues the transaction that the session's earlier use has begun, because
-that may have selected a tenant. The invariant: if `consume_*` returns, that transaction
-has committed, also for a duplicate. A later delivery in the session raises if it would
-run without a setting, or a rolled-back write, of that transaction.
+that may have selected a tenant. The invariant: if `consume_*` or the block of `begin`
+succeeds, that transaction has committed, also for a duplicate. A later delivery in the
+session raises if it would run without a setting, or a rolled-back write, of that
+transaction.
 
 The session's objects stay as they are. A reload would know neither the options of the
 route's query, nor what the route has decided from its result.
@@ -39,24 +40,23 @@ _IS_RESERVED = "inboxgen_is_reserved"
 _ENDED_WORK = "inboxgen_ended_work"
 
 _NOT_OURS_TO_END = (
-    "the session is already in a transaction that consume_* must not commit: that of "
-    "begin(), begin_nested(), a claim or another delivery. Call consume_* outside it. "
+    "the session is already in a transaction that the inbox must not commit: that of "
+    "begin(), begin_nested(), a claim or another delivery. Move this call outside it. "
     "If a dependency opens the session with `SessionLocal.begin()`, write "
     "`SessionLocal()` there, and commit after its `yield`."
 )
 _LOST_WRITES = (
-    "an earlier consume_* failed, and rolled back the writes that this session had "
-    "made before it. Repeat them before you retry, or commit them before the first "
-    "call."
+    "an earlier delivery failed, and rolled back the writes that this session had "
+    "made before it. Repeat them before you retry, or make them in another session."
 )
 _LOST_SETTINGS = (
-    "an earlier consume_* ended the transaction in which this session ran `{}`, so "
+    "an earlier delivery ended the transaction in which this session ran `{}`, so "
     "this call could use another tenant's data. Run that again before each call, or in "
     "an after_begin listener. If this call must do without it, close() the session "
     "first."
 )
 _LATE_IMPORT = (
-    "an earlier consume_* ended a transaction that began before the inbox's package "
+    "an earlier delivery ended a transaction that began before the inbox's package "
     "was imported, and that may have selected a tenant. Import the package at startup, "
     "and not in a route or by `lazy import`."
 )
@@ -64,6 +64,11 @@ _LATE_IMPORT = (
 
 def is_ours_to_end(session: Session) -> bool:
     """Return False if other code will end the session's transaction."""
+    return is_unreserved(session) and not any(map(_has_claim, connections_of(session)))
+
+
+def is_unreserved(session: Session) -> bool:
+    """Return False in the transaction of a `begin()`, a savepoint or a delivery."""
     root = session.get_transaction()
     if root is None:
         return True
@@ -71,7 +76,6 @@ def is_ours_to_end(session: Session) -> bool:
         root.origin is not SessionTransactionOrigin.AUTOBEGIN
         or session.in_nested_transaction()
         or _IS_RESERVED in vars(root)
-        or any(map(_has_claim, _connections(session)))
     )
 
 
@@ -92,7 +96,7 @@ class GivenSession:
 
     def __init__(self, inbox: Inbox, session: Session) -> None:
         """Raise, without touching the session, if the delivery must not commit it."""
-        if not is_ours_to_end(session):
+        if not self._may_end(session):
             raise AtomicityError(_NOT_OURS_TO_END, misconfigured=True)
         self._inbox = inbox
         self._session = session
@@ -112,9 +116,8 @@ class GivenSession:
 
     def connect(self, session: Session) -> Connection:
         """Prepare the connection for the claim, and flush the earlier changes."""
-        needed = set(self._ended_work)
-        was_connected = bool(_connections(session))
-        self._ended_work |= self._earlier_work() - {LOCK}
+        was_connected = bool(connections_of(session))
+        needed = self._take_earlier_work()
         mode = session.join_transaction_mode
         if self._is_simulated:
             session.join_transaction_mode = "create_savepoint"
@@ -123,9 +126,9 @@ class GivenSession:
         finally:
             session.join_transaction_mode = mode
         if needed:
-            self._reject_missing(needed - self._earlier_work())
-        if was_connected and _keeps_snapshot(connection):
-            self._renew_snapshot(connection)
+            self._require(needed)
+        if was_connected:
+            renew_snapshot(connection)
         session.flush()
         return connection
 
@@ -133,14 +136,24 @@ class GivenSession:
         """Record that the earlier writes are stored."""
         self._ended_work.discard(WRITE)
 
+    def _may_end(self, session: Session) -> bool:
+        return is_ours_to_end(session)
+
+    def _take_earlier_work(self) -> set[str]:
+        """Note the work that this delivery ends. Return what earlier ones ended."""
+        needed = set(self._ended_work)
+        self._ended_work |= self._earlier_work() - {LOCK}
+        return needed
+
     def _earlier_work(self) -> set[str]:
         session = self._session
-        work = set[str]().union(*map(earlier_work, _connections(session)))
+        work = set[str]().union(*map(earlier_work, connections_of(session)))
         if session.new or session.dirty or session.deleted:
             work.add(WRITE)
         return work
 
-    def _reject_missing(self, missing: set[str]) -> None:
+    def _require(self, needed: set[str]) -> None:
+        missing = needed - self._earlier_work()
         if UNSEEN in missing:
             raise AtomicityError(_LATE_IMPORT, misconfigured=True)
         if settings := sorted(missing - {WRITE}):
@@ -150,13 +163,16 @@ class GivenSession:
             self._ended_work.discard(WRITE)  # It is no longer silent.
             raise AtomicityError(_LOST_WRITES, misconfigured=True)
 
-    def _renew_snapshot(self, connection: Connection) -> None:
-        """End a transaction that has only read. MySQL's settings outlast that."""
-        if not earlier_work(connection) & {WRITE, LOCK, "SET TRANSACTION"}:
-            connection.exec_driver_sql("COMMIT")
+
+def renew_snapshot(connection: Connection) -> None:
+    """On MySQL, end a transaction that has only read. Its settings outlast that."""
+    must_continue = {WRITE, LOCK, "SET TRANSACTION"}
+    if _keeps_snapshot(connection) and not earlier_work(connection) & must_continue:
+        connection.exec_driver_sql("COMMIT")
 
 
-def _connections(session: Session) -> set[Connection]:
+def connections_of(session: Session) -> set[Connection]:
+    """Return the connections that the session's transaction has opened."""
     return {entry[0] for entry in open_connections(session).values()}
 
 

@@ -11,7 +11,7 @@ PRELUDE = """\
 import httpx
 from contextlib import contextmanager
 from sqlalchemy import insert
-from orders_inbox import claim_credit, service_session
+from orders_inbox import begin, claim_credit, service_session
 from shop.db import db, factory
 
 def each(session):
@@ -24,6 +24,8 @@ def timed(session):
 """
 FORMS = {
     "plain": "with session.begin():\n    if claim_credit(session, key):\n{work}",
+    "recipe": "with begin(session):\n    if claim_credit(session, key):\n{service}",
+    "recipe with flask": "with begin(session=db.session):\n    if claim_credit(db.session, key):\n{service}",
     "factory": "with factory.begin() as session:\n    if claim_credit(session, key):\n{work}",
     "inner": "with session.begin():\n    if claim_credit(session, key):\n{service}",
     "flask": "with db.session.begin():\n    if claim_credit(db.session, key):\n{service}",

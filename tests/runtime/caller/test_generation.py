@@ -84,15 +84,17 @@ def test_package_defines_nothing_that_it_does_not_use(spec):
 def test_nothing_of_the_managed_mode_is_copied(tmp_path):
     seed = "seed: {table: old, page_by: [id], key: {message_id: id}, consumer: name, processed: 1 = 1}"
     generate((CALLER + seed).encode(), "orders.yaml", tmp_path)
-    managed = r"guards/|core/(other_sessions|request_session|consume)"
+    managed = r"guards/|core/(other_sessions|consume)"
     managed += r"|sync/(consume|transactions|testing)|letters/|deliveries|decoding/|worker/"
     assert [path for path in files(tmp_path / "orders_inbox/_core") if re.search(managed, path)] == []
 
 
-def test_no_listener_applies_to_the_whole_process(sqlite_url, tmp_path):
+def test_only_the_listener_for_begin_applies_to_the_whole_process(sqlite_url, tmp_path):
     generate(CALLER.encode(), "orders.yaml", tmp_path)
     migrate(tmp_path, sqlite_url)
-    assert deliver(tmp_path, DEDUPLICATE + LIST_LISTENERS, "a") == ["True", "[]"]
+    is_new, *listeners = deliver(tmp_path, DEDUPLICATE + LIST_LISTENERS, "a")
+    assert is_new == "True"
+    assert set(re.findall(r"\w+", " ".join(listeners))) == {"do_execute", "do_executemany", "do_execute_no_params"}
 
     generate(MANAGED.encode(), "orders.yaml", tmp_path)
     write_handler(tmp_path / "orders_inbox/handlers/credit.py", "return None")

@@ -11,6 +11,15 @@ from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column, sess
 
 TENANT = ContextVar("tenant", default=None)
 WAYS = {}
+# These end with the transaction, or with the session's use of the connection.
+LOST_AT_COMMIT = (
+    "filter_by_set_config",
+    "map_on_connection",
+    "set_search_path",
+    "set_local_search_path",
+    "database_function",
+    "use_database",
+)
 
 
 class Base(DeclarativeBase):

@@ -4,17 +4,7 @@ import pytest
 import sqlalchemy as sa
 
 from tests.runtime.hold.application import CONSUME
-from tests.runtime.hold.tenant_ways import WAYS, Shop, pay
-
-# These end with the transaction, or with the session's use of the connection.
-LOST_AT_COMMIT = (
-    "filter_by_set_config",
-    "map_on_connection",
-    "set_search_path",
-    "set_local_search_path",
-    "database_function",
-    "use_database",
-)
+from tests.runtime.hold.tenant_ways import LOST_AT_COMMIT, WAYS, Shop, pay
 
 
 @pytest.mark.parametrize(("driver", "way"), [("pymysql" if way == "use_database" else "psycopg", way) for way in WAYS])
