@@ -64,8 +64,8 @@ def payment_function(code, engine):
     unused = dict.fromkeys(("Depends", "get_session", "Event", "SendReceipt", "publish"), Mock())
     names = vars(package) | unused | {"app": routes, "Session": Session, "select": select, "update": update}
     code = re.sub("^from orders_inbox import .*", "", code)
-    # These tests load or change the row first, as a route would inside its `with session.begin():` block.
-    code = code.replace("with session.begin():", "if True:")
+    # These tests load or change the row first, as a route would inside its `with begin(session):` block.
+    code = code.replace("with begin(session):", "if True:")
 
     def pay(session, amount):
         scope = names | {"Order": Order, "Account": Order, "session": session, "order_id": 1, "amount": amount}

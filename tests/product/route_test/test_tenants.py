@@ -26,7 +26,6 @@ from tests.product.route_test.harness import new_id
 from tests.product.route_test.recipe import (
     FLASK_ROUTE,
     INJECTED_ROUTE,
-    PRINTED_FLASK_ROUTE,
     PRINTED_INJECTED_ROUTE,
     RECIPE,
     Work,
@@ -56,12 +55,12 @@ def with_scoped_line(code):
     return re.sub(r"( *)with service_session.*\n", rf"\1tenant = db.{ENTRY}\n\g<0>\1    {SCOPED_LINE}\n", code)
 
 
-(PLAIN,) = examples("standalone.md", "A transaction is already begun")
 (FACTORY,) = examples("tenants.md", "Give each session its tenant")
-(LISTENER,) = examples("tenants.md", "Select the tenant in each transaction")
+LISTENER, LATE_SELECTION = examples("tenants.md", "Select the tenant in each transaction")
 SERVICE, OUTER, CONSUME = re.findall(r"\| `(.*?)`", section("tenants.md", "Give each session its tenant"))
 ENTRY, SCOPED_LINE = quoted(r"session\.info\[.*?"), quoted(r"db\.session\.info.*?")
 (SKIP_SERVICES,) = re.findall("replace the listener's `(.*?)` with `(.*?)`", read_page("tenants.md"))
+FLASK_BODY = dedent(FLASK_ROUTE.partition("request.get_json()\n")[2])
 # A route that commits before the call, as programs for 0.22 had to.
 SCOPED_CONSUME = """\
 db.session.info["tenant"] = g.user.tenant
@@ -80,13 +79,13 @@ class Example(NamedTuple):
 WRITE, SCOPED_WRITE = 'pay(session, message["id"])\n', 'pay(message["id"])\n'
 CALL_SERVICE = 'with service_session(session, SessionLocal) as inner:\n    pay(inner, message["id"])\n'
 CALL_SCOPED_SERVICE = f"with service_session(db.session):\n    {SCOPED_WRITE}"
-# What a reader has before each piece of the page's advice, and after it.
+# What a reader whose request commits before the call has before each piece of the page's advice, and after it.
 UNADVISED = {
     "plain factory": Example(f"db.commit()\n{RECIPE}"),
     "injected factory": Example(dedent(INJECTED_ROUTE.partition("-> None:\n")[2])),
     "consume": Example("consume_credit(SessionLocal, key, event)", WRITE),
     "consume service": Example(CONSUME, CALL_SERVICE),
-    "scoped": Example(dedent(FLASK_ROUTE.partition("request.get_json()\n")[2])),
+    "scoped": Example(f"db.session.commit()\n{FLASK_BODY}"),
     "scoped consume service": Example(SCOPED_CONSUME, CALL_SCOPED_SERVICE),
 }
 ADVISED = {
@@ -102,21 +101,8 @@ ADVISED = {
 FACTORY_FORMS = [form for form in ADVISED if "scoped" not in form]
 HANDLER_SERVICES = [form for form in ADVISED if "service" in form]
 REMEDIES = ADVISED | {
-    "plain": Example(PLAIN.replace("        ...\n", RECIPE.split("\n", 2)[2])),
     "injected": Example(examples("fastapi.md", "After an earlier query")[0]),
-    "flask": Example(examples("flask.md", "After an earlier query")[0]),
     "flask consume": Example(SCOPED_CONSUME, SCOPED_WRITE),
-}
-# Each is the end of an example, from the first line that uses a session.
-PRINTED = {
-    "plain": RECIPE,
-    "injected": PRINTED_INJECTED_ROUTE.partition("-> None:\n")[2],
-    "flask": PRINTED_FLASK_ROUTE.partition("request.get_json()\n")[2],
-}
-ERRORS = {
-    "plain": "A transaction is already begun",
-    "injected": "factory must return a new (Async)?Session.* and then select any tenant again",
-    "flask": "A transaction is already begun",
 }
 SELECTIONS = {
     "SET": lambda connection, tenant: connection.exec_driver_sql(f"SET search_path = {tenant}"),
@@ -378,13 +364,43 @@ def test_a_remedy_needs_its_selection_of_the_tenant(application, form):
     application.run(test)
 
 
+@pytest.mark.reduced_matrix("psycopg-SET*", "asyncpg-SET LOCAL-*", "pymysql*-USE-*-none")
+@cases(["plain", "flask"])
+def test_the_copied_recipe_keeps_the_tenant_that_authentication_has_selected(application, form):
+    example = Example(FLASK_BODY if form == "flask" else RECIPE)
+    application.run(lambda: assert_applied_once_for_each_tenant(application, example))
+
+
+@pytest.mark.reduced_matrix("psycopg-*-none")
+@cases(["plain"])
+def test_a_tenant_that_is_set_after_the_first_query_is_selected_as_advised(application, form):
+    def test():
+        application.add_listener()
+        (own, other), message = application.tenants, new_id()
+        application.use_pool_for(other)
+        db = application.sessions()
+        application.cleanup.callback(lambda: finish(db.close()))
+        finish(db.execute(sa.select(1)))
+        exec(
+            LATE_SELECTION, {"db": getattr(db, "sync_session", db), "tenant": own, "select_tenant": application.select}
+        )
+        names = {"db": db, "pay": application.pay, "tenant_session": application.tenant_session, "tenant": own}
+        loaded = application.load("route(key, order_id)", with_service(RECIPE), names)
+        finish(loaded.route(loaded.MessageKey(message), message))
+        assert application.stored(message) == [DONE, NOTHING, NOTHING]
+
+    application.run(test)
+
+
 @pytest.mark.reduced_matrix("psycopg-SET-*", "asyncpg-SET-*")
-@cases(PRINTED)
-def test_a_copied_example_raises_after_a_query_and_stores_nothing(application, form):
+@cases(["injected"])
+def test_the_copied_injected_route_raises_after_a_query_and_stores_nothing(application, form):
+    example = Example(PRINTED_INJECTED_ROUTE.partition("-> None:\n")[2])
+
     def test():
         message = new_id()
-        with pytest.raises(Exception, match=ERRORS[form]):
-            application.deliver(REMEDIES[form]._replace(route=PRINTED[form]), application.tenants[0], message)
+        with pytest.raises(TypeError, match=r"factory must return a new (Async)?Session.*#after-an-earlier-query"):
+            application.deliver(example, application.tenants[0], message)
         assert application.stored(message) == [(0, 0)] * 3
 
     application.run(test)
