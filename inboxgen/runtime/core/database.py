@@ -61,6 +61,16 @@ class Driver(NamedTuple):
     cannot_commit: Callable[[Any], bool] = lambda _: False
 
 
+class LockTimeout(NamedTuple):
+    """The setting that limits a connection's wait for a lock."""
+
+    query: str  # Selects a number.
+    command: str  # Takes that number at `{}`.
+    per_second: int = 1000
+    unlimited: int | None = None
+    is_transactional: bool = False  # Whether a rollback undoes the command.
+
+
 class Syntax(NamedTuple):
     """The patterns that find statements in one SQL dialect. Group 1 is the command."""
 
@@ -110,6 +120,7 @@ class Database:
     names: ClassVar[tuple[str, ...]]  # the values of SQLAlchemy's `dialect.name`
     known_drivers: ClassVar[Mapping[str, Driver]]
     syntax: ClassVar[Syntax]
+    lock_timeout: ClassVar[LockTimeout]
     # Timestamps come from the database's clock, which all instances share. These are
     # SQL for the UTC time now, and `:inbox__seconds` from now, which is NULL for NULL.
     clock: ClassVar[str]

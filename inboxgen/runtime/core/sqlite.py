@@ -17,6 +17,7 @@ from .database import (
     ROUTINE,
     Database,
     Driver,
+    LockTimeout,
     Syntax,
     cached_by_sql,
     insert_if_new,
@@ -78,6 +79,7 @@ class SQLite(Database):
         "aiosqlite": Driver(_aiosqlite_autocommits, _is_in_transaction),
     }
     syntax = _SYNTAX
+    lock_timeout = LockTimeout("PRAGMA busy_timeout", "PRAGMA busy_timeout = {}")
     clock = "strftime('%Y-%m-%d %H:%M:%f000', 'now')"
     clock_plus_seconds = (
         "strftime('%Y-%m-%d %H:%M:%f000', 'now', :inbox__seconds || ' seconds')"
