@@ -2,7 +2,7 @@
 
 Each spec is generated once per run, under a unique package name. Most tests are about code that the default package
 lacks, so a spec is read as in a project that has the runtime: it gets `runtime: copy` and every extra, unless it has
-its own values.
+its own values. A consumer that needs `handles` only because the producer has types gets every type as a mapping.
 """
 
 import atexit
@@ -76,12 +76,19 @@ def package_sources(spec: str, legacy: tuple[str, ...] = ()) -> dict[str, str]:
 @cache
 def _rendered(spec: str, legacy: tuple[str, ...] = ()) -> tuple[tuple[str, str], ...]:
     # Processes without the generator import this module too: see tests/runtime/without_generator/.
+    from inboxgen.diagnostics import SpecError
     from inboxgen.spec import load_tolerating
     from inboxgen.targets.package import package_files
+    from tests.support.typed_producers import lacks_handles, with_handles
 
     path = packages_folder() / f"{hashlib.sha256(spec.encode()).hexdigest()[:12]}.yaml"
     path.write_text(spec, encoding="utf-8")
-    inbox, _ = load_tolerating(path, (), recorded=_inbox_with_runtime())
+    try:
+        inbox, _ = load_tolerating(path, (), recorded=_inbox_with_runtime())
+    except SpecError as error:
+        if not lacks_handles(error):
+            raise
+        return _rendered(with_handles(spec), legacy)
     inbox = replace(inbox, package=PurePosixPath("package"), legacy_behaviors=legacy)
     return tuple((file.path.removeprefix("package/"), file.text) for file in package_files(inbox))
 

@@ -9,6 +9,7 @@ from inboxgen.model.presets import PRODUCER_PRESETS, KeyPart
 from inboxgen.spec import load, load_tolerating
 from tests.generator.spec.specs import load_text
 from tests.support.printed import run_printed
+from tests.support.typed_producers import with_handles
 
 SPEC = """\
 inbox: orders
@@ -46,6 +47,10 @@ def test_starter_states_the_caveats_of_the_id_and_causes_no_warning(preset, tmp_
     comments = " ".join(line.removeprefix("# ") for line in path.read_text().splitlines() if line.startswith("#"))
     assert f". {PRODUCER_PRESETS[preset].id_caveats} Store" in comments
     assert load_tolerating(path, ())[1] == []
+
+
+def has_types(lines):
+    return "github" in lines or "producer: cloudevents" in lines
 
 
 def routed(producer, handled, ignored="*"):
@@ -118,14 +123,16 @@ def test_unknown_producer_lists_the_presets_and_writes_nothing(tmp_path, inboxge
     ],
 )
 def test_only_a_different_source_is_a_change(before, after, is_changed, tmp_path):
-    old = load_text(tmp_path, SPEC + before)
-    new = load_text(tmp_path, SPEC + after)
+    old, new = (
+        load_text(tmp_path, with_handles(SPEC + lines) if has_types(lines) else SPEC + lines)
+        for lines in (before, after)
+    )
     assert bool(changed_key_paths(old, new)) is is_changed
 
 
 def test_changed_preset_requires_confirmation_once(tmp_path, inboxgen, monkeypatch):
     path = tmp_path / "orders.yaml"
-    path.write_text(SPEC + "producer: stripe\n")
+    path.write_text(with_handles(SPEC + "producer: stripe\n"))
     with monkeypatch.context() as earlier_release:
         preset = replace(PRODUCER_PRESETS["stripe"], key={"event_id": KeyPart("body.request.id")})
         earlier_release.setitem(PRODUCER_PRESETS, "stripe", preset)

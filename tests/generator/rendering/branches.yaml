@@ -1,6 +1,7 @@
 # The cases of test_branches.py. Each step changes the previous spec, or at first the test's BASE.
 # `legacy` keeps every legacy behavior, and `files` are written before the first step.
-- {steps: [{producer: event-grid, broker: {kind: webhook, client: fastapi}, dead_letters: true}]}
+- {steps: [{producer: event-grid, broker: {kind: webhook, client: fastapi}, dead_letters: true,
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}
 - {steps: [{dialects: [sqlite], broker: {kind: kafka, client: confluent-kafka, connection: own}}]}
 - {steps: [{dialects: [postgresql, sqlite, mariadb], consumers: {credit: {batch: each}, mail: {effect: external, lease: 1m,
             handles: Note, fingerprint: all, result: Note}}, key: {message_id: string(100)}, messages: {Note: {text: text}},
@@ -9,7 +10,8 @@
             Noted: {to: notes}}, broker: celery}, flags: []}]}
 - {steps: [{dialects: [postgresql, mssql, sqlite, mysql, mariadb], key: kafka, broker: {kind: kafka, client: confluent-kafka,
           time_to_live: 7d, dead_letter_replay: 14d, publisher_retry: 1d}, consumers: [credit, email]}]}
-- {steps: [{producer: cloudevents, broker: {kind: webhook, client: flask}, dead_letters: true}], legacy: true}
+- {steps: [{producer: cloudevents, broker: {kind: webhook, client: flask}, dead_letters: true,
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}], legacy: true}
 - {steps: [{extra_columns: {kind: string(50)}, broker: {kind: rabbitmq, client: pika}, messages: {Paid: 'shop.events:Paid'},
         consumers: {credit: {handles: Paid}}}]}
 - {steps: [{runtime: none, dialects: [postgresql], transaction: caller, key: {message_id: string(100)}, consumers: {credit: {batch: whole}}}]}
@@ -41,12 +43,12 @@
 - {steps: [{dialects: [sqlite], runtime: library, migrations: none, dead_letters: {max_failures: 5}, decoder: own, messages: {
           Credited: {amount: int}}, outbox: {broker: own, publishes: {Credited: {to: credits}}}, flags: []}]}
 - {steps: [{dialects: [postgresql], producer: svix, broker: {kind: webhook, client: fastapi}, dead_letters: true, consumers: {
-          billing: {stored_as: credit}}, table: {schema: per-tenant}}]}
+          billing: {stored_as: credit, handles: {'*': Event}}}, messages: {Event: 'builtins:dict'}, table: {schema: per-tenant}}]}
 - {steps: [{dialects: [mysql, postgresql], messages: {Paid: {id: string, shop: int, version: int, blob: 'reference?'}, Done: {
             ok: bool}}, api: async, table: {schema: shop}, retention: 30d, broker: {kind: rabbitmq, client: faststream,
           connection: own}, outbox: {publishes: {Done: {to: done}}}}]}
 - {steps: [{dialects: [sqlite], consumers: {single: {}, batched: {batch: each}, upsert: {effect: natural}}, broker: {kind: sqs,
-          client: lambda}, producer: eventbridge, dead_letters: true}]}
+          client: lambda}, producer: {preset: eventbridge, content: body}, dead_letters: true}]}
 - {steps: [{dialects: [postgresql], consumers: {credit: {}, mail: {effect: external, lease: 1m}}, broker: {kind: none},
         retention: 30d, key: {tenant: string(40), message_id: uuid}, table: {distribute: {by: tenant, colocate_with: accounts}}}]}
 - {steps: [{migrations: {database: engine1}, table: {name: seen, was: seen}, flags: []}], files: {alembic.ini: '[alembic]
@@ -59,7 +61,8 @@
 - {steps: [{dialects: [sqlite], messages: {Credited: {account: string, amount: int}}, telemetry: true, app: {context: 'tests.runtime.outbox_commands.context:context'},
         outbox: {broker: own, publishes: {Credited: {to: credits, key: account}}}}]}
 - {steps: [{dialects: [postgresql], runtime: none, transaction: caller, extras: [service_session], retention: 30d}], legacy: true}
-- {steps: [{dialects: [sqlite], producer: s3, broker: {kind: sqs, client: boto3}, dead_letters: true}]}
+- {steps: [{dialects: [sqlite], producer: s3, broker: {kind: sqs, client: boto3}, dead_letters: true,
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}
 - {steps: [{transaction: caller, runtime: library, package: src/orders_inbox}]}
 - {steps: [{dialects: [postgresql], runtime: none, drivers: [psycopg2], table: Eingänge, key: {a: digest, b: {type: bytes(16),
             fixed_length: true}}}, {uniqueness: alternate-key}]}
@@ -98,7 +101,8 @@
         naming: ef-core, drivers: [mssql-python, pg8000, sqlite3], key: kafka, extra_columns: {
           event_type: string(100)}, extras: []}, {names: {consumer: handler, received_at: Created}}]}
 - {steps: [{dialects: [sqlite], producer: stripe, broker: {kind: webhook, client: flask}, dead_letters: true, consumers: {
-          billing: {stored_as: credit}}, app: {sessions: 'shop.models:Sessions', context: 'shop.models:context', session_class: 'shop.models:MySession'}}]}
+          billing: {stored_as: credit, handles: {'*': Event}}}, messages: {Event: 'builtins:dict'},
+        app: {sessions: 'shop.models:Sessions', context: 'shop.models:context', session_class: 'shop.models:MySession'}}]}
 - {steps: [{dialects: [mssql, sqlite], consumers: {credit: {stored_as: 入金}}, table: einträge, retention: 30d, dead_letters: {
           max_failures: 3}, key: {message_id: string(100)}}]}
 - {steps: [{dialects: [sqlite], app: {sessions: 'shop:db.session', flask: 'wsgi:app'}, consumers: {publish: {batch: each}}}]}
@@ -118,6 +122,7 @@
         broker: {kind: kafka, client: confluent-kafka}, messages: {Loan: 'x:Loan', Lent: 'x:Lent', Unchecked: 'x:Loan.model_validate_json'},
         outbox: {publishes: {Loan: {to: loans}, Lent: {to: loans}}}}]}
 - {steps: [{dialects: [sqlite], migrations: none, api: sync, broker: {kind: webhook, client: flask}, producer: shopify,
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}},
         flags: []}]}
 - {steps: [{dialects: [mssql, postgresql], consumers: {billing: {handles: Order, result: Order, fast_path: true, fingerprint: [
               name], stored_as: Invoicing}, shipping: {handles: Order, ignore_older: {entity: name, version: version, carries: state}},
@@ -272,5 +277,7 @@
 - {steps: [{dialects: [sqlite], messages: {Paid: {amount: int}}, consumers: {credit: {handles: Paid, fingerprint: all}}, broker: {
           kind: kafka, client: confluent-kafka, lock_duration: 10m}}]}
 - {steps: [{runtime: none, dialects: [postgresql], hold_cursor: false, transaction: caller, consumers: {credit: {batch: whole}}}]}
-- {steps: [{producer: github, broker: {kind: webhook, client: fastapi, worker: true}, dead_letters: true}]}
-- {steps: [{producer: github, broker: {kind: webhook, client: flask, worker: true}, dead_letters: true, dialects: [postgresql], table: {schema: per-tenant}}]}
+- {steps: [{producer: github, broker: {kind: webhook, client: fastapi, worker: true}, dead_letters: true,
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}
+- {steps: [{producer: github, broker: {kind: webhook, client: flask, worker: true}, dead_letters: true, dialects: [postgresql], table: {schema: per-tenant},
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}

@@ -6,12 +6,14 @@ import pytest
 
 from inboxgen.diagnostics import SpecError
 from inboxgen.spec import from_normal_form, load, normal_form, schema_of
+from tests.support.typed_producers import mapping_consumers
 
 BASE = "inbox: orders\ndialects: [sqlite]\n"
 COLUMN = "extra_columns: {account: {type: string(20), from: %s}}\n"
 WORKER = BASE + "broker: {kind: rabbitmq, client: pika}\n"
 EACH = WORKER + "producer: {each: body.events, key: {message_id: body.id}}\n" + COLUMN % "whole_body.account.id"
 UNTYPED = "consumers: [credit]\n"
+EVERY_TYPE = mapping_consumers("credit")
 TYPED = "consumers: {credit: {handles: Paid}}\nmessages: {Paid: {outer: {type: json, from: %s}}}\n"
 
 
@@ -59,7 +61,7 @@ def test_a_path_that_could_not_be_read_is_rejected(inbox_of, spec, expected):
     ],
 )
 def test_a_column_named_for_the_type_needs_a_path_if_the_type_is_elsewhere(inbox_of, producer, name, path):
-    spec = f"{WORKER}{UNTYPED}producer: {producer}\nextra_columns:\n  {name}:\n    type: string(100)\n"
+    spec = f"{WORKER}{EVERY_TYPE}producer: {producer}\nextra_columns:\n  {name}:\n    type: string(100)\n"
     with pytest.raises(SpecError) as raised:
         inbox_of(spec)
     [diagnostic] = raised.value.diagnostics
@@ -79,5 +81,6 @@ def test_a_column_named_for_the_type_needs_a_path_if_the_type_is_elsewhere(inbox
     ],
 )
 def test_another_column_needs_no_path(inbox_of, producer, name):
-    inbox = inbox_of(f"{WORKER}{UNTYPED}producer: {producer}\nextra_columns: {{{name}: string(100)}}\n")
+    consumers = EVERY_TYPE if producer == "stripe" else UNTYPED
+    inbox = inbox_of(f"{WORKER}{consumers}producer: {producer}\nextra_columns: {{{name}: string(100)}}\n")
     assert [column.field for column in inbox.table.extra] == [name]

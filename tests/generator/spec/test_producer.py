@@ -27,7 +27,17 @@ ROUTES = "handles: {refunded: Refunded, paid: Paid, settled: Paid}"
 
 
 def settings(text):
-    return {"api": "async", "broker": WEBHOOK, "messages": MESSAGES, **yaml.safe_load(f"{{{text}}}")}
+    data = {"api": "async", "broker": WEBHOOK, "messages": MESSAGES, **yaml.safe_load(f"{{{text}}}")}
+    if "consumers" not in data and has_types(data):
+        data["consumers"] = {"ledger": {"handles": {"*": "Paid"}}}
+    return data
+
+
+def has_types(data):
+    producer = data.get("producer", {})
+    producer = {"preset": producer} if isinstance(producer, str) else producer
+    preset = PRODUCER_PRESETS.get(producer.get("preset") or str(data.get("key")))
+    return "producer" in data and bool("type" in producer or (preset and preset.type))
 
 
 def consumer(options):
@@ -36,10 +46,10 @@ def consumer(options):
 
 @pytest.mark.parametrize("preset", PRODUCER_PRESETS)
 def test_preset_is_valid_on_every_database_and_when_written_out(preset, tmp_path):
-    base = settings(f"dialects: [{', '.join(Dialect)}]")
-    inbox = load(tmp_path, **base, producer=preset)
+    base = settings(f"dialects: [{', '.join(Dialect)}], producer: {preset}")
+    inbox = load(tmp_path, **base)
     paths = {name: value for name in ("type", "content", "each", "case") if (value := getattr(inbox.producer, name))}
-    assert load(tmp_path, **base, producer={"preset": preset, "key": dict(inbox.producer.key), **paths}) == inbox
+    assert load(tmp_path, **base | {"producer": {"preset": preset, "key": dict(inbox.producer.key), **paths}}) == inbox
 
 
 @pytest.mark.parametrize(
@@ -210,6 +220,37 @@ def test_a_producer_with_types_requires_them_in_handles(tmp_path, producer, hand
     assert (every_type.handles.name, every_type.routes) == ("Paid", ())
 
 
+@pytest.mark.parametrize("consumers", [["ledger"], {"ledger": {}}, {"ledger": {"ignore": ["ping"]}}])
+def test_a_consumer_that_cannot_see_the_type_needs_handles(tmp_path, consumers):
+    data = settings("producer: stripe")
+    with pytest.raises(SpecError) as raised:
+        load(tmp_path, **data | {"consumers": consumers})
+    (found,) = raised.value.diagnostics
+    assert (found.code, found.what.split(",")[0]) == ("E375", "`ledger` needs `handles`")
+
+    consumers, ignore, messages = re.findall("`(.+?)`", found.fix)
+    (ledger,) = load(tmp_path, **data | yaml.safe_load(f"{consumers}\n{messages}")).consumers
+    assert [(route.type, route.message.parser) for route in ledger.routes] == [("TYPE", "builtins:dict")]
+    assert ignore == "ignore"
+
+
+@pytest.mark.parametrize(
+    ("producer", "is_hidden"),
+    [
+        *((preset, True) for preset in ("shopify", "github", "eventbridge", "cloudevents")),
+        ("{type: header.type}", True),
+        ("{type: body.data_type, content: body.data}", True),
+        ("{preset: event-grid, each: body.events, type: whole_body.type, content: body}", True),
+        ("slack", False),
+        ("sns", False),
+        ("{preset: stripe, content: body}", False),
+        ("{type: whole_body.type}", False),
+    ],
+)
+def test_handles_is_optional_if_the_content_has_the_type(tmp_path, producer, is_hidden):
+    assert codes(tmp_path, **settings(f"producer: {producer}, consumers: [ledger]")) == ["E375"] * is_hidden
+
+
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
@@ -267,6 +308,8 @@ def test_producer_and_limits_are_recorded_only_if_set_and_are_not_schema(tmp_pat
 
 
 def test_event_grid_sends_lists_to_a_webhook_but_not_to_service_bus(tmp_path):
-    service_bus = settings("api: sync, broker: {kind: azure-service-bus, client: azure-servicebus}")
-    assert load(tmp_path, **settings(""), producer="event-grid").producer.each == "body"
-    assert load(tmp_path, **service_bus, producer="event-grid").producer.each == ""
+    service_bus = settings(
+        "producer: event-grid, api: sync, broker: {kind: azure-service-bus, client: azure-servicebus}"
+    )
+    assert load(tmp_path, **settings("producer: event-grid")).producer.each == "body"
+    assert load(tmp_path, **service_bus).producer.each == ""

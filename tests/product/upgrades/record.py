@@ -31,6 +31,7 @@ from tests.product.upgrades import interface
 from tests.support.archives import archive_of, pack
 from tests.support.example_specs import spec_paths
 from tests.support.library import install_runtime
+from tests.support.typed_producers import with_handles
 
 HERE = Path(__file__).parent
 
@@ -161,6 +162,7 @@ def record_skeletons(examples, target):
     """Keep each spec with those of its user-owned modules that have a relative import."""
     specs = {name: examples[name] for name in SKELETON_EXAMPLES}
     specs |= {preset: f"{WEBHOOK}producer: {preset}\n" for preset in VERIFIED_PRESETS}
+    specs |= {preset: with_handles(specs[preset]) for preset in VERIFIED_PRESETS if preset not in ("pubsub", "sns")}
     for name, spec in specs.items():
         with generated_tree([spec]) as folder:
             (package,) = folder.glob("*_inbox")

@@ -7,12 +7,14 @@ import sys
 from pathlib import Path
 
 from tests.support.releases import Tree
+from tests.support.typed_producers import with_handles
 
 
 def test_released_tree_needs_no_confirmation_and_has_the_same_key_in_both_spellings(tmp_path):
     tree = Tree(shutil.copytree(Path(__file__).parent / "shopify_tree", tmp_path / "tree"))
     head = tree.lock.head
-    assert "R624" not in tree.generate()
+    assert "E375" in tree.inboxgen("regenerate").output
+    assert "R624" not in tree.generate(spec=with_handles(tree.spec))
     assert tree.lock.head == head
     for header in ("X-Shopify-Webhook-Id", "Shopify-Webhook-Id"):
         command = [sys.executable, "-m", "orders_inbox", "decode", "-", "--json", "--header", f"{header}=w1"]

@@ -6,10 +6,12 @@ import yaml
 from inboxgen.cli.starter.completion import complete_spec, missing_settings
 from inboxgen.spec import load
 from tests.support.repositories import Repository
+from tests.support.typed_producers import mapping_consumers
 
 BROKER = "broker: {kind: webhook, client: fastapi}\n"
 WORKER = BROKER.replace("}", ", worker: true}")
-SPEC = f"dialects: [postgresql, sqlite]\n{BROKER}producer: github\nconsumers: [builds]\nmigrations: none\n"
+BUILDS = mapping_consumers("builds")
+SPEC = f"dialects: [postgresql, sqlite]\n{BROKER}producer: github\n{BUILDS}migrations: none\n"
 NAMED = "inbox: orders\ndead_letters: true\n" + SPEC
 QUEUED = NAMED.replace(BROKER, WORKER)
 REPLAY = "run `python -m orders_inbox dead-letters replay --all`"
@@ -103,7 +105,7 @@ def test_each_later_edit_prints_its_own_steps(tmp_path):
     assert switched.index("run builds` running") < switched.index(REPLAY)
     assert "`dead_letters.max_failures` changes from 9 to 30" in switched
 
-    added = new(tmp_path, QUEUED.replace("[builds]", "[builds, audit]"))
+    added = new(tmp_path, QUEUED.replace(BUILDS, mapping_consumers("builds", "audit")))
     assert "run audit` running" in added and REPLAY not in added
 
     removed = new(tmp_path, QUEUED)
@@ -111,7 +113,7 @@ def test_each_later_edit_prints_its_own_steps(tmp_path):
     assert "running" not in removed
 
     (tmp_path / "orders_inbox/handlers/builds.py").rename(tmp_path / "orders_inbox/handlers/jobs.py")
-    renamed = "{jobs: {stored_as: builds}}"
-    assert "in the worker's command, replace builds with jobs" in new(tmp_path, QUEUED.replace("[builds]", renamed))
+    renamed = BUILDS.replace("builds: {", "jobs: {stored_as: builds, ")
+    assert "in the worker's command, replace builds with jobs" in new(tmp_path, QUEUED.replace(BUILDS, renamed))
 
-    assert f"Then stop it, and {REPLAY}" in new(tmp_path, NAMED.replace("[builds]", renamed))
+    assert f"Then stop it, and {REPLAY}" in new(tmp_path, NAMED.replace(BUILDS, renamed))
