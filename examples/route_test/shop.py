@@ -3,7 +3,7 @@
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
-from payments_inbox import MessageKey, claim_credit
+from payments_inbox import MessageKey, begin, claim_credit
 
 
 class Base(DeclarativeBase):
@@ -43,6 +43,6 @@ def handle_by_hand(session: Session, event_id: str) -> None:
 
 def handle_with_inbox(session: Session, event_id: str) -> None:
     """Commit the marker and the payment together."""
-    if claim_credit(session, MessageKey(event_id=event_id)):
-        session.add(Payment(event_id=event_id))
-    session.commit()
+    with begin(session):
+        if claim_credit(session, MessageKey(event_id=event_id)):
+            session.add(Payment(event_id=event_id))
