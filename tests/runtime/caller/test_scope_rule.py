@@ -230,7 +230,8 @@ def test_a_package_without_scoped_sessions_runs_services(app):
 SERVICES = {"sync/services", "sync/rebinding", "services/__init__", "services/write_log"}
 SERVICES |= {"sync/service_turns", "services/detached", "services/follow_ups", "services/function_writes"}
 SERVICES |= {"services/listeners", "support/__init__", "support/optional_internals", "support/own_modules"}
-SERVICES |= {"services/binds", "services/request_info", "services/request_state"}
+SERVICES |= {"services/binds", "services/request_info", "services/request_state", "support/dialects"}
+MANAGED_SERVICES = SERVICES | {"sync/current_session", "core/block_internals"}  # `claim_*` needs these anyway.
 SCOPES = {"support/__init__", "support/scopes", "sync/scopes", "sync/scoped_delivery"}
 SCOPED_SERVICES = {
     "support/scopes",
@@ -244,9 +245,9 @@ SCOPED_SERVICES = {
 @pytest.mark.parametrize(
     ("transaction", "extras", "added"),
     [
-        ("managed", "service_session", SERVICES | {"sync/current_session"}),
+        ("managed", "service_session", MANAGED_SERVICES),
         ("managed", "scoped_session", SCOPES),
-        ("managed", "service_session, scoped_session", SERVICES | SCOPES | SCOPED_SERVICES | {"sync/current_session"}),
+        ("managed", "service_session, scoped_session", MANAGED_SERVICES | SCOPES | SCOPED_SERVICES),
         ("caller", "service_session", SERVICES),
         ("caller", "scoped_session", set()),
         ("caller", "service_session, scoped_session", SERVICES | SCOPED_SERVICES),
