@@ -3,6 +3,7 @@
 from sqlalchemy import Connection, event
 
 from ..core.sql_text import parse_savepoint
+from ..support.dialects import dialect_name
 from .callback import Callback
 from .savepoints import Savepoints
 
@@ -37,7 +38,7 @@ class ConnectionWatch:
     def _before_commit(self, connection: Connection, *_xid: object) -> None:
         # PostgreSQL answers the COMMIT of a failed transaction with a silent rollback.
         # Any other statement raises. A delivery's guard has a check of its own.
-        if connection.dialect.name == "postgresql" and not self._is_guarded:
+        if dialect_name(connection.dialect) == "postgresql" and not self._is_guarded:
             try:
                 connection.exec_driver_sql("SELECT 1").close()
             except BaseException:

@@ -8,6 +8,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from ..support.command_results import CommandResult
+from ..support.dialects import dialect_name
 from ..support.queries import SECONDS_PER_DAY, ago, read, skip_uncommitted
 from .advice import advised
 from .command import TransactionCommand
@@ -53,7 +54,8 @@ class Stats(TransactionCommand):
             groups.append(markers.state.label("state"))
         received_at = markers.inbox.table.c[markers.inbox.received_at]
         conditions = {
-            "last_24_h": received_at > ago(connection.dialect.name, SECONDS_PER_DAY)
+            "last_24_h": received_at
+            > ago(dialect_name(connection.dialect), SECONDS_PER_DAY)
         }
         if self.is_purgeable:
             conditions["can_be_purged"] = self.is_purgeable(connection)

@@ -8,6 +8,7 @@ from sqlalchemy.engine.interfaces import DBAPIConnection
 from sqlalchemy.pool import ConnectionPoolEntry, PoolResetState
 
 from ..support.command_results import UsageError
+from ..support.dialects import dialect_name
 
 # In a pooled connection's `info`: its database before the first USE of this checkout.
 _FORMER_DATABASE = "inbox_former_database"
@@ -22,7 +23,7 @@ def select_in_each_transaction(
     Other engines that share its pool keep their default. Raises UsageError if a
     handler would run on SQL Server, where a transaction cannot select a schema.
     """
-    dialect = engine.dialect.name
+    dialect = dialect_name(engine.dialect)
     if dialect == "postgresql":
         event.listen(engine, "begin", partial(_prepend_to_search_path, schema))
     elif dialect in ("mysql", "mariadb"):

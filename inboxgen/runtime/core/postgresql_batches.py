@@ -50,7 +50,7 @@ class ArrayClaims:
         # Only a single claim detects a wait that would freeze an event loop.
         if not keys or blocked_task(connection):
             return None
-        if connection.dialect.name != "postgresql":
+        if "postgresql" not in hold.database.names:
             return None
         send_pending_savepoint(self._inbox, session, connection)
         inserted = self._insert(hold, consumer, keys)

@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Engine, event
 
+from ..support.dialects import dialect_name
 from .pooling import announced_pid
 from .socket_internals import find_socket
 
@@ -49,7 +50,7 @@ def detect_vanished_hosts(engine: Engine) -> None:
     if engine.url.query.get("keepalives") != "0":
         # This comes first, so that it also covers the other listeners' statements.
         event.listen(engine, "connect", partial(_limit_client, engine), insert=True)
-    if engine.dialect.name == "postgresql":
+    if dialect_name(engine.dialect) == "postgresql":
         event.listen(engine, "connect", partial(_limit_server, engine))
 
 

@@ -10,6 +10,7 @@ from sqlalchemy import Engine, event, make_url
 from sqlalchemy.engine.interfaces import DBAPIConnection
 
 from ..support.command_results import UsageError
+from ..support.dialects import dialect_name
 from .keepalives import detect_vanished_hosts
 from .pooling import connect_args_for
 
@@ -39,7 +40,7 @@ class EngineSetup:
 
 def check_database(engine: Engine, dialects: Collection[str]) -> None:
     """Raise UsageError if the engine's URL cannot be that of the inbox's database."""
-    if engine.dialect.name not in dialects:
+    if dialect_name(engine.dialect) not in dialects:
         raise UsageError(
             f"the database URL is for {engine.dialect.name}, but this inbox supports "
             f"{', '.join(dialects)}. Change the URL, or `dialects` in the spec."

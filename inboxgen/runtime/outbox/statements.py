@@ -9,6 +9,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from ..core.database import Database
+from ..support.dialects import dialect_name
 
 _SMALL_BODY_BYTES = 8192  # Larger bodies are read once their total size is known.
 _SIZE_FUNCTIONS = {"postgresql": "octet_length", "mssql": "datalength"}
@@ -35,7 +36,7 @@ class RelayStatements:
         self, table: sa.Table, database: Database, dialect: sa.Dialect, batch_size: int
     ) -> None:
         self._table = table
-        self._dialect = dialect.name
+        self._dialect = dialect_name(dialect)
         row = table.c
         now = database.now()
         later = sa.text(database.clock_plus_seconds)

@@ -6,6 +6,8 @@ from typing import Any, TypeVar
 import sqlalchemy as sa
 from sqlalchemy.sql.selectable import HasHints
 
+from .dialects import dialect_name
+
 _Select = TypeVar("_Select", bound=HasHints)
 
 SECONDS_PER_DAY = 86_400
@@ -27,8 +29,7 @@ def ago(dialect: str, seconds: int) -> sa.ColumnElement[datetime]:
         days, seconds = divmod(seconds, SECONDS_PER_DAY)
         timestamp = _AGO[dialect].format(seconds)
         return sa.literal_column(f"DATEADD(day, -{days}, {timestamp})", sa.DateTime())
-    # A dialect that extends PostgreSQL's, such as timescaledb, has a name of its own.
-    timestamp = _AGO.get(dialect, _AGO["postgresql"]).format(seconds)
+    timestamp = _AGO[dialect].format(seconds)
     return sa.literal_column(timestamp, sa.DateTime())
 
 
@@ -45,7 +46,9 @@ def read(connection: sa.Connection, query: sa.Executable) -> list[dict[str, Any]
 
 def read_clock(connection: sa.Connection) -> datetime:
     """Return the database's current time."""
-    (row,) = read(connection, sa.select(ago(connection.dialect.name, 0).label("now")))
+    (row,) = read(
+        connection, sa.select(ago(dialect_name(connection.dialect), 0).label("now"))
+    )
     now: datetime = row["now"]
     return now
 

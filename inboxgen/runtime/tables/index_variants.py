@@ -3,6 +3,8 @@
 import sqlalchemy as sa
 from sqlalchemy import event
 
+from ..support.dialects import dialect_name
+
 
 def choose_index_by_database(model: sa.Table, *, default: str) -> None:
     """Keep only the variant for the database that creates or reflects the table.
@@ -20,11 +22,11 @@ def choose_index_by_database(model: sa.Table, *, default: str) -> None:
                 model.indexes.discard(index)
 
     def on_create(_table: sa.Table, connection: sa.Connection, **_: object) -> None:
-        choose(connection.dialect.name)
+        choose(dialect_name(connection.dialect))
 
     def on_reflect(inspector: sa.Inspector, table: sa.Table, _column: object) -> None:
         if table.name == model.name:
-            choose(inspector.dialect.name)
+            choose(dialect_name(inspector.dialect))
 
     choose(default)
     event.listen(model, "before_create", on_create)

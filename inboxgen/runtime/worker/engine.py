@@ -12,6 +12,7 @@ from sqlalchemy import Engine, event, make_url
 from ..engines.pooling import announced_pid
 from ..engines.setup import EngineSetup
 from ..engines.socket_internals import find_socket
+from ..support.dialects import dialect_name
 from .asyncpg_cache import cache_on_direct_connections
 
 CONNECT_SECONDS = 10
@@ -61,7 +62,7 @@ class WorkerEngineSetup(EngineSetup):
     def configure(self, engine: Engine) -> None:
         """Set up each new connection. By default, some wait forever for a lock."""
         super().configure(engine)  # also limits the wait on SQL Server
-        if engine.dialect.name == "postgresql":
+        if dialect_name(engine.dialect) == "postgresql":
             event.listen(engine, "connect", _configure_postgresql)
         if engine.driver == "asyncpg":
             cache_on_direct_connections(engine)

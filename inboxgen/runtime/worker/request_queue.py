@@ -45,6 +45,7 @@ from ..letters.status import (
 from ..letters.store import DeadLetters
 from ..letters.writing import fits
 from ..support.database_clock import DatabaseClock
+from ..support.dialects import dialect_name
 from ..support.queries import skip_uncommitted
 from ..support.text import describe
 from .protocol import Message
@@ -205,7 +206,7 @@ class RequestQueue:
         connection.execute(update.values(values))
 
     def _insert(self, connection: sa.Connection) -> sa.Insert:
-        dialect = connection.dialect.name
+        dialect = dialect_name(connection.dialect)
         if dialect not in self._inserts:
             column, now = self.letters.column, self.letters.now(connection)
             times = {column.first_at: now, column.last_at: now}

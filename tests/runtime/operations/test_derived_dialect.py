@@ -1,5 +1,8 @@
 """A dialect that extends PostgreSQL's has a name of its own, as timescaledb does."""
 
+import sys
+from importlib import import_module
+
 import pytest
 import sqlalchemy as sa
 from sqlalchemy.dialects import registry
@@ -48,3 +51,11 @@ def test_purge_deletes_only_old_markers(engine):
     package.purge(sessionmaker(engine))
     with engine.connect() as connection:
         assert connection.scalars(sa.select(markers.c.message_id)).all() == ["new"]
+
+
+@pytest.mark.parametrize("arguments", ["stats", "purge", "dead-letters list", "probe", "probe --live"])
+def test_the_commands_accept_its_url(engine, monkeypatch, arguments):
+    monkeypatch.setenv("PGOPTIONS", "-c lock_timeout=30s")  # The probe requires one.
+    url = engine.url.render_as_string(hide_password=False)
+    monkeypatch.setattr(sys, "argv", ["inbox", *arguments.split(), "--url", url])
+    assert import_module(f"{generated(SPEC).__name__}.__main__").main() == 0

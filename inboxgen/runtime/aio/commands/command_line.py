@@ -24,6 +24,7 @@ from ...support.command_results import (
     CommandResult,
     UsageError,
 )
+from ...support.dialects import dialect_name
 from ..flavor import run_to_end
 from ..maintenance import in_transaction
 from .command import SessionCommand
@@ -134,7 +135,9 @@ class CommandLine:
             if isinstance(error, AtomicityError) and error.misconfigured:
                 raise UsageError(str(error)) from None
             text = (
-                self.connector.explain(error, engine.dialect.name) if engine else None
+                self.connector.explain(error, dialect_name(engine.dialect))
+                if engine
+                else None
             )
             if text is None:
                 raise

@@ -11,6 +11,7 @@ from ...commands.probe.findings import Findings
 from ...commands.probe.trial import Trial
 from ...core.hold import hold_class
 from ...support.command_results import CommandResult
+from ...support.dialects import dialect_name
 from ..maintenance import in_transaction
 from ..sessions import Factory
 from .command import SessionCommand
@@ -76,7 +77,7 @@ it finds a problem. `inboxgen explain probe` lists the checks.
 
     def _describe_claim(self, connection: Connection) -> str | None:
         """Say whether the claim has a round trip of its own, if it need not."""
-        if connection.dialect.name != "postgresql":
+        if dialect_name(connection.dialect) != "postgresql":
             return None
         if not hold_class(self._inbox, connection.dialect).saves_round_trips:
             return "sent after BEGIN, because the spec has `hold_cursor: false`"

@@ -12,6 +12,7 @@ from sqlalchemy.orm import Session
 
 from ...engines.urls import checked_url, require_sync_driver
 from ...inbox.definition import InboxDefinition, Key
+from ...support.dialects import dialect_name
 from ...support.parameters import has_key
 from ...support.text import describe
 from ..flavor import IS_ASYNC, run_to_end
@@ -32,8 +33,8 @@ _SHORT_LOCK_TIMEOUT = {
 
 def short_lock_timeout(dialect: sa.Dialect) -> list[str]:
     """Return the statements that shorten the waits of the current transaction."""
-    timeout = _SHORT_LOCK_TIMEOUT[dialect.name]
-    if dialect.name != "postgresql":
+    timeout = _SHORT_LOCK_TIMEOUT[dialect_name(dialect)]
+    if dialect_name(dialect) != "postgresql":
         return [timeout]
     # On Citus, the wait is on a worker node. Other servers ignore this setting.
     return ["SET LOCAL citus.propagate_set_commands = local", timeout]

@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from ...letters.letter import Row
 from ...support.command_results import UsageError
+from ...support.dialects import dialect_name
 from ...support.queries import read, read_clock, skip_uncommitted
 from ..consumers import ConsumerNames
 from ..status.letters import pages
@@ -132,6 +133,6 @@ def _timestamp(
     """Convert the value of --since or --until to the type of the table's columns."""
     if isinstance(time, timedelta):
         time = read_clock(connection) - time
-    if time is None or connection.dialect.name == "postgresql":
+    if time is None or dialect_name(connection.dialect) == "postgresql":
         return time
     return time.replace(tzinfo=None)  # The column holds UTC without a time zone.

@@ -11,6 +11,7 @@ import sqlalchemy as sa
 from ...outbox.definition import MAX_ERROR_LENGTH, Outbox
 from ...outbox.statements import RelayStatements
 from ...support.command_results import CommandResult
+from ...support.dialects import dialect_name
 from ...support.queries import ago, read, skip_uncommitted
 from ...support.text import printable
 from .backlog import select_summaries
@@ -70,7 +71,7 @@ class SelectedRows:
         self.only_failing = bool(options.destination or options.error)
         row = outbox.table.c
         # A fixed cutoff lets the deletion end, however fast new rows arrive.
-        cutoff = ago(connection.dialect.name, options.older_than or 0)
+        cutoff = ago(dialect_name(connection.dialect), options.older_than or 0)
         self._conditions = [row.created_at <= connection.scalar(sa.select(cutoff))]
         if self.only_failing:
             self._conditions.append(row.retry_at.is_not(None))

@@ -8,6 +8,7 @@ from sqlalchemy.exc import NoSuchTableError
 
 from ...engines.pooling import announced_pid
 from ...inbox.definition import InboxDefinition
+from ...support.dialects import dialect_name
 from ...tables.declared import declared_tables
 from .builder import CheckBuilder
 from .checks import Check, Row
@@ -43,7 +44,7 @@ class Checks:
 
     def _dialect_of(self, dialect: sa.Dialect) -> str:
         if dialect.name not in ("mysql", "mariadb"):
-            return dialect.name
+            return dialect_name(dialect)
         # A URL can use either name for either server.
         is_mariadb = getattr(dialect, "is_mariadb", False)
         names = ("mariadb", "mysql") if is_mariadb else ("mysql", "mariadb")

@@ -9,6 +9,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import DeclarativeBase
 
 from ...inbox.definition import InboxDefinition, Key
+from ...support.dialects import dialect_name
 from ...support.queries import IDS_PER_CITUS_NODE, ago, skip_uncommitted
 
 # The consumer names of the test marker and of a second row that acts as its effect.
@@ -50,7 +51,7 @@ class Trial:
 
     def check_dead_letters(self, connection: sa.Connection) -> str | None:
         """Insert a dead letter, because PostgreSQL may hide their sequence."""
-        if self.dead_letter is None or connection.dialect.name != "postgresql":
+        if self.dead_letter is None or dialect_name(connection.dialect) != "postgresql":
             return None
         column = sa.inspect(self.dead_letter).columns
         row: dict[sa.Column[Any], object] = {
@@ -76,7 +77,7 @@ class Trial:
         new_id: int,
     ) -> str | None:
         """Look for an older row with a higher id: then the sequence lags."""
-        is_older = times < ago(connection.dialect.name, _CONCURRENT_SECONDS)
+        is_older = times < ago(dialect_name(connection.dialect), _CONCURRENT_SECONDS)
         query = sa.select(ids).where(ids > new_id, is_older)
         if self.distributed:
             next_node = new_id // IDS_PER_CITUS_NODE + 1

@@ -10,6 +10,7 @@ import sqlalchemy as sa
 
 from ...core.database import KeyParameter
 from ...inbox.definition import InboxDefinition, Key
+from ...support.dialects import dialect_name
 from ...support.placeholders import accepting_placeholders
 from ...support.queries import ago
 from .source import Position, Source
@@ -66,7 +67,7 @@ class Seeder:
         end = self.source.find_position(connection, after, size)
         page = CopiedPage(end, Counter(), [])
         rows = self.source.read_page(connection, after, end)
-        clock = connection.scalar(sa.select(ago(connection.dialect.name, 0)))
+        clock = connection.scalar(sa.select(ago(dialect_name(connection.dialect), 0)))
         times = self._to_markers(rows, to_time(clock) or datetime.now(UTC), page)
         all_keys = list(times)
         keys_per_statement = _MAX_PARAMETERS // len(self.inbox.unique_key)
@@ -132,7 +133,7 @@ class Seeder:
     ) -> None:
         inbox = self.inbox
         key_names = [column.key for column in inbox.unique_key]
-        has_time_zones = connection.dialect.name == "postgresql"
+        has_time_zones = dialect_name(connection.dialect) == "postgresql"
         markers: list[dict[str, object]] = []
         for key, utc_time in times.items():
             stored_time = utc_time if has_time_zones else utc_time.replace(tzinfo=None)

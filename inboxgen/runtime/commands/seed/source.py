@@ -6,6 +6,7 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
+from ...support.dialects import dialect_name
 from . import REQUIRE_ALL_ROWS
 
 # A row's values in the `page_by` columns. It is empty at either end of the table.
@@ -34,16 +35,16 @@ class Source:
 
     def count_null_positions(self, connection: sa.Connection) -> int:
         """Count the rows that no page would include."""
-        if connection.dialect.name == "postgresql":
+        if dialect_name(connection.dialect) == "postgresql":
             connection.execute(sa.text(REQUIRE_ALL_ROWS))
-        sql = self.queries[connection.dialect.name].null_positions
+        sql = self.queries[dialect_name(connection.dialect)].null_positions
         return int(self._execute(connection, sql, {}).scalar_one())
 
     def find_position(
         self, connection: sa.Connection, after: Position, rows: int
     ) -> Position:
         """Return the position that is `rows` rows past `after`."""
-        queries = self.queries[connection.dialect.name]
+        queries = self.queries[dialect_name(connection.dialect)]
         sql = queries.next_end if after else queries.first_end
         parameters = _parameters("after", after) | {"skipped": rows - 1}
         return tuple(self._execute(connection, sql, parameters).first() or ())
@@ -55,7 +56,7 @@ class Source:
 
         A page is a range, so rows that share a position are never split or skipped.
         """
-        queries = self.queries[connection.dialect.name]
+        queries = self.queries[dialect_name(connection.dialect)]
         if after:
             sql = queries.next_page if upto else queries.last_page
         else:

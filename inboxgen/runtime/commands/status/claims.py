@@ -8,6 +8,7 @@ import sqlalchemy as sa
 
 from ...features.external.policies import Policy, policy_of
 from ...inbox.definition import InboxDefinition
+from ...support.dialects import dialect_name
 from ...support.queries import ago
 from ..advice import release_command
 from .markers import Markers
@@ -84,14 +85,14 @@ class Claims(Markers):
         """
         values: dict[str, object] = {self._state.key: state}
         if state == "done":
-            values[self.inbox.processed_at] = ago(connection.dialect.name, 0)
+            values[self.inbox.processed_at] = ago(dialect_name(connection.dialect), 0)
         elif state == "in progress":
             # A NULL lease records that the effect did not happen.
             values[self._leased_until.key] = None
         if note is not None:
             values[self._reason.key] = note
 
-        if connection.dialect.name != "postgresql":
+        if dialect_name(connection.dialect) != "postgresql":
             # The column holds UTC without a time zone.
             started_at = started_at.replace(tzinfo=None)
         # The UPDATE itself checks the lease, because a worker can take over at any

@@ -6,6 +6,7 @@ from inspect import isasyncgen, isawaitable, iscoroutine, isgenerator
 import sqlalchemy as sa
 
 from ...inbox.definition import InboxDefinition
+from ...support.dialects import dialect_name
 from .leases import Leases
 from .policies import Policy
 from .statements import LeaseStatements
@@ -52,7 +53,7 @@ def tenant_of(connection: sa.Connection, table: sa.Table) -> str:
     """Return the name of the schema in which the connection finds the inbox table."""
     if translated := connection.schema_for_object(table):
         return translated
-    query = sa.text(_CURRENT_SCHEMA[connection.dialect.name])
+    query = sa.text(_CURRENT_SCHEMA[dialect_name(connection.dialect)])
     return str(connection.scalar(query, {"table": table.name}))
 
 

@@ -11,6 +11,7 @@ from sqlalchemy.exc import IntegrityError
 from ...core.database import Database
 from ...core.hold import hold_on
 from ...inbox.definition import InboxDefinition, Model, table_of
+from ...support.dialects import dialect_name
 from ...support.queries import read
 from .rules import NO_VERSION, NewVersion
 
@@ -43,7 +44,7 @@ class VersionTable:
     def record(self, connection: sa.Connection, new: NewVersion) -> bool:
         """Store the version. Return False if the stored one makes it outdated."""
         database = self.inbox.backend(connection.dialect).database
-        match connection.dialect.name:
+        match dialect_name(connection.dialect):
             case "mssql":
                 return self._lock_then_write(connection, database, new)
             case "mysql" | "mariadb":

@@ -21,6 +21,7 @@ from ...engines.setup import EngineSetup, check_database
 from ...engines.urls import MALFORMED, UnusableURL, checked_url, require_sync_driver
 from ...inbox.definition import InboxDefinition
 from ...support.command_results import UsageError
+from ...support.dialects import dialect_name
 from ...support.text import with_grantee
 from ..application.named_sessions import import_sessions, session_error
 from ..application.rebound import Rebound
@@ -117,7 +118,7 @@ class Connector:
             engine = self._find_engine(sessions)
         except AtomicityError as error:
             raise UsageError(str(error)) from None
-        if engine is not None and engine.dialect.name == "postgresql":
+        if engine is not None and dialect_name(engine.dialect) == "postgresql":
             event.listen(engine.dialect, "handle_error", self._name_errors.report)
         if self._per_tenant and options.schema and (options.sessions or engine):
             _use_schema(sessions, options.schema)
