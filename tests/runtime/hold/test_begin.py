@@ -102,6 +102,15 @@ def test_a_batch_and_a_service_that_commits(app):
 
 
 @on(*SQLITE)
+def test_a_service_that_commits_the_continued_session_is_told_so_before_any_claim(app):
+    is_rejected = pytest.raises(app.caller.AtomicityError, match="committed inside service_session")
+    with authenticated(app) as db, is_rejected, begin(app, db), app.service(db):
+        write(db)
+        db.commit()
+    assert app.stored() == NOTHING
+
+
+@on(*SQLITE)
 def test_a_scoped_session(app):
     scoped = async_scoped_session(app.sessions, lambda: 1) if app.is_async else scoped_session(app.sessions)
     inbox = app.caller
