@@ -8,7 +8,6 @@ from logging import Logger
 from typing import Any, ClassVar, NamedTuple, TypeVar
 
 import sqlalchemy as sa
-from sqlalchemy.ext.compiler import compiles
 
 from .errors import AtomicityError
 
@@ -61,16 +60,6 @@ class Driver(NamedTuple):
     cannot_commit: Callable[[Any], bool] = lambda _: False
 
 
-class LockTimeout(NamedTuple):
-    """The setting that limits a connection's wait for a lock."""
-
-    query: str  # Selects a number.
-    command: str  # Takes that number at `{}`.
-    per_second: int = 1000
-    unlimited: int | None = None
-    is_transactional: bool = False  # Whether a rollback undoes the command.
-
-
 class Syntax(NamedTuple):
     """The patterns that find statements in one SQL dialect. Group 1 is the command."""
 
@@ -120,7 +109,6 @@ class Database:
     names: ClassVar[tuple[str, ...]]  # the values of SQLAlchemy's `dialect.name`
     known_drivers: ClassVar[Mapping[str, Driver]]
     syntax: ClassVar[Syntax]
-    lock_timeout: ClassVar[LockTimeout]
     # Timestamps come from the database's clock, which all instances share. These are
     # SQL for the UTC time now, and `:inbox__seconds` from now, which is NULL for NULL.
     clock: ClassVar[str]
@@ -228,24 +216,3 @@ def require_sqlalchemy(version: tuple[int, ...]) -> None:
 def dotted(version: tuple[int, ...]) -> str:
     """Format a version number."""
     return ".".join(map(str, version))
-
-
-def insert_if_new(table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
-    """Return an INSERT that does nothing if the unique key `key` already exists.
-
-    With on_conflict_do_nothing(), SQLAlchemy 2.0 would compile it for every message.
-    The class is new for each call, because `key` is not part of the cache key.
-    """
-
-    class InsertIfNew(sa.Insert):
-        inherit_cache = True
-
-    def compile_insert(insert: InsertIfNew, compiler: Any, **options: Any) -> str:
-        columns = ", ".join(map(compiler.preparer.format_column, key))
-        sql = compiler.visit_insert(insert, **options)
-        on_conflict = f" ON CONFLICT ({columns}) DO NOTHING"
-        end = sql.rindex(" RETURNING ") if len(insert.exported_columns) else len(sql)
-        return f"{sql[:end]}{on_conflict}{sql[end:]}"
-
-    compiles(InsertIfNew)(compile_insert)
-    return InsertIfNew(table)

@@ -9,7 +9,7 @@ wait for each other's markers forever. The work always gets the user's own timeo
 import asyncio
 from collections.abc import Callable, Mapping
 from contextlib import closing, suppress
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 from weakref import WeakKeyDictionary, WeakValueDictionary, ref
 
 from sqlalchemy import Connection, Engine, RootTransaction, Table, event, exc
@@ -37,6 +37,34 @@ if not hasattr(Engine, _OWNERS):
     setattr(Engine, _OWNERS, WeakKeyDictionary[object, _Owners]())
 # The transaction that holds each marker.
 _holders = WeakValueDictionary[object, RootTransaction]()
+
+
+class _LockTimeout(NamedTuple):
+    """The setting that limits a connection's wait for a lock."""
+
+    query: str  # Selects a number.
+    command: str  # Takes that number at `{}`.
+    per_second: int = 1000
+    unlimited: int | None = None
+    is_transactional: bool = False  # Whether a rollback undoes the command.
+
+
+_LOCK_TIMEOUTS = {
+    "postgresql": _LockTimeout(
+        "SELECT round(1000 * "
+        "extract(epoch FROM current_setting('lock_timeout')::interval))",
+        "SET LOCAL lock_timeout = {}",
+        unlimited=0,
+        is_transactional=True,
+    ),
+    "mysql": _LockTimeout(
+        "SELECT @@innodb_lock_wait_timeout",
+        "SET innodb_lock_wait_timeout = {}",
+        per_second=1,
+    ),
+    "mssql": _LockTimeout("SELECT @@LOCK_TIMEOUT", "SET LOCK_TIMEOUT {}", unlimited=-1),
+    "sqlite": _LockTimeout("PRAGMA busy_timeout", "PRAGMA busy_timeout = {}"),
+}
 
 
 def blocked_task(connection: Connection) -> asyncio.Task[Any] | None:
@@ -87,7 +115,7 @@ class _ShortWait:
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
         self._hold = cast("Hold", hold_of(connection))
-        self._setting = self._hold.database.lock_timeout
+        self._setting = _LOCK_TIMEOUTS[self._hold.database.names[0]]
         self._has_read = False
         self._users_timeout: int | None = None  # Only if it has to be restored.
 

@@ -13,7 +13,7 @@ from sqlalchemy.ext.compiler import compiles
 
 from .checked_hold import CheckedHold
 from .classifier import DatabaseErrors, Fault, package_of
-from .database import Database, Driver, KeyParameter, LockTimeout, Syntax
+from .database import Database, Driver, KeyParameter, Syntax
 from .errors import AtomicityError
 from .hold_statements import ENDED, Send
 from .mssql_internals import skip_row_counts
@@ -59,9 +59,6 @@ class SQLServer(Database):
         "aioodbc": Driver(),
     }
     syntax = _SYNTAX
-    lock_timeout = LockTimeout(
-        "SELECT @@LOCK_TIMEOUT", "SET LOCK_TIMEOUT {}", unlimited=-1
-    )
     clock = "SYSUTCDATETIME()"
     # DATEADD rejects a NULL that has no type.
     clock_plus_seconds = (

@@ -22,7 +22,6 @@ from .database import (
     PARAMETER_ERRORS,
     Database,
     Driver,
-    LockTimeout,
     MissingKey,
     Syntax,
 )
@@ -99,11 +98,6 @@ class MySQL(Database):
         "asyncmy": Driver(_get_adapted_autocommit),
     }
     syntax = _SYNTAX
-    lock_timeout = LockTimeout(
-        "SELECT @@innodb_lock_wait_timeout",
-        "SET innodb_lock_wait_timeout = {}",
-        per_second=1,
-    )
     locator = "SELECT DATABASE()"
     clock = "UTC_TIMESTAMP(6)"
     clock_plus_seconds = "UTC_TIMESTAMP(6) + INTERVAL :inbox__seconds SECOND"

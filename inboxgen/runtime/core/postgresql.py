@@ -20,11 +20,10 @@ from .database import (
     ROUTINE,
     Database,
     Driver,
-    LockTimeout,
     Syntax,
-    insert_if_new,
 )
 from .errors import AtomicityError
+from .on_conflict import insert_if_new
 
 # --------------------------------------------------------------------------------------
 # Detect a COMMIT that PostgreSQL's synchronous standby has not confirmed.
@@ -161,13 +160,6 @@ class PostgreSQL(Database):
     }
     collectors: ClassVar[Mapping[str, Collect]] = COLLECTORS
     syntax = _SYNTAX
-    lock_timeout = LockTimeout(
-        "SELECT round(1000 * "
-        "extract(epoch FROM current_setting('lock_timeout')::interval))",
-        "SET LOCAL lock_timeout = {}",
-        unlimited=0,
-        is_transactional=True,
-    )
     locator = "SELECT to_regclass('{}')::oid"
     # now() would return the start of the transaction, however old it is. Citus rejects
     # clock_timestamp() in an UPDATE.

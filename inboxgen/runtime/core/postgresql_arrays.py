@@ -7,8 +7,8 @@ from uuid import UUID
 import sqlalchemy as sa
 from sqlalchemy.types import UserDefinedType
 
-from .database import insert_if_new
 from .inbox import Inbox
+from .on_conflict import insert_if_new
 
 # Columns of the inbox table, by the name of the parameter that has their values.
 Columns = Mapping[str, sa.Column[Any]]

@@ -17,15 +17,14 @@ from .database import (
     ROUTINE,
     Database,
     Driver,
-    LockTimeout,
     Syntax,
     cached_by_sql,
-    insert_if_new,
 )
 from .errors import AtomicityError
 from .forks import may_be_inherited
 from .hold import Hold
 from .hold_statements import Send
+from .on_conflict import insert_if_new
 from .shared_state import HOLD
 from .sql_text import SavepointStatement, parse_savepoint
 from .sqlalchemy_internals import wait_for
@@ -79,7 +78,6 @@ class SQLite(Database):
         "aiosqlite": Driver(_aiosqlite_autocommits, _is_in_transaction),
     }
     syntax = _SYNTAX
-    lock_timeout = LockTimeout("PRAGMA busy_timeout", "PRAGMA busy_timeout = {}")
     clock = "strftime('%Y-%m-%d %H:%M:%f000', 'now')"
     clock_plus_seconds = (
         "strftime('%Y-%m-%d %H:%M:%f000', 'now', :inbox__seconds || ' seconds')"
