@@ -3,7 +3,7 @@
 
 A marker row records each message, in the same transaction as the message's writes.
 
-    with session.begin():
+    with begin(session):
         if claim_credit(session, key):
             with service_session(session, SessionLocal) as inner:
                 work(inner)
@@ -31,6 +31,7 @@ from ._core.core.postgresql_batches import ArrayClaims as _ArrayClaims
 from ._core.core.row_batches import RowClaims as _RowClaims
 from ._core.sync.batch_block import BatchBlock as _BatchBlock
 from ._core.sync.current_session import current_session as _current_session
+from ._core.sync.route_block import Begin as _Begin
 from ._inbox import INBOX as _INBOX
 from ._types import MessageKey
 from .classifier import Verdict, classify
@@ -42,6 +43,7 @@ __all__ = [
     "MessageKey",
     "RefusedWithoutMarker",
     "Verdict",
+    "begin",
     "claim_credit",
     "claim_credit_batch",
     "classify",
@@ -50,10 +52,18 @@ _Item = TypeVar("_Item")
 _TOGETHER = _RowClaims(_INBOX, otherwise=_ArrayClaims(_INBOX))
 
 
+def begin(session: Session | scoped_session[Any]) -> AbstractContextManager[None]:
+    """Begin a transaction, or continue the open one, and commit it at the block's end.
+
+    An exception rolls it back, with any writes that the session made before the block.
+    """
+    return _Begin(_INBOX, session)
+
+
 def claim_credit(session: Session | scoped_session[Any], key: MessageKey) -> bool:
     """Insert the message's marker, or return False if the message is a duplicate.
 
-    Call this in `with session.begin():`, and acknowledge only after that block.
+    Call this in `with begin(session):`, and acknowledge only after that block.
     To fail, raise and respond with an error, because a `return` commits the marker.
     """
     return _claim(_current_session(session), _INBOX, "credit", key)
@@ -65,12 +75,12 @@ def claim_credit_batch(
     """Claim many messages. Each pair has a message's key, and any item of yours.
 
         pairs = [(MessageKey(...), event) for event in events]
-        with session.begin():
+        with begin(session):
             with claim_credit_batch(session, pairs) as new:
                 session.add_all(row(event) for event in new)
 
     `new` has the new items in their order, with only the first of any copies. Write all
-    of them inside the block, and commit after it. To fail an item, raise, because one
-    that you skip keeps its marker. An empty iterator raises ValueError.
+    of them inside the block. To fail an item, raise, because one that you skip keeps
+    its marker. An empty iterator raises ValueError.
     """
     return _BatchBlock(_INBOX, session, "credit", pairs, _TOGETHER)

@@ -9,6 +9,7 @@ from ._core.core.pg8000_internals import watch_pg8000
 from ._core.core.postgresql import PostgreSQL
 from ._core.core.postgresql_hold import CursorHold
 from ._core.core.psycopg_internals import PsycopgHold
+from ._core.core.request_session import watch_transactions
 from ._core.core.sqlite import SQLite, SQLiteHold
 from ._types import MessageKey
 from .classifier import CLASSIFIER
@@ -36,3 +37,6 @@ INBOX = Inbox(
     lacks={"service_session": "extras: [service_session]"},
 )
 watch_pg8000()
+
+# begin must know what the application's sessions did before it was called.
+watch_transactions()

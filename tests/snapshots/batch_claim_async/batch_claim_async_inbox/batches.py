@@ -22,12 +22,12 @@ def claim_credit_batch(
     """Claim many messages. Each pair has a message's key, and any item of yours.
 
         pairs = [(MessageKey(...), event) for event in events]
-        async with session.begin():
+        async with begin(session):
             async with claim_credit_batch(session, pairs) as new:
                 session.add_all(row(event) for event in new)
 
     `new` has the new items in their order, with only the first of any copies. Write all
-    of them inside the block, and commit after it. To fail an item, raise, because one
-    that you skip keeps its marker. An empty iterator raises ValueError.
+    of them inside the block. To fail an item, raise, because one that you skip keeps
+    its marker. An empty iterator raises ValueError.
     """
     return _BatchBlock(_INBOX, session, "credit", pairs, _TOGETHER)

@@ -16,7 +16,7 @@ def deduplicate_credit(session: AnySession, key: MessageKey) -> Deduplication:
 def claim_credit(session: AnySession, key: MessageKey) -> bool:
     """Insert the message's marker, or return False if the message is a duplicate.
 
-    Call this in `with session.begin():`, and acknowledge only after that block.
+    Call this in `with begin(session):`, and acknowledge only after that block.
     To fail, raise and respond with an error, because a `return` commits the marker.
     """
     current = current_session(session)

@@ -17,9 +17,11 @@ from ._core.core.pg8000_internals import watch_pg8000
 from ._core.core.postgresql import PostgreSQL
 from ._core.core.postgresql_hold import CursorHold
 from ._core.core.psycopg_internals import PsycopgHold
+from ._core.core.request_session import watch_transactions
 from ._core.core.sqlite import SQLite, SQLiteHold
 from ._core.inbox.definition import InboxDefinition
 from ._core.sync.commits import open_service_session, register_callback
+from ._core.sync.route_block import Begin
 from ._core.sync.sessions import AnySession, Factory
 from .classifier import CLASSIFIER
 from .key import MessageKey
@@ -52,6 +54,17 @@ watch_pg8000()
 DEDUPLICATOR = Deduplicator(
     INBOX, guards={"postgresql": PostgreSQLGuard, "mssql": SQLServerGuard}
 )
+
+# begin must know what the application's sessions did before it was called.
+watch_transactions()
+
+
+def begin(session: AnySession) -> AbstractContextManager[None]:
+    """Begin a transaction, or continue the open one, and commit it at the block's end.
+
+    An exception rolls it back, with any writes that the session made before the block.
+    """
+    return Begin(INBOX, session)
 
 
 def after_commit(session: AnySession, callback: Callable[[], object]) -> None:

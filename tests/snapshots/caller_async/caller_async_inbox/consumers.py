@@ -19,7 +19,7 @@ def deduplicate_audit(session: AnySession, key: MessageKey) -> Deduplication:
 def claim_audit(session: AnySession, key: MessageKey) -> Awaitable[bool]:
     """Insert the message's marker, or return False if the message is a duplicate.
 
-    Call this in `async with session.begin():`, and acknowledge only after that block.
+    Call this in `async with begin(session):`, and acknowledge only after that block.
     To fail, raise and respond with an error, because a `return` commits the marker.
     """
     current = current_session(session)
@@ -34,7 +34,7 @@ def deduplicate_credit(session: AnySession, key: MessageKey) -> Deduplication:
 def claim_credit(session: AnySession, key: MessageKey) -> Awaitable[bool]:
     """Insert the message's marker, or return False if the message is a duplicate.
 
-    Call this in `async with session.begin():`, and acknowledge only after that block.
+    Call this in `async with begin(session):`, and acknowledge only after that block.
     To fail, raise and respond with an error, because a `return` commits the marker.
     """
     current = current_session(session)

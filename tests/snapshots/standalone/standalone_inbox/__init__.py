@@ -3,7 +3,7 @@
 
 A marker row records each message, in the same transaction as the message's writes.
 
-    with session.begin():
+    with begin(session):
         if claim_credit(session, key):
             with service_session(session, SessionLocal) as inner:
                 work(inner)
@@ -24,6 +24,7 @@ from sqlalchemy.orm import Session, scoped_session
 from ._core.core.caller_claim import claim as _claim
 from ._core.core.errors import AtomicityError, RefusedWithoutMarker
 from ._core.sync.current_session import current_session as _current_session
+from ._core.sync.route_block import Begin as _Begin
 from ._core.sync.services import ServiceSessions as _ServiceSessions
 from ._inbox import INBOX as _INBOX
 from ._purge import Purged, purge
@@ -38,6 +39,7 @@ __all__ = [
     "Purged",
     "RefusedWithoutMarker",
     "Verdict",
+    "begin",
     "claim_credit",
     "classify",
     "purge",
@@ -45,10 +47,18 @@ __all__ = [
 ]
 
 
+def begin(session: Session | scoped_session[Any]) -> AbstractContextManager[None]:
+    """Begin a transaction, or continue the open one, and commit it at the block's end.
+
+    An exception rolls it back, with any writes that the session made before the block.
+    """
+    return _Begin(_INBOX, session)
+
+
 def claim_credit(session: Session | scoped_session[Any], key: MessageKey) -> bool:
     """Insert the message's marker, or return False if the message is a duplicate.
 
-    Call this in `with session.begin():`, and acknowledge only after that block.
+    Call this in `with begin(session):`, and acknowledge only after that block.
     To fail, raise and respond with an error, because a `return` commits the marker.
     """
     return _claim(_current_session(session), _INBOX, "credit", key)

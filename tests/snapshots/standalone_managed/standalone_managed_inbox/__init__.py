@@ -50,9 +50,9 @@ async def consume_credit(
 ) -> Handled:
     """Run the credit handler and commit, unless the message is a duplicate.
 
-    In a route, pass the request's own session, which stays open. Its earlier writes
-    are committed too, even for a duplicate, or rolled back if this raises. In a loop or
-    a task, pass a session factory.
+    Pass your session if you have one, as in a route. It stays open. Its earlier writes
+    are committed too, even for a duplicate, or rolled back if this raises. Otherwise,
+    pass a session factory.
 
     Acknowledge the message if this returns. If it raises, ask for a redelivery.
     """
