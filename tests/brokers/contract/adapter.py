@@ -108,6 +108,10 @@ class Source(ABC):
     def is_settled(self) -> bool:
         """Return whether the consumer `credit` of the inbox `orders` has no waiting, delayed or in-flight message."""
 
+    def attached(self, service) -> AbstractContextManager[object]:
+        """Prepare a source that keeps its messages in the service's own database, for as long as the service exists."""
+        return nullcontext()
+
     def is_balanced(self, members: int) -> bool:
         """Return whether a broker that assigns partitions has divided them among this many group members."""
         return True

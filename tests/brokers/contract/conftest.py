@@ -168,7 +168,9 @@ def deploy(adapter, source, resources, tmp_path):
             own_source = source.for_inbox(variant.inbox) if "inbox" in fields else source
             engine = resources.engine(variant.inbox)
             service = Service(adapter, variant, own_source, engine, resources.forks, tmp_path / variant.inbox)
-            return stack.enter_context(closing(service))
+            stack.enter_context(closing(service))
+            stack.enter_context(own_source.attached(service))
+            return service
 
         yield create
 

@@ -35,6 +35,7 @@ class Variant(NamedTuple):
     connection: bool = False
     overrides: str = "{}"  # a JSON object of top-level spec keys
     legacy: tuple[str, ...] = ()  # the behaviors that an existing tree keeps
+    changes: tuple[Change, ...] = ()  # planted faults
 
 
 def package_for(adapter, variant):
@@ -53,7 +54,7 @@ def package_for(adapter, variant):
         changes.append(replace_module(sources, f"handlers/{consumer}", handler))
     if variant.connection:
         changes.append(replace_module(sources, "connection", adapter.connection_module))
-    changes += [change._replace(module=change.module.format(io=io)) for change in adapter.changes]
+    changes += [change._replace(module=change.module.format(io=io)) for change in (*adapter.changes, *variant.changes)]
     return generated(spec, changes=tuple(changes), legacy=variant.legacy)
 
 

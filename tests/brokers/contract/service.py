@@ -120,18 +120,24 @@ class Service:
         """Start a worker, without waiting for it to connect."""
         variant = variant or self.variant
         package = package_for(self.adapter, variant).__name__
-        log_file = self._folder / f"worker-{len(self.workers)}.log"
+        name = f"worker-{len(self.workers)}"
         launch = Launch(
             package=package,
             consumer=variant.consumer,
             source=self.source,
             broker_url=broker_url or self.source.url,
             database_url=(database_url or self.engine.url).render_as_string(hide_password=False),
-            health_file=log_file.with_suffix(".health"),
+            health_file=self._folder / f"{name}.health",
             concurrency=concurrency,
             options=options,
         )
-        module, arguments = self.adapter.command(launch)
+        worker = self.spawn(*self.adapter.command(launch), package, name)
+        self.workers.append(worker)
+        return worker
+
+    def spawn(self, module, arguments, package, name):
+        """Run a module's `main()` in a process that the caller must end. Its log and health file have this name."""
+        log_file = self._folder / f"{name}.log"
         variables = {
             FOLDER_VARIABLE: str(self._folder),
             "CONTRACT_PACKAGE": package,
@@ -139,9 +145,7 @@ class Service:
         }
         preload = [*PRELOAD, *self.adapter.preload, f"{package}.transport", f"{package}.__main__"]
         process_id = self.forks.start(module, arguments, log_file, variables=variables, preload=preload)
-        worker = Worker(self.forks, process_id, log_file, launch.health_file)
-        self.workers.append(worker)
-        return worker
+        return Worker(self.forks, process_id, log_file, log_file.with_suffix(".health"))
 
     def close(self):
         """Kill the workers, and print their logs for pytest to show after a failure."""

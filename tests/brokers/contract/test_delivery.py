@@ -124,7 +124,7 @@ def test_long_handler_keeps_its_message(service):
         return not waiting
 
     # A busy machine can delay one renewal. Without renewals, every attempt fails.
-    assert any(is_delivered_once() for _ in range(4))
+    assert any(is_delivered_once() for _ in range(4)), "another worker received the message"
 
 
 @needs(Feature.BATCHES)

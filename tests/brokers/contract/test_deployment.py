@@ -50,7 +50,7 @@ def test_documented_permissions_are_enough(service):
     assert not worker.has_reconnected()
 
 
-@needs(Feature.RUN_COMMAND)
+@needs(Feature.RUN_COMMAND, Feature.BROKER_CONNECTION)
 def test_connection_function_supplies_client_settings(deploy):
     service = deploy(connection=True)
     service.publish(message("m"))

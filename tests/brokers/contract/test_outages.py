@@ -123,7 +123,7 @@ def test_a_broker_outage_begins_and_ends_in_the_log(service):
         service.wait_until(lambda: "broker outage ended" in worker.log().rpartition("began")[2], "the end")
 
 
-@needs(Feature.RUN_COMMAND)
+@needs(Feature.RUN_COMMAND, Feature.BROKER_CONNECTION)
 @pytest.mark.optional
 def test_startup_waits_for_the_database_and_then_for_the_broker(service, database_proxy, tmp_path):
     database_url, database = database_proxy
