@@ -2,7 +2,7 @@
 
 import sys
 from argparse import ArgumentParser, Namespace
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import partial
 from typing import Generic, TypeVar
@@ -11,6 +11,7 @@ import sqlalchemy as sa
 
 from ...commands.letters.arguments import add_letter_arguments, check_letter_arguments
 from ...commands.letters.dropping import Dropper
+from ...commands.letters.ending_requests import end_requests
 from ...commands.letters.replay_report import ReplayReport
 from ...commands.letters.replay_selection import select_for_replay
 from ...commands.letters.replays import ReplayOptions
@@ -18,6 +19,7 @@ from ...commands.letters.summary import summarize
 from ...commands.letters.views import LetterViews, describe_backlogs
 from ...commands.output import print_note
 from ...commands.signals import deferring_signals
+from ...commands.status.state import HoldingRequest
 from ...inbox.definition import Key
 from ...letters.shared_bodies import release_bodies
 from ...support.command_results import CommandResult
@@ -111,6 +113,8 @@ check         exit with status 1 if more than --max need review
             )
             ids, consumers = await self._in_transaction(sessions, select)
             await self._import_handlers(consumers)
+            find = partial(self._messages.holding_requests, ids=ids)
+            requests = await self._in_transaction(sessions, find)
             report = ReplayReport(len(ids), options)
             with closing(report):
                 for letter_id in ids:
@@ -120,6 +124,8 @@ check         exit with status 1 if more than --max need review
                         sessions, letter_id, allowed, report
                     )
                     report.add(letter_id, result)
+                    if result.succeeded and not options.dry_run:
+                        await self._end_requests(sessions, requests.get(letter_id))
             if not options.dry_run:
                 await self._release_bodies(sessions)
         if options.all:
@@ -127,6 +133,13 @@ check         exit with status 1 if more than --max need review
             for line in await self._in_transaction(sessions, read):
                 print_note(line)
         return CommandResult(None, "", ok=report.failed == 0, is_printed=True)
+
+    async def _end_requests(
+        self, sessions: _S, requests: Sequence[HoldingRequest] | None
+    ) -> None:
+        if requests:
+            end = partial(end_requests, letters=self._letters, requests=requests)
+            await write_with_retries(self._letters.inbox, sessions, end)
 
     async def _replay_options(self, sessions: _S, options: Namespace) -> ReplayOptions:
         not_done_at = None

@@ -101,7 +101,7 @@ def _add_filters(parser: ArgumentParser) -> None:
         "--ignored",
         action="store_true",
         default=None,  # like the other filters
-        help="drop only: messages whose type the consumer now ignores",
+        help="drop only: dead or failing messages whose type is now ignored",
     )
 
 

@@ -16,6 +16,7 @@ from ..advice import advised
 from ..status.letters import pages
 from ..status.state import MarkerRow, State, Status
 from ..status.with_letters import MessagesWithLetters
+from .ending_requests import end_requests
 from .ignored import find_ignored
 from .replay_steps import ClaimResolver
 from .selection import Selection
@@ -51,6 +52,8 @@ class Dropper:
         found_all = len(ids) == len(options.ids)
         if options.dry_run:
             return self._preview(connection, ids, skipped=0)._replace(ok=found_all)
+        self._end_requests(connection, ids)
+        self._reject_retried(connection, ids)  # A worker may have been faster.
         closed = self._delete(connection, ids)
         lines = [f"{len(ids)} dropped", *map(_describe_letter, rows)]
         lines += _describe_claims(closed, "")
@@ -79,21 +82,51 @@ class Dropper:
         # A worker or a replay may have changed a row since it was selected.
         self._lock(connection, ids)
         ids = self._droppable(connection, selection, ids, options)
+        self._end_requests(connection, ids)
+        ids = self._droppable(connection, selection, ids, options)
         closed = self._delete(connection, ids)
         return _report(ids, closed, skipped=len(matching) - len(ids), is_preview=False)
 
     def _reject_retried(self, connection: sa.Connection, ids: Sequence[int]) -> None:
         statuses = self._messages.find_letters(connection, ids)
-        for status in self._messages.with_requests(connection, statuses):
-            if status.letter and _would_return(status):
-                replay = advised(f"dead-letters replay {status.letter.id}")
-                raise CommandError(
-                    f"dead letter {status.letter.id} would come back, because the "
-                    "worker still retries its request. Nothing was changed. Fix the "
-                    f"handler and run {replay}. Or make the handler raise "
-                    "PermanentFailure for the request's failing events, and drop it "
-                    "after the next retry."
-                )
+        if returning := self._returning(connection, statuses):
+            letter_id = min(returning)
+            replay = advised(f"dead-letters replay {letter_id}")
+            raise CommandError(
+                f"dead letter {letter_id} would come back, because a worker has taken "
+                "its request, or that request can hold other events. Nothing was "
+                f"changed. Try again, or fix the handler and run {replay}. Or make the "
+                "handler raise PermanentFailure for the request's failing events, and "
+                "drop it after the next retry."
+            )
+
+    def _returning(
+        self, connection: sa.Connection, statuses: Sequence[Status]
+    ) -> set[int]:
+        """Return the ids of the letters whose drop a worker's retry would undo."""
+        ids = [
+            status.letter.id
+            for status in statuses
+            if status.letter and _can_return(status)
+        ]
+        holding = self._messages.holding_requests(connection, ids)
+        return {
+            letter_id
+            for letter_id, requests in holding.items()
+            if not all(request.is_removable for request in requests)
+        }
+
+    def _end_requests(self, connection: sa.Connection, ids: Sequence[int]) -> None:
+        """Delete the letters' removable requests, until none is left."""
+        while removable := [
+            request
+            for requests in self._messages.holding_requests(connection, ids).values()
+            for request in requests
+            if request.is_removable
+        ]:
+            # Wait for a replay first: a deleted request's lock can block the route.
+            self._lock(connection, ids)
+            end_requests(connection, self._store, removable)
 
     def _droppable(
         self,
@@ -106,13 +139,12 @@ class Dropper:
         statuses = [
             status
             for status in selection.statuses(connection, ids)
-            if _is_dead(status) or _is_unwanted_request(status, options)
+            if _is_dead(status) or _is_unwanted(status, options)
         ]
-        return [
-            status.letter.id
-            for status in self._messages.with_requests(connection, statuses)
-            if status.letter and not _would_return(status)
-        ]
+        # A retry of an ignored event stores nothing.
+        returning = () if options.ignored else self._returning(connection, statuses)
+        ids = [status.letter.id for status in statuses if status.letter]
+        return [letter_id for letter_id in ids if letter_id not in returning]
 
     def _preview(
         self, connection: sa.Connection, ids: Sequence[int], skipped: int
@@ -151,22 +183,20 @@ def _is_dead(status: Status) -> bool:
     return letter.state == DEAD and letter.reason != IN_FLIGHT
 
 
-def _is_unwanted_request(status: Status, options: Namespace) -> bool:
-    """Match a webhook request that neither a worker nor a replay would apply."""
+def _is_unwanted(status: Status, options: Namespace) -> bool:
+    """Match a row that neither a worker nor a replay would apply."""
     letter = status.letter
-    if letter is None or not letter.is_request:
+    if letter is None or status.state is State.RUNNING:
         return False
-    return bool(options.ignored) or not letter.has_consumer
+    return bool(options.ignored) or (letter.is_request and not letter.has_consumer)
 
 
-def _would_return(status: Status) -> bool:
-    """Return whether the worker's next retry would undo a drop.
+def _can_return(status: Status) -> bool:
+    """Return whether a retry of a dropped message would run its handler.
 
-    The request must stay, because it can hold other events. A marker or a closed claim
-    makes that retry a duplicate, unless it is for other content.
+    A marker or a closed claim makes it a duplicate, unless that is for other content.
     """
-    is_unmarked = status.marker is None or status.state is State.MISMATCH
-    return status.request is not None and is_unmarked
+    return status.marker is None or status.state is State.MISMATCH
 
 
 def _report(

@@ -12,7 +12,7 @@ import sqlalchemy as sa
 from ...deliveries.stored_errors import split_location
 from ...letters.headers import stored_headers, write_headers
 from ...letters.letter import Row, has_body
-from ...letters.status import MISMATCH, WAITING
+from ...letters.status import DEAD, MISMATCH, WAITING
 from ...support.command_results import EXIT_UNHEALTHY, CommandError, CommandResult
 from ...support.text import printable
 from ..advice import advised
@@ -71,12 +71,22 @@ class LetterViews:
         return CommandResult(rows, "\n".join([text, *backlogs]))
 
     def check(self, connection: sa.Connection, tolerated: int) -> CommandResult:
-        """Count the dead letters that need review, and the late webhook requests."""
+        """Count the failed messages that need review, and the late webhook requests."""
         statuses = self._messages.find(connection)
-        count = sum(status.alerts for status in statuses if status.letter)
+        letters = [
+            status.letter for status in statuses if status.letter and status.alerts
+        ]
+        count = len(letters)
+        failing = sum(letter.state != DEAD for letter in letters)
+        lines = [f"{count - failing:,} dead letters"]
+        if failing:
+            noun = "message needs" if failing == 1 else "messages need"
+            lines.append(
+                f"{failing:,} failing {noun} review. Run {advised('unfinished')}."
+            )
         backlogs = self._messages.backlogs(connection)
         data = {"dead": count, "max": tolerated, **backlogs.as_json()}
-        text = "\n".join([f"{count:,} dead letters", *backlogs.describe()])
+        text = "\n".join([*lines, *backlogs.describe()])
         return CommandResult(data, text, count <= tolerated and not backlogs.late)
 
     def show(self, connection: sa.Connection, options: Namespace) -> CommandResult:

@@ -6,7 +6,7 @@ needs its marker, and no handler's transaction locks its row.
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
 from datetime import datetime, timedelta
 from hashlib import sha256
@@ -24,8 +24,9 @@ from ...letters.status import IN_FLIGHT, WAITING
 from ...support.queries import read, read_clock
 from ...worker.request_queue import LATE_AFTER
 from .backlog import Backlog, Backlogs
+from .holding_requests import RequestMatcher
 from .letters import Letters, pages
-from .state import KeyValues, LetterRow, RequestRow
+from .state import HoldingRequest, KeyValues, LetterRow, RequestRow
 
 _FIELDS = ("id", "consumer", "identity", "reason", "message_key", "key_columns")
 _MAX_PARTS = 10
@@ -111,6 +112,27 @@ class Requests:
             found = self._match_bodies(connection, letters, keyless) | found
         return found
 
+    def holding(
+        self, connection: sa.Connection, ids: Sequence[int]
+    ) -> dict[int, list[HoldingRequest]]:
+        """Return the requests that retry each letter's event, by the letter's id.
+
+        A request that has had no attempt is a resend, which does not depend on them.
+        """
+        retried = self._rows(connection, self._column.reason != WAITING)
+        if not retried:
+            return {}
+        requests = self._with_content(connection, [row["id"] for row in retried])
+        matcher = RequestMatcher(self._letters, self._decoder)
+        return matcher.match(connection, ids, requests)
+
+    def _with_content(
+        self, connection: sa.Connection, ids: Sequence[int]
+    ) -> Iterator[Row]:
+        query = self._select((*_FIELDS, "body", "raw_headers")).where(self._is_queued)
+        for page in pages(ids):
+            yield from read(connection, query.where(self._column.id.in_(page)))
+
     def _match_bodies(
         self,
         connection: sa.Connection,
@@ -123,12 +145,10 @@ class Requests:
             for row in self._letters.select(connection, fields, ids):
                 by_body[row["consumer"], sha256(row["body"]).digest()].append(row["id"])
         found: dict[int, RequestRow] = {}
-        query = self._select(("id", "consumer", "body", "raw_headers"))
-        for ids in pages(list(requests)):
-            for row in read(connection, query.where(self._column.id.in_(ids))):
-                for body in self._bodies(row):
-                    held = by_body.get((row["consumer"], sha256(body).digest()), ())
-                    found.update(dict.fromkeys(held, requests[row["id"]]))
+        for stored in self._with_content(connection, list(requests)):
+            for body in self._bodies(stored):
+                held = by_body.get((stored["consumer"], sha256(body).digest()), ())
+                found.update(dict.fromkeys(held, requests[stored["id"]]))
         return found
 
     def _bodies(self, row: Row) -> list[bytes]:

@@ -10,7 +10,7 @@ from .letter_states import describe_letter, is_incomparable, letter_state
 from .letters import ROWS_PER_QUERY, Letters
 from .markers import Markers
 from .messages import Messages
-from .state import KeyValues, LetterRow, MarkerRow, State, Status
+from .state import HoldingRequest, KeyValues, LetterRow, MarkerRow, State, Status
 
 # See former_keys.py, which only an inbox whose key was extended has.
 FindFormerMarkers = Callable[
@@ -43,6 +43,12 @@ class MessagesWithLetters(Messages):
         """Return a status for each of the dead letters with these ids."""
         now = read_clock(connection)
         return self._join(connection, self.letters.read(connection, ids), now)
+
+    def holding_requests(
+        self, connection: sa.Connection, ids: Sequence[int]
+    ) -> Mapping[int, Sequence[HoldingRequest]]:
+        """Return the webhook requests that retry each of these dead letters."""
+        return {}
 
     def summarize(self, consumer: str, statuses: Sequence[Status]) -> dict[str, object]:
         """Return the JSON object for one consumer's statuses of one key."""

@@ -1,6 +1,6 @@
 """Adds the requests that wait for a webhook's worker to the status of messages."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 
 import sqlalchemy as sa
@@ -11,7 +11,15 @@ from .backlog import Backlogs, worker_advice
 from .letters import Letters
 from .markers import Markers
 from .requests import Requests
-from .state import FINISHED_STATES, KeyValues, MarkerRow, RequestRow, State, Status
+from .state import (
+    FINISHED_STATES,
+    HoldingRequest,
+    KeyValues,
+    MarkerRow,
+    RequestRow,
+    State,
+    Status,
+)
 from .with_letters import FindFormerMarkers, MessagesWithLetters
 
 
@@ -57,6 +65,12 @@ class MessagesWithRequests(MessagesWithLetters):
             )
             for status in statuses
         ]
+
+    def holding_requests(
+        self, connection: sa.Connection, ids: Sequence[int]
+    ) -> Mapping[int, Sequence[HoldingRequest]]:
+        """Return the webhook requests that retry each of these dead letters."""
+        return self._requests.holding(connection, ids)
 
     def _statuses(
         self,

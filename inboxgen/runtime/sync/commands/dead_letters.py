@@ -3,7 +3,7 @@
 
 import sys
 from argparse import ArgumentParser, Namespace
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from functools import partial
 from typing import Generic, TypeVar
@@ -12,6 +12,7 @@ import sqlalchemy as sa
 
 from ...commands.letters.arguments import add_letter_arguments, check_letter_arguments
 from ...commands.letters.dropping import Dropper
+from ...commands.letters.ending_requests import end_requests
 from ...commands.letters.replay_report import ReplayReport
 from ...commands.letters.replay_selection import select_for_replay
 from ...commands.letters.replays import ReplayOptions
@@ -19,6 +20,7 @@ from ...commands.letters.summary import summarize
 from ...commands.letters.views import LetterViews, describe_backlogs
 from ...commands.output import print_note
 from ...commands.signals import deferring_signals
+from ...commands.status.state import HoldingRequest
 from ...inbox.definition import Key
 from ...letters.shared_bodies import release_bodies
 from ...support.command_results import CommandResult
@@ -112,6 +114,8 @@ check         exit with status 1 if more than --max need review
             )
             ids, consumers = self._in_transaction(sessions, select)
             self._import_handlers(consumers)
+            find = partial(self._messages.holding_requests, ids=ids)
+            requests = self._in_transaction(sessions, find)
             report = ReplayReport(len(ids), options)
             with closing(report):
                 for letter_id in ids:
@@ -119,6 +123,8 @@ check         exit with status 1 if more than --max need review
                         break
                     result = self._replayer.replay(sessions, letter_id, allowed, report)
                     report.add(letter_id, result)
+                    if result.succeeded and not options.dry_run:
+                        self._end_requests(sessions, requests.get(letter_id))
             if not options.dry_run:
                 self._release_bodies(sessions)
         if options.all:
@@ -126,6 +132,13 @@ check         exit with status 1 if more than --max need review
             for line in self._in_transaction(sessions, read):
                 print_note(line)
         return CommandResult(None, "", ok=report.failed == 0, is_printed=True)
+
+    def _end_requests(
+        self, sessions: _S, requests: Sequence[HoldingRequest] | None
+    ) -> None:
+        if requests:
+            end = partial(end_requests, letters=self._letters, requests=requests)
+            write_with_retries(self._letters.inbox, sessions, end)
 
     def _replay_options(self, sessions: _S, options: Namespace) -> ReplayOptions:
         not_done_at = None

@@ -2,13 +2,15 @@
 """Counts a webhook's attempts, including those at an event that is already dead."""
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
+from sys import maxsize
 from typing import TypeVar
 
 from sqlalchemy import Connection
 
 from ...decoding.delivery import Delivery
+from ...deliveries.decisions import Action
 from ...deliveries.rules import Ending
 from ...inbox.definition import Key
 from ...letters.failure import Failure, Unfinished
@@ -35,7 +37,11 @@ class WebhookAttempts(TableAttempts[_K]):
 
 
 class _WebhookAttempt(TableAttempt[_K]):
-    """An attempt for which `Resends`, not the count, decides about a dead event."""
+    """An attempt for which `Resends`, not the count, decides about a dead event.
+
+    With a worker, each copy of an event has its own request and delays, but all add to
+    one count. So the limit applies only to a request that has had that many attempts.
+    """
 
     _skips_dead = True
 
@@ -45,6 +51,12 @@ class _WebhookAttempt(TableAttempt[_K]):
         super().__init__(attempts, call, delivery)
         self._resends = attempts.resends
         self._admitted: Resend | None = None
+        self._limited = attempts
+        self._own_number = self.number - delivery.lost  # among its request's attempts
+        self._limit = attempts.failures.max_failures
+        if not attempts.in_framework and self._own_number <= self._limit:
+            unlimited = replace(attempts.failures, max_failures=maxsize)
+            self._attempts = replace(attempts, failures=unlimited)
 
     def _note(self, key: _K) -> Failure:
         noted = super()._note(key)
@@ -64,11 +76,16 @@ class _WebhookAttempt(TableAttempt[_K]):
     def _record(self, key: _K | None, ending: Ending) -> Failure:
         if resend := self._admitted:
             self._write(partial(self._resends.revert_crash, resend=resend))
+        if self._own_number >= self._limit:
+            self._attempts = self._limited
         return super()._record(key, ending)
 
     def _describe(self, ending: Ending, failure: Failure) -> str:
         if self._admitted:  # `max_failures` does not apply
             return f"attempt {failure.attempts}"
+        has_failed = ending.action is Action.RETRY and ending.error is not None
+        if has_failed and not self._attempts.in_framework:
+            return f"attempt {min(self._own_number, failure.attempts)} of {self._limit}"
         return super()._describe(ending, failure)
 
     def _write(self, write: Callable[[Connection], _R]) -> _R:

@@ -89,3 +89,7 @@ class QueuedServer(Server):
                     stop.set()
 
         self._harness.call(run_async if self._url else run)
+
+
+def redeploy(server, spec, kind=QueuedServer):
+    return kind(spec, server.engine, server._call)

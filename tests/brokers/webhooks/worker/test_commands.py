@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy import update
 
 from tests.brokers.webhooks.batches import Server
-from tests.brokers.webhooks.worker.queued import GITHUB, SPECS, QueuedServer
+from tests.brokers.webhooks.worker.queued import GITHUB, SPECS, QueuedServer, redeploy
 
 ON_TWO_DATABASES = pytest.mark.parametrize("on", ["sqlite", "postgresql"])
 ON_EACH_DATABASE = pytest.mark.parametrize("on", ["sqlite", "postgresql", "mysql"])
@@ -17,10 +17,6 @@ ON_EACH_DATABASE = pytest.mark.parametrize("on", ["sqlite", "postgresql", "mysql
 def advice(text, action):
     """Return the command in backticks that starts with `action`."""
     return re.search(f"`({action}[^`]*)`", text)[1]
-
-
-def redeploy(server, spec, kind=QueuedServer):
-    return kind(spec, server.engine, server._call)
 
 
 def age_markers(server, days, condition):
@@ -118,13 +114,8 @@ def test_a_failing_event_is_one_entry_that_a_replay_retries_now(queued):
     assert server.command(replay).code == 1
     assert (server.listed(), [row.identity for row in server.requests]) == ([("a", "failed", 1)], [request.identity])
 
-    refusal = server.command(replay.replace("replay", "drop"))
-    assert (refusal.code, len(server.rows)) == (3, 2)
     server.errors.clear()
-    assert server.command(advice(refusal.err, "dead-letters replay")).code == 0
-    assert (server.effects, server.listed()) == (Counter("a"), [])
-    server.pass_time(days=1)
-    server.work()
+    assert server.command(replay).code == 0
     assert (server.effects, server.rows) == (Counter("a"), [])
 
 
