@@ -2,12 +2,41 @@
 
 from inboxgen.cli.steps.consumers import added_consumers
 from inboxgen.model import Inbox
+from inboxgen.targets.package.webhook import has_verify_module
 
 
 def route_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
     """Name each new route. Until the provider knows its URL, the consumer is healthy but receives nothing."""
     previous_webhook = previous if previous and previous.is_webhook else None
-    paths = [f"/{consumer.name}" for consumer in added_consumers(inbox, previous_webhook)]
+    return [*_tenant_steps(inbox, previous_webhook), *_registration_steps(inbox, previous_webhook)]
+
+
+def tenant_advice(inbox: Inbox) -> str:
+    """Describe the two functions that the routes need if the spec reads a parameter of the URL."""
+    verify = "`verify(request, secrets)` is your check of the signature"
+    if has_verify_module(inbox):
+        verify = f"import `verify` from {inbox.module}.verify"
+    return (
+        f"{verify}\n     Write `secrets_of({', '.join(inbox.url_parameters)})`, which returns that tenant's secrets. "
+        "See `inboxgen explain docs/brokers/webhooks.md`."
+    )
+
+
+def _tenant_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
+    if previous is None or inbox.url_parameters == previous.url_parameters:
+        return []
+    steps = []
+    if has_verify_module(inbox) and not (inbox.url_parameters and previous.url_parameters):
+        steps.append("delete verify.py, and run `inboxgen new` again, because `verify` now takes other arguments")
+    if not inbox.url_parameters:
+        return [*steps, "remove `secrets_of` from the call of `webhooks`"]
+    names = " and ".join(inbox.url_parameters)
+    mount = f"add the routes under a prefix with {names}, pass `secrets_of`, and register each tenant's URL"
+    return [*steps, f"{mount}; {tenant_advice(inbox)}"]
+
+
+def _registration_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
+    paths = [f"/{consumer.name}" for consumer in added_consumers(inbox, previous)]
     if not paths:
         return []
     subject = paths[0] if len(paths) == 1 else f"each of {', '.join(paths)}"

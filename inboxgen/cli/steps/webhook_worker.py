@@ -1,7 +1,7 @@
 """The steps that keep a webhook's stored requests from waiting for a worker that nobody runs."""
 
 from inboxgen.cli.steps.consumers import added_consumers
-from inboxgen.model import Inbox
+from inboxgen.model import Dialect, Inbox
 
 _INDENT = "\n     "
 
@@ -9,7 +9,9 @@ _INDENT = "\n     "
 def worker_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
     """Describe what to run when `broker.worker` is added or removed, or when its consumers change."""
     if not (previous and previous.queues_requests):
-        return [*_start_steps(inbox, None), *_first_worker_steps(inbox, previous)] if inbox.queues_requests else []
+        if not inbox.queues_requests:
+            return []
+        return [*_start_steps(inbox, None), *_provider_steps(inbox), *_first_worker_steps(inbox, previous)]
     steps = _removed_consumer_steps(inbox, previous)
     if inbox.queues_requests:
         return [*steps, *_start_steps(inbox, previous), *_renamed_consumer_steps(inbox, previous)]
@@ -33,6 +35,21 @@ def _start_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
     if inbox.table.per_tenant:
         step += f"{_INDENT}Each tenant needs a worker of its own, whose --sessions use that tenant's schema."
     return [step]
+
+
+def _provider_steps(inbox: Inbox) -> list[str]:
+    preset = inbox.producer.preset if inbox.producer else ""
+    if preset == "github" and not {Dialect.MYSQL, Dialect.MARIADB}.isdisjoint(inbox.dialects):
+        return [
+            "check that the database's `max_allowed_packet` is at least 64 MB; MariaDB's default is 16 MB"
+            f"{_INDENT}A request above half of it gets 503, and GitHub never retries."
+        ]
+    if preset == "stripe":
+        return [
+            "if a handler edits draft invoices on `invoice.created`, give that event an inbox without `worker`"
+            f"{_INDENT}Stripe charges an hour after the route's 204, even if the handler is still failing."
+        ]
+    return []
 
 
 def _first_worker_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:

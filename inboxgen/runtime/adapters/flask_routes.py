@@ -1,9 +1,9 @@
 """Serves an endpoint with Flask."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from functools import partial
-from typing import cast
+from typing import Protocol, cast
 
 from flask import Blueprint, Flask, Request, abort, current_app, request
 from flask.blueprints import BlueprintSetupState
@@ -14,15 +14,25 @@ from ..sync.webhook.endpoint import Endpoint
 from ..webhook import requests
 from ..webhook.replies import Reply, unanswered, unreadable, unverified
 from ..webhook.settings import WebhookSettings
+from ..webhook.tenant_secrets import Secrets, usable_secrets
 
 Verify = Callable[[Request], bool | Response]
+SecretsOf = Callable[..., Secrets | Awaitable[Secrets]]
 OnGet = Callable[[Request], Response | None]
+
+
+class TenantVerify(Protocol):
+    """The `verify` of a spec that reads a parameter of the URL."""
+
+    def __call__(self, request: Request, /, *, secrets: list[str]) -> bool | Response:
+        """Return whether one of the secrets has signed the request."""
+        ...
 
 
 def build_blueprint(
     endpoint: Endpoint,
     routes: Mapping[str, str],
-    verify: Verify | None,
+    verify: Verify | TenantVerify | None,
     on_get: OnGet | None,
     *,
     checks_at_startup: bool = False,
@@ -58,17 +68,35 @@ def _check_tables(endpoint: Endpoint, registration: BlueprintSetupState) -> None
 
 
 def _view(
-    endpoint: Endpoint, consumer: str, verify: Verify | None
-) -> Callable[[], Response]:
-    def receive() -> Response:
-        verdict = True if verify is None else current_app.ensure_sync(verify)(request)
+    endpoint: Endpoint, consumer: str, verify: Callable[..., object] | None
+) -> Callable[..., Response]:
+    tenants = endpoint.settings.tenants
+
+    def receive(**url_values: object) -> Response:
+        if tenants is None:
+            return verify_and_receive({})
+        values = tenants.values_in(consumer, url_values)
+        if isinstance(values, Reply):
+            return _response(values)
+        try:
+            secrets = usable_secrets(current_app.ensure_sync(tenants.lookup)(**values))
+        except Exception as error:
+            return _response(tenants.failed(consumer, values, error))
+        if not secrets:
+            return _response(tenants.unknown(consumer, values))
+        return verify_and_receive(values, secrets=secrets)
+
+    def verify_and_receive(values: Mapping[str, str], **arguments: object) -> Response:
+        verdict = verify is None or current_app.ensure_sync(verify)(
+            request, **arguments
+        )
         if isinstance(verdict, Response):
             return verdict
         if verdict is not True:
             return _response(unverified(endpoint.settings.log, consumer, verdict))
         headers = request.headers.items()
         body = request.get_data()
-        verified = requests.Request.of(consumer, request.method, headers, body)
+        verified = requests.Request.of(consumer, request.method, headers, body, values)
         return _response(endpoint.receive(verified))
 
     return receive
@@ -76,10 +104,10 @@ def _view(
 
 def _get_view(
     settings: WebhookSettings, consumer: str, on_get: OnGet
-) -> Callable[[], Response]:
+) -> Callable[..., Response]:
     """Return a view without the endpoint, so that a GET cannot become a delivery."""
 
-    def answer() -> Response:
+    def answer(**_url_values: object) -> Response:
         response = current_app.ensure_sync(on_get)(request)
         if isinstance(response, Response):
             return response

@@ -55,8 +55,9 @@ class BrokerSample(Sample):
         *,
         key_properties: tuple[str, ...] = (),
         defaults: Mapping[str, object] | None = None,
+        lowers_names: bool = False,
     ) -> None:
-        super().__init__()
+        super().__init__(lowers_names=lowers_names)
         self._properties = properties
         self._key_properties = key_properties
         self._defaults = dict(defaults or {})

@@ -30,7 +30,9 @@ class HeaderFilter:
         properties = {
             name: value
             for name, value in envelope.properties.items()
-            if self._is_needed(name) or not self.credentials.is_credential(name)
+            if name in self.format.metadata.properties
+            or self._is_needed(name)
+            or not self.credentials.is_credential(name)
         }
         envelope = envelope._replace(headers=pairs, properties=properties)
         return Headers(dict(self._clean(named, secrets)), envelope)

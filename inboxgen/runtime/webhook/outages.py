@@ -56,4 +56,5 @@ class OutageMemory:
         key = None
         with suppress(Exception):  # It has no key, or one for each of its items.
             key = self._key_of(delivery) if self._key_of else None
-        return consumer, key, sha256(self._stable_body(delivery.body)).digest()
+        digest = sha256(self._stable_body(delivery.body)).digest()
+        return consumer, *delivery.envelope.properties.values(), key, digest

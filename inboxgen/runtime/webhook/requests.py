@@ -12,6 +12,7 @@ class Request(NamedTuple):
     header_pairs: tuple[tuple[str, str], ...]  # in order, with lower-case names
     headers: Mapping[str, str]  # the first value of each
     body: bytes
+    parameters: Mapping[str, str]  # those of the URL that the spec reads
 
     @classmethod
     def of(
@@ -20,6 +21,7 @@ class Request(NamedTuple):
         method: str,
         header_pairs: Iterable[tuple[str, str]],
         body: bytes,
+        parameters: Mapping[str, str] | None = None,
     ) -> "Request":
         """Build a request from the headers as they were received."""
         pairs = tuple((name.lower(), value) for name, value in header_pairs)
@@ -27,7 +29,7 @@ class Request(NamedTuple):
         for name, value in pairs:
             # The key must come from the value that `verify` saw, which is the first.
             headers.setdefault(name, value)
-        return cls(consumer, method, pairs, headers, body)
+        return cls(consumer, method, pairs, headers, body, parameters or {})
 
 
 class AmbiguousId(Exception):

@@ -11,6 +11,7 @@ from ..decoding.errors import TooLarge
 from ..deliveries.settings import DeliverySettings
 from .replies import Reply, too_large
 from .requests import Request
+from .tenant_secrets import TenantSecrets, check_verify
 
 _SUCCESS_STATUSES = (200, 201, 202, 204)
 
@@ -26,6 +27,7 @@ class WebhookSettings:
         methods: The HTTP methods of each route.
         former_paths: The name of each renamed consumer, by the path that it had.
         requires_verify: Whether the routes must be given a `verify` function.
+        tenants: Looks up a URL's secrets, if the spec reads its parameters.
         handshake: Returns the reply to a handshake, or None for an event.
         success_status: The status for an event that need not be sent again.
     """
@@ -38,6 +40,7 @@ class WebhookSettings:
     methods: tuple[str, ...] = ("POST",)
     former_paths: Mapping[str, str] = field(default_factory=dict[str, str])
     requires_verify: bool = False
+    tenants: TenantSecrets | None = None
     handshake: Callable[[Request], Reply | None] | None = None
     success_status: int = 204
 
@@ -61,6 +64,7 @@ class WebhookSettings:
                 "verify must be a function, or anyone could post events. "
                 "Pass the one in this package's verify.py: verify=verify."
             )
+        check_verify(verify, self.tenants.parameters if self.tenants else ())
         consumers = {f"/{consumer}": consumer for consumer in self.deliveries.consumers}
         if verify is None:
             # Without `verify`, a gateway may be guarding only the paths that it knows.

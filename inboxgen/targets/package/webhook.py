@@ -35,6 +35,15 @@ def has_verify_module(inbox: Inbox) -> bool:
     return inbox.is_webhook and bool(inbox.producer and inbox.producer.preset)
 
 
+def mounting_call(inbox: Inbox, client: Client) -> str:
+    """Return the call that adds the routes to an application."""
+    if not inbox.url_parameters:
+        return client.integration_call
+    option, form = ("url_prefix", "/<{}>") if client.name == "flask" else ("prefix", "/{{{}}}")
+    prefix = "".join(map(form.format, inbox.url_parameters))
+    return f'{client.integration_call.removesuffix("))")}, secrets_of=secrets_of), {option}="/hooks{prefix}")'
+
+
 def webhook_modules(inbox: Inbox, client: Client) -> dict[str, SharedContext]:
     """Return the context of `transport.py` and of each module in `webhook/`."""
     context = WebhookContext(inbox, client)
@@ -63,6 +72,14 @@ class RoutesContext(WebhookContext):
     def source(self) -> str:
         """The template that becomes `transport.py`."""
         return self.client.template
+
+    @property
+    def integration_call(self) -> str:
+        """The call that adds the routes, in lines that fit a docstring."""
+        call = mounting_call(self.inbox, self.client)
+        if not self.inbox.url_parameters:
+            return call
+        return call.replace("(", "(\n    ", 1).replace("), ", "),\n    ").removesuffix(")") + ",\n)"
 
     @property
     def named_key_fields(self) -> tuple[str, ...]:
@@ -140,6 +157,16 @@ class VerifyContext(WebhookContext):
     def source(self) -> str:
         """The template that becomes `verify.py`."""
         return f"verify/{_VERIFY_TEMPLATES.get(self.preset, 'token')}"
+
+    @property
+    def has_tenants(self) -> bool:
+        """Whether `verify` gets the secrets of the tenant in the URL, instead of reading the environment."""
+        return bool(self.inbox.url_parameters)
+
+    @property
+    def parameters(self) -> str:
+        """The parameters of `verify`."""
+        return "request: Request, secrets: list[str]" if self.has_tenants else "request: Request"
 
     @property
     def raw_body(self) -> str:

@@ -1,4 +1,5 @@
 from contextlib import ExitStack
+from threading import Thread
 
 import pytest
 from sqlalchemy import create_engine
@@ -26,6 +27,31 @@ def deploy(tmp_path):
             return sites.Site(package, stack.enter_context(package.sessions(tmp_path)), tmp_path / "inbox.db")
 
         yield create
+
+
+@pytest.fixture
+def serve_locally(monkeypatch):
+    """A function that runs an `HTTPServer` until the test ends, and returns it."""
+    monkeypatch.setenv("no_proxy", "127.0.0.1")
+    with ExitStack() as stack:
+
+        def serve(server):
+            stack.enter_context(server)
+            Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
+            stack.callback(server.shutdown)
+            return server
+
+        yield serve
+
+
+@pytest.fixture
+def sns(serve_locally):
+    return serve_locally(pytest.importorskip("tests.brokers.webhooks.certificates").Sns())
+
+
+@pytest.fixture
+def certificates(serve_locally):
+    return serve_locally(pytest.importorskip("tests.brokers.webhooks.certificates").Google())
 
 
 @pytest.fixture

@@ -2,37 +2,16 @@
 
 import base64
 import gzip
-import hmac
 import json
 import time
-from datetime import UTC, datetime
-from http.server import BaseHTTPRequestHandler, HTTPServer
-from threading import Thread
 
 import pytest
 from cryptography.hazmat.primitives.asymmetric import rsa
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from tests.brokers.webhooks.verification import SECRET, import_verify
+from tests.brokers.webhooks.verification import BEARER, EVENT, NEEDS, OTHER_SECRET, SECRET, import_verify, signed
 from tests.support.pages import snippets
 
-OTHER_SECRET = "whsec_" + base64.b64encode(b"some other sender.").decode()
-BEARER = {"authorization": f"Bearer {SECRET}"}
-# The library and the environment variables that each verify.py needs.
-NEEDS = {
-    "stripe": ("stripe", ["STRIPE_WEBHOOK_SECRET"]),
-    "github": ("hmac", ["GITHUB_WEBHOOK_SECRET"]),
-    "shopify": ("shopify_app", ["SHOPIFY_API_SECRET", "SHOPIFY_API_KEY"]),
-    "slack": ("slack_sdk", ["SLACK_SIGNING_SECRET"]),
-    "standard-webhooks": ("standardwebhooks", ["WEBHOOK_SECRET"]),
-    "svix": ("standardwebhooks", ["WEBHOOK_SECRET"]),
-    "pubsub": ("cachecontrol", ["PUBSUB_AUDIENCE", "PUBSUB_SERVICE_ACCOUNT"]),
-    "event-grid": ("hmac", ["WEBHOOK_TOKEN"]),
-    "cloudevents": ("hmac", ["WEBHOOK_TOKEN"]),
-}
 ON_FLASK = ("shopify", "svix", "cloudevents")
-# An event in the format of every preset that signs the body.
-EVENT = '{"id": "e", "event_id": "e", "type": "t", "event": {"type": "t"}, "data": {"object": {"name": "Zoë"}}}'
 
 
 @pytest.fixture
@@ -47,25 +26,6 @@ def serve(deploy, monkeypatch):
         return site.mount(verify=import_verify(site))
 
     return create
-
-
-def signed(producer, body, secret=SECRET, age=0):
-    """Return the headers that the provider sends with a body. The signature is first."""
-    library = pytest.importorskip(NEEDS[producer][0])
-    now = int(time.time()) - age
-    digest = hmac.digest(secret.encode(), body.encode(), "sha256")
-    if producer == "stripe":
-        return {"Stripe-Signature": library.WebhookSignature.generate_signature_header(body, secret, now)}
-    if producer == "github":
-        return {"X-Hub-Signature-256": f"sha256={digest.hex()}", "X-GitHub-Delivery": "e"}
-    if producer == "shopify":
-        return {"X-Shopify-Hmac-Sha256": base64.b64encode(digest).decode(), "X-Shopify-Webhook-Id": "e"}
-    if producer == "slack":
-        signature = library.signature.SignatureVerifier(secret).generate_signature(timestamp=str(now), body=body)
-        return {"X-Slack-Signature": signature, "X-Slack-Request-Timestamp": str(now)}
-    prefix = "svix" if producer == "svix" else "webhook"
-    signature = library.Webhook(secret).sign("e", datetime.fromtimestamp(now, UTC), body)
-    return {f"{prefix}-signature": signature, f"{prefix}-id": "e", f"{prefix}-timestamp": str(now)}
 
 
 @pytest.mark.parametrize("producer", ["stripe", "github", "shopify", "slack", "standard-webhooks", "svix"])
@@ -241,29 +201,6 @@ def test_cloudevents_validation_and_both_modes(serve):
     assert site.post(event, BEARER | {"content-type": "application/cloudevents+json"}) == 204
     assert site.post(event["data"], BEARER | {"ce-id": "order%2017", "ce-source": "shop"}) == 204
     assert (site.received, site.letters()) == ([{"cents": 5}], [])
-
-
-class Certificates(BaseHTTPRequestHandler):
-    """Stands in for Google's certificate endpoint."""
-
-    def do_GET(self):
-        self.server.downloads += 1
-        public_key = self.server.key.public_key().public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
-        self.send_response(self.server.status)
-        self.send_header("Cache-Control", "public, max-age=3600")
-        self.end_headers()
-        self.wfile.write(json.dumps({"current": public_key.decode()}).encode())
-
-
-@pytest.fixture
-def certificates(monkeypatch):
-    monkeypatch.setenv("no_proxy", "127.0.0.1")
-    with HTTPServer(("127.0.0.1", 0), Certificates) as server:
-        server.key = rsa.generate_private_key(65537, 2048)
-        server.downloads = 0
-        Thread(target=server.serve_forever, args=[0.02], daemon=True).start()
-        yield server
-        server.shutdown()
 
 
 def test_pubsub_token(serve, certificates):

@@ -18,11 +18,13 @@ class DecodeContext(DispatchContext):
     @property
     def properties(self) -> tuple[str, ...]:
         """The names that `--property` accepts."""
-        return PROPERTIES.get(self.broker, ())
+        return PROPERTIES.get(self.broker, self.inbox.url_parameters)
 
     @property
     def key_properties(self) -> tuple[str, ...]:
         """The properties that the key reads from among the headers, where the transport puts them."""
+        if self.is_webhook:  # Only a path reads a parameter of the URL.
+            return ()
         names = {column.field for column in self.inbox.key} if self.decoding.key_hint else set()
         if self.decoding.has_fallback:
             names |= {"topic", "partition", "offset"}
