@@ -1,5 +1,6 @@
 """The steps that keep a webhook's stored requests from waiting for a worker that nobody runs."""
 
+from inboxgen.cli.steps.connection import connection_hint
 from inboxgen.cli.steps.consumers import added_consumers
 from inboxgen.model import Dialect, Inbox
 
@@ -29,7 +30,7 @@ def _start_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
     if not names:
         return []
     step = (
-        f"keep `python -m {inbox.module} run {names}` running (it needs DATABASE_URL, --url or --sessions)"
+        f"keep `python -m {inbox.module} run {names}` running{connection_hint(inbox)}"
         f"{_INDENT}A route only stores each request. This worker calls the handler, and retries it."
     )
     if inbox.table.per_tenant:

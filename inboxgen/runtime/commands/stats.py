@@ -1,13 +1,13 @@
 """The `stats` command."""
 
-from argparse import Namespace
+from argparse import SUPPRESS, ArgumentParser, Namespace
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
 import sqlalchemy as sa
 
-from ..support.command_results import CommandResult
+from ..support.command_results import CommandResult, UsageError
 from ..support.dialects import dialect_name
 from ..support.queries import SECONDS_PER_DAY, ago, read, skip_uncommitted
 from .advice import advised
@@ -34,8 +34,14 @@ class Stats(TransactionCommand):
         "Count each consumer's markers and show their age. This scans the whole table."
     )
 
+    def add_arguments(self, parser: ArgumentParser) -> None:
+        """Accept --prometheus, only to name the setting that it needs."""
+        parser.add_argument("--prometheus", action="store_true", help=SUPPRESS)
+
     def run(self, connection: sa.Connection, options: Namespace) -> CommandResult:
         """Return the counts as a table, followed by the totals."""
+        if options.prometheus:
+            raise UsageError("--prometheus needs `telemetry: true` in the spec")
         rows = self._count_markers(connection)
         lines = [table(rows)] if rows else []
         lines += _marker_totals(rows)

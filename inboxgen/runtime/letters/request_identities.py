@@ -23,6 +23,7 @@ _WAITING_LANE = b"\x01"
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
 
+END_OF_TIME = datetime.max.replace(tzinfo=UTC)  # Every request is due by then.
 # The lowest and the highest identity of a request.
 ALL_REQUESTS = (_PREFIX + b"\x00" * 3 * _PART, _PREFIX + b"\xff" * 3 * _PART)
 
@@ -53,9 +54,20 @@ def due_ranges(consumer: str, until: datetime) -> list[tuple[bytes, bytes]]:
     ]
 
 
+def waiting_range(
+    consumer: str, since: datetime, until: datetime
+) -> tuple[bytes, bytes]:
+    """Return the lowest and highest identity without a lease that is due meanwhile."""
+    lane = _consumer_prefix(consumer) + _WAITING_LANE
+    return (
+        lane + _encode(since) + b"\x00" * _PART,
+        lane + _encode(until) + b"\xff" * _PART,
+    )
+
+
 def consumer_range(consumer: str) -> tuple[bytes, bytes]:
     """Return the lowest and highest identity of all of a consumer's requests."""
-    (first, _), (_, last) = due_ranges(consumer, datetime.max.replace(tzinfo=UTC))
+    (first, _), (_, last) = due_ranges(consumer, END_OF_TIME)
     return first, last
 
 

@@ -9,7 +9,8 @@ lease is lost when another worker does the same, and its statements then match n
 Leases only save work: the marker is what prevents a second effect.
 
 No handler's transaction touches a request's row, so nothing here waits for a handler,
-except on SQLite. In that row, `attempts` counts the leases, and `reason` is:
+except on SQLite. In that row, `attempts` counts the leases. During one, `last_at` is
+when it began. `reason` is:
 
 - WAITING if no attempt has begun,
 - IN_FLIGHT during a lease, and after one has expired,
@@ -53,7 +54,10 @@ from .protocol import Message
 LEASE_SECONDS = 10
 # A request that has been due for longer has no worker, or too few.
 LATE_AFTER = timedelta(minutes=5)
+_CLOCK_TOLERANCE = timedelta(seconds=1)
 MAX_ROWS = 500  # in one statement, which is within every limit on parameters
+# A poll ends with the request whose body reaches this total, so it takes at least one.
+MAX_BYTES = 8 * 2**20
 _MAX_ERROR_LENGTH = 1000
 
 
@@ -101,7 +105,7 @@ class RequestQueue:
         column, table = letters.column, letters.table
         is_due = column.identity.between(sa.bindparam("first"), sa.bindparam("last"))
         self._find_due = (
-            sa.select(column.identity, column.reason, column.attempts)
+            sa.select(column.identity, column.reason, column.attempts, column.body_size)
             .where(is_due)
             .order_by(column.identity)
         )
@@ -137,6 +141,32 @@ class RequestQueue:
         parameters = {field.key: value for field, value in values.items()}
         connection.execute(self._insert(connection), parameters)
 
+    def now(self, connection: sa.Connection) -> datetime:
+        """Return the time by which requests are due."""
+        return self._clock.now(connection)
+
+    def redate(self, connection: sa.Connection, consumer: str) -> bool:
+        """Make requests due that were stored while the clock was fast.
+
+        Return whether there may be more. No other first attempt is in the future.
+        """
+        now, letters = self._clock.now(connection), self.letters
+        first, last = identities.waiting_range(
+            letters.stored_names[consumer],
+            now + _CLOCK_TOLERANCE,
+            identities.END_OF_TIME,
+        )
+        query = self._find_due.where(letters.column.reason == WAITING).limit(MAX_ROWS)
+        rows = connection.execute(
+            skip_uncommitted(query, letters.table), {"first": first, "last": last}
+        ).all()
+        moves: list[tuple[Place, Place]] = []
+        for position, (identity, reason, attempts, _) in enumerate(rows, -len(rows)):
+            place = Place(identity, reason, attempts)
+            moves.append((place, _later(place, now, position / 1e6, WAITING)))
+        self._move(connection, moves)
+        return len(rows) == MAX_ROWS
+
     def lateness(self, connection: sa.Connection, consumer: str) -> timedelta:
         """Return the longest time for which a request has been due."""
         now = self._clock.now(connection)
@@ -146,17 +176,27 @@ class RequestQueue:
         return now - min(due_times, default=now)
 
     def take(
-        self, connection: sa.Connection, consumer: str, limit: int
+        self,
+        connection: sa.Connection,
+        consumer: str,
+        limit: int,
+        *,
+        since: datetime | None = None,
+        until: datetime | None = None,
     ) -> list[Message[Lease]]:
         """Lease the interrupted requests, and then those that have been due longest.
 
         A first attempt that was interrupted simply starts again, so that a kill delays
         little. After any other, the request waits as after a failure, and runs alone.
+
+        `since` skips the interrupted requests, and those that were due before it.
+        `until` replaces the time by which a request must be due.
         """
         now = self._clock.now(connection)
+        lanes = self._due(consumer, until or now, since)
         leases: list[Lease] = []
         moves: list[tuple[Place, Place]] = []
-        for place in self._lock_due(connection, consumer, now, min(limit, MAX_ROWS)):
+        for place in self._lock_due(connection, lanes, min(limit, MAX_ROWS)):
             if place.reason == IN_FLIGHT and place.attempts > 1:
                 delay = backoff_seconds(place.attempts, MAX_REQUEST_DELAY_SECONDS)
                 moved = _later(place, now, delay, WORKER_CRASHED)
@@ -179,7 +219,8 @@ class RequestQueue:
         now = self._clock.now(connection)
         current = [lease.current for lease in leases]
         moved = [_later(place, now, seconds, reason) for place in current]
-        self._move(connection, list(zip(current, moved, strict=True)))
+        moves = list(zip(current, moved, strict=True))
+        self._move(connection, moves, is_renewal=reason == IN_FLIGHT)
         return moved
 
     def release(self, connection: sa.Connection, leases: Sequence[Lease]) -> None:
@@ -213,33 +254,51 @@ class RequestQueue:
             self._inserts[dialect] = self.letters.insert().values(times)
         return self._inserts[dialect]
 
-    def _due(self, consumer: str, now: datetime) -> list[dict[str, bytes]]:
+    def _due(
+        self, consumer: str, now: datetime, since: datetime | None = None
+    ) -> list[dict[str, bytes]]:
         """Return the parameters of `_find_due` for each lane."""
-        ranges = identities.due_ranges(self.letters.stored_names[consumer], now)
+        name = self.letters.stored_names[consumer]
+        ranges = identities.due_ranges(name, now)
+        if since is not None:
+            ranges = [identities.waiting_range(name, since, now)]
         return [{"first": first, "last": last} for first, last in ranges]
 
     def _lock_due(
-        self, connection: sa.Connection, consumer: str, now: datetime, limit: int
+        self, connection: sa.Connection, lanes: Sequence[dict[str, bytes]], limit: int
     ) -> list[Place]:
         places: list[Place] = []
-        for lane in self._due(consumer, now):
+        total_size = 0
+        for lane in lanes:
             if len(places) < limit:
                 query = (
                     self._find_due.limit(limit - len(places))
                     .with_for_update(skip_locked=True)
                     .with_hint(self.letters.table, "WITH (UPDLOCK, READPAST)", "mssql")
                 )
-                places += [Place(*row) for row in connection.execute(query, lane)]
+                for identity, reason, attempts, size in connection.execute(
+                    query, lane
+                ).all():
+                    places.append(Place(identity, reason, attempts))
+                    total_size += size or 0
+                    if total_size >= MAX_BYTES:
+                        return places
         return places
 
     def _move(
-        self, connection: sa.Connection, moves: Sequence[tuple[Place, Place]]
+        self,
+        connection: sa.Connection,
+        moves: Sequence[tuple[Place, Place]],
+        *,
+        is_renewal: bool = False,
     ) -> None:
         """Give each row its new place, unless it has left the old one."""
         if not moves:
             return
         column = self.letters.column
-        update = self.letters.touch(sa.bindparam("old"), self.letters.now(connection))
+        update = self.letters.update(sa.bindparam("old"))
+        if not is_renewal:
+            update = update.values({column.last_at: self.letters.now(connection)})
         parameters = [
             {
                 "old": old.identity,

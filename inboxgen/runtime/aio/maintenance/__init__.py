@@ -11,6 +11,7 @@ from ...inbox.definition import InboxDefinition
 from ..flavor import core_connection
 from ..restart import forbid_restart, run_restartable
 from ..sessions import Factory, open_session
+from ..transactions import TEST_SOURCES, TransactionSource, commit, transaction
 
 _T = TypeVar("_T")
 
@@ -19,9 +20,18 @@ async def in_transaction(
     inbox: InboxDefinition, sessions: Factory, work: Callable[[Connection], _T]
 ) -> _T:
     """Run `work` in a new transaction on the inbox's database, and commit."""
+    if inbox in TEST_SOURCES or _is_test(sessions):
+        async with transaction(inbox, sessions) as (session, connection, guard):
+            result = await connection.run_sync(work)
+            await commit(session, guard)
+            return result
     return await run_restartable(
         inbox, sessions, _run_and_commit, inbox, sessions, work
     )
+
+
+def _is_test(sessions: object) -> bool:
+    return isinstance(sessions, TransactionSource) and sessions.is_test
 
 
 async def _run_and_commit(

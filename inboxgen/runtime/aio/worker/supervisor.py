@@ -40,11 +40,13 @@ async def supervise(
     sessions: Factory | None = None,
     has_recorded_end: EndLookup | None = None,
     on_alive: Callable[[], None] | None = None,
+    until_empty: bool = False,
 ) -> AsyncGenerator[bool, None]:
     """Run a loop for each consumer and source in `places`, until `stop` is set.
 
     Yields regularly whether all loops are healthy, and calls `on_alive` as often
     unless one hangs. On shutdown, running handlers get `grace` seconds to finish.
+    With `until_empty`, each loop ends when it finds no message, and then `stop` is set.
     Raises Unusable if the startup checks fail.
     """
     counter_headers = worker.deliveries.counter_headers
@@ -66,6 +68,7 @@ async def supervise(
             stopping,
             stall_seconds,
             has_recorded_end,
+            until_empty,
         )
         for consumer, source in places
     ]
@@ -77,13 +80,17 @@ async def supervise(
         for consumer, source in dict.fromkeys(places):  # concurrency repeats them
             worker.log.info("%s: consuming from %s", consumer, source)
         running = [tasks.start(loop.run) for loop in loops]
-        while all(map(tasks.is_running, running)):
-            if on_alive and all(loop.health.is_alive for loop in loops):
+        pairs = list(zip(loops, running, strict=True))
+        while all(tasks.is_running(task) or loop.is_finished for loop, task in pairs):
+            active = [loop for loop in loops if not loop.is_finished]
+            if on_alive and all(loop.health.is_alive for loop in active):
                 on_alive()
-            for loop in filter(isolation.should_report_pause, loops):
+            for loop in filter(isolation.should_report_pause, active):
                 worker.log.warning(_PAUSE_WARNING, loop.subscription.consumer)
-            checks = [loop.health.check() for loop in loops]
+            checks = [loop.health.check() for loop in active]
             yield all(checks)
+            if not active:
+                stop.set()
             if await tasks.wait(stop, _REPORT_SECONDS):
                 return
         raise Unusable("a handler ended its thread or task, for example by SystemExit")

@@ -1,10 +1,11 @@
 """What the commands report about the webhook requests that wait for a worker."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from datetime import timedelta
 from typing import NamedTuple
 
 from ...support.shell import quote
+from ...support.text import printable
 from ..advice import advised
 
 
@@ -14,18 +15,25 @@ class Backlog(NamedTuple):
     consumer: str  # the stored name
     name: str  # the name in the spec, which `run` takes
     waiting: int  # all of them, also those in flight or postponed
-    late: int  # those that have been due for too long
+    late: int  # those that have been due, or running, for too long
     lateness: timedelta  # the longest time for which one has been due
+    hung: Sequence[str] = ()  # the events of the late ones that are running
 
     def describe(self) -> str:
         """Return a line with the counts, and the fix if requests are late."""
         noun = "request waits" if self.waiting == 1 else "requests wait"
         text = f"{self.name}: {self.waiting:,} {noun} for the worker."
-        if not self.late:
+        if self.hung:
+            text += (
+                f" Running for over an hour: {printable(', '.join(self.hung))}. If the "
+                "handler hangs, restart the worker, and give its calls a timeout."
+            )
+        overdue = self.late - len(self.hung)
+        if not overdue:
             return text
         minutes = self.lateness // timedelta(minutes=1)
         return (
-            f"{text} Late: {self.late:,}, by up to {minutes:,} minutes. "
+            f"{text} Late: {overdue:,}, by up to {minutes:,} minutes. "
             f"{worker_advice(self.name)}"
         )
 

@@ -54,6 +54,14 @@ class RequestMatcher:
                         found[letter["id"]].append(holding)
         return dict(found)
 
+    def describe(self, request: Row) -> str:
+        """Name a request by the key of its first event, or else by its row."""
+        event = next(self._events(request))
+        if event.key is None:
+            return f"the request in row {request['id']}"
+        key = " ".join(f"{name}={value}" for name, value in event.key.items())
+        return key if event.is_alone else f"the request that begins with {key}"
+
     def _compare(self, request: Row, event: _Event, row: Row) -> HoldingRequest | None:
         keys = self._store.keys
         key = keys.stored_key(row)

@@ -19,14 +19,19 @@ from ...decoding.decoder import Decoder
 from ...decoding.delivery import Delivery
 from ...letters.headers import stored_headers
 from ...letters.letter import Row
-from ...letters.request_identities import consumer_range, due_at, due_ranges
+from ...letters.request_identities import (
+    END_OF_TIME,
+    consumer_range,
+    due_at,
+    due_ranges,
+)
 from ...letters.status import IN_FLIGHT, WAITING
 from ...support.queries import read, read_clock
 from ...worker.request_queue import LATE_AFTER
 from .backlog import Backlog, Backlogs
 from .holding_requests import RequestMatcher
 from .letters import Letters, pages
-from .state import HoldingRequest, KeyValues, LetterRow, RequestRow
+from .state import OVERDUE_AFTER, HoldingRequest, KeyValues, LetterRow, RequestRow
 
 _FIELDS = ("id", "consumer", "identity", "reason", "message_key", "key_columns")
 _MAX_PARTS = 10
@@ -53,7 +58,7 @@ class Requests:
         return not (self._decoder.runs_user_code or self._decoder.format.has_items)
 
     def backlogs(self, connection: sa.Connection) -> Backlogs:
-        """Count each consumer's requests. Only the index is read."""
+        """Count each consumer's requests, and name those that hang."""
         now = read_clock(connection)
         backlogs = Backlogs()
         for name, consumer in self._store.stored_names.items():
@@ -63,7 +68,9 @@ class Requests:
                 for lane in due_ranges(consumer, now - LATE_AFTER)
             )
             lateness = now - self._earliest_due_time(connection, consumer, now)
-            backlogs.append(Backlog(consumer, name, waiting, late, lateness))
+            hung = self._hung(connection, consumer, now)
+            late += len(hung)
+            backlogs.append(Backlog(consumer, name, waiting, late, lateness, hung))
         return backlogs
 
     def longest_wait(self, connection: sa.Connection) -> timedelta:
@@ -164,6 +171,19 @@ class Requests:
     def _key_of(self, row: Row) -> KeyValues | None:
         key = self._store.keys.stored_key(row)
         return key.columns() if key else None
+
+    def _hung(
+        self, connection: sa.Connection, consumer: str, now: datetime
+    ) -> list[str]:
+        """Name the events of each request whose lease has been renewed for too long."""
+        (_, late), _ = due_ranges(consumer, now - LATE_AFTER)
+        (_, last), _ = due_ranges(consumer, END_OF_TIME)
+        identity = self._column.identity
+        query = self._select(("id", "last_at")).where(identity > late, identity <= last)
+        leases = read(connection, query)
+        ids = [row["id"] for row in leases if now - row["last_at"] > OVERDUE_AFTER]
+        matcher = RequestMatcher(self._letters, self._decoder)
+        return list(map(matcher.describe, self._with_content(connection, ids)))
 
     def _earliest_due_time(
         self, connection: sa.Connection, consumer: str, now: datetime

@@ -13,6 +13,8 @@ from ...inbox.outcomes import Report
 from ...letters.failure import AmbiguousLetter, MismatchLetter, Noted
 from ...letters.status import ATOMICITY_ERRORS, MISMATCH, STATE_ERRORS
 from ...letters.store import DeadLetters
+from ...support.dialects import dialect_name
+from ..flavor import core_connection
 from ..maintenance import in_transaction
 from ..sessions import Factory, require_factory, unscoped
 from .writes import write_with_retries
@@ -21,6 +23,8 @@ _K = TypeVar("_K", bound=Key)
 _S = TypeVar("_S", bound=Session)
 _M = TypeVar("_M")
 _R = TypeVar("_R")
+
+_SCHEMAS = "schema_translate_map"
 
 
 class PastFailures(Generic[_K]):
@@ -48,8 +52,15 @@ class PastFailures(Generic[_K]):
             self._accepted_as = letters.fingerprints.accepted_consumer(consumer, noted)
         self.consumer = self._accepted_as or consumer  # the name to write in the marker
 
-    def delete_with(self, handler: Callable[[_S, _M], _R]) -> Callable[[_S, _M], _R]:
-        """Wrap `handler` so that its transaction also deletes the row."""
+    def delete_with(
+        self, handler: Callable[[_S, _M], _R], *, is_brief: bool = False
+    ) -> Callable[[_S, _M], _R]:
+        """Wrap `handler` so that its transaction also deletes the row.
+
+        That happens first, because a handler may change the role or the search path.
+        But MariaDB also locks the gap before the row, where others insert theirs, so
+        there it happens last, unless the handler `is_brief`.
+        """
         if self._noted is None:
             return handler
         delete = self._letters.delete(self._noted.letter)
@@ -57,10 +68,22 @@ class PastFailures(Generic[_K]):
 
         def delete_and_handle(session: _S, message: _M) -> _R:
             connection = session.connection(bind_arguments=dict(bind))
-            connection.execute(delete)
-            return handler(session, message)
+            if is_brief or dialect_name(connection.dialect) != "mariadb":
+                connection.execute(delete)
+                return handler(session, message)
+            # The handler may select a tenant's schema in these options.
+            schemas = core_connection(connection).get_execution_options().get(_SCHEMAS)
+            result = handler(session, message)
+            connection.execute(delete, execution_options={_SCHEMAS: schemas})
+            return result
 
         return delete_and_handle
+
+    def delete_with_completion(
+        self, complete: Callable[[_S, _M], _R]
+    ) -> Callable[[_S, _M], _R]:
+        """Wrap the last transaction of an external effect, which calls no handler."""
+        return self.delete_with(complete, is_brief=True)
 
     def forget_error(self) -> None:
         """Erase the row's error, because an attempt at an external effect begins.

@@ -248,3 +248,8 @@ def test_without_the_worker_its_ignored_requests_can_be_dropped(queued):
     server = redeploy(before, spec.replace(", worker: true", ""), Server)
     assert "`drop` with --ignored" in server.command("dead-letters replay --all").out
     assert server.command("dead-letters drop --ignored --yes").out == "1 dropped\n"
+
+
+def test_prometheus_names_the_setting_that_it_needs(queued):
+    result = queued(GITHUB).command("stats --prometheus")
+    assert (result.code, "needs `telemetry: true`" in result.err) == (2, True)

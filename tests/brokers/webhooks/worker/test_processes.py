@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.orm import sessionmaker
 
-from tests.brokers.webhooks.worker.processes import running_worker
+from tests.brokers.webhooks.worker.processes import WAIT_SECONDS, running_worker
 from tests.brokers.webhooks.worker.queued import GITHUB
 from tests.support import shop
 from tests.support.generated import Change, generated, package_sources
@@ -30,6 +30,16 @@ def handle(session, message):
     pathlib.Path(f"{{message['id']}}.began").touch()
     while not pathlib.Path("go").exists():
         time.sleep(0.02)
+"""
+SLOW_OR_FAILING_HANDLER = f"""
+import time
+{CREDIT}
+
+def handle(session, message):
+    if message["id"] == "failing":
+        raise LookupError
+    time.sleep(0.6 if message["id"] == "slow" else 0)
+    session.execute(INSERT, message)
 """
 FLASK_APPLICATION = """
 from flask import Flask
@@ -99,6 +109,27 @@ def test_events_of_a_killed_worker_are_applied_once_by_the_next(queued, tmp_path
         worker.wait_until(lambda: not server.requests)
         worker.stop()
     assert (server.effects, server.rows) == (Counter("abc"), [])
+
+
+@pytest.mark.parametrize(("on", "api"), [("postgresql", "sync"), ("sqlite", "async")])
+def test_until_empty_applies_what_is_due_and_exits(queued, tmp_path, api):
+    spec = GITHUB.replace("max_failures: 3", "max_failures: 30") + f"api: {api}\n"
+    server = queued(spec)
+    source = SLOW_OR_FAILING_HANDLER
+    if api == "async":
+        source = source.replace("def ", "async def ").replace("session.", "await session.")
+    server.push("another worker's")
+    server.take()
+    server.pass_time(hours=-1)
+    ids = [f"event {number}" for number in range(30)] + ["slow"]
+    for id in ["failing", *ids]:
+        server.push(id)
+    options = ("--until-empty", "--concurrency", "2", "--grace", "0")
+    url = server._url or server.engine.url
+    with running_worker(with_handler(spec, source), tmp_path, *options, url=url) as worker:
+        assert worker.wait(WAIT_SECONDS) == 0
+    assert server.effects == Counter(ids)
+    assert sorted(row.reason for row in server.requests) == ["at work", "retrying"]
 
 
 @pytest.mark.parametrize("on", ["postgresql"])
