@@ -15,7 +15,7 @@ PUBLIC_NAMES = {
     "models": {"include_in_create_all", "with_inbox"},
     "operations.pooling": {"connect_args_for"},
     "outbox": {"OutgoingMessage", "publish", "relay_once"},
-    "testing": {"include_in_create_all", "sessions_in", "simulate_commits"},
+    "testing": {"include_in_create_all", "run_worker", "sessions_in", "simulate_commits"},
     "transport": {"add_actors", "add_tasks", "sqs_handler", "webhooks"},
     "webhook.settings": {"required_list", "required_setting"},
     "wiring": {"check_wiring"},

@@ -35,7 +35,7 @@ SUBMODULE_NAMES = {
     "payloads": ["load"],
     "runtime": ["after_commit", "service_session"],
     "sender": ["send"],
-    "testing": ["include_in_create_all", "sessions_in", "simulate_commits"],
+    "testing": ["include_in_create_all", "run_worker", "sessions_in", "simulate_commits"],
     "transport": ["add_actors", "add_tasks", "sqs_handler", "webhooks"],
     "webhook.settings": ["required_list", "required_setting"],
     "wiring": ["check_wiring"],

@@ -133,6 +133,13 @@ def test_a_damaged_request_becomes_a_dead_letter(queued):
     assert [(row.state, row.body) for row in server.letters] == [("dead", b'{"id": "a"}')]
 
 
+def test_an_error_lists_only_the_headers_that_were_sent(queued):
+    server = queued(GITHUB)
+    server.post({"id": "a"}, **{"x-github-event": "push"})
+    server.work()
+    assert "(found only x-github-event)" in server.letters[0].error
+
+
 def test_a_request_that_cannot_be_stored_gets_503(queued, caplog):
     server = queued(GITHUB)
     server.queue.letters.table.drop(server.engine)
