@@ -91,6 +91,22 @@ def test_undoing_an_enclosing_services_write_fails_the_delivery(app, mode, write
 
 @on("postgresql", "mysql", "mariadb")
 @pytest.mark.reduced_matrix
+def test_a_service_may_undo_its_own_write_after_a_reader_has_committed(app, mode):
+    def handle(session):
+        with mode.service_session(session) as writer, mode.service_session(session) as reader:
+            read(writer)
+            read(reader)
+            app.insert(writer, "undone")
+            read(reader)
+            reader.commit()
+            writer.rollback()
+
+    assert mode.deliver(handle)
+    assert app.committed() == {"credit"}
+
+
+@on("postgresql", "mysql", "mariadb")
+@pytest.mark.reduced_matrix
 def test_undoing_a_write_on_the_drivers_connection_fails_the_delivery(app, mode):
     def handle(session, overlaps=True):
         with mode.service_session(session) as reader:
