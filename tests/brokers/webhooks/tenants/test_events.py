@@ -5,6 +5,7 @@ import json
 import pytest
 
 from tests.brokers.webhooks.tenants.service import KEY, SECRETS, Service, prefix, secrets_of, signed_push, spec_for
+from tests.runtime.dead_letters.harness import fail
 
 ZETA_IN_HEADERS = dict.fromkeys(["tenant", "X-Tenant", "property.tenant", "x-inbox-envelope"], "zeta")
 
@@ -78,6 +79,25 @@ def test_each_item_of_a_batch_keeps_its_tenant(start, worker):
     service.failing.clear()
     assert service.server.command("dead-letters replay --all").code == 0
     assert service.effects() == ["acme 1", "acme 2", "zeta 1", "zeta 2"]
+
+
+@pytest.mark.parametrize("is_batch", [False, True])
+def test_dropping_an_event_spares_another_tenants_equal_one(start, is_batch):
+    lines = KEY.replace("header.X-GitHub-Delivery}", "body.ref}, each: body") if is_batch else KEY
+    service = Service(start, spec_for("fastapi-sync", worker=True, lines=lines))
+    service.mount(verify=lambda request, secrets: True)
+    server = service.server
+    server._harness.set_handler("credit", fail)
+    body, headers = signed_push("1", "unchecked")
+    for tenant in SECRETS:
+        assert service.post([{"ref": "1"}] if is_batch else body, headers, path=f"/hooks/{tenant}/credit") == 204
+    assert service.effects() == []
+    (letter,) = [row for row in server.letters if "acme" in row.message_key]
+    assert server.command(f"dead-letters drop {letter.id}").code == 0
+
+    server._harness.set_handler("credit", service._apply)
+    server.pass_time(hours=1)
+    assert (service.effects(), server.rows) == (["zeta 1"], [])
 
 
 def test_decode_takes_the_parameter(start, tmp_path):
