@@ -13,7 +13,6 @@ from ...inbox.outcomes import Report
 from ...letters.failure import AmbiguousLetter, MismatchLetter, Noted
 from ...letters.status import ATOMICITY_ERRORS, MISMATCH, STATE_ERRORS
 from ...letters.store import DeadLetters
-from ...support.dialects import dialect_name
 from ..flavor import core_connection
 from ..maintenance import in_transaction
 from ..sessions import Factory, require_factory, unscoped
@@ -68,7 +67,8 @@ class PastFailures(Generic[_K]):
 
         def delete_and_handle(session: _S, message: _M) -> _R:
             connection = session.connection(bind_arguments=dict(bind))
-            if is_brief or dialect_name(connection.dialect) != "mariadb":
+            # The dialect's name is "mysql" if the URL says so.
+            if is_brief or not getattr(connection.dialect, "is_mariadb", False):
                 connection.execute(delete)
                 return handler(session, message)
             # The handler may select a tenant's schema in these options.

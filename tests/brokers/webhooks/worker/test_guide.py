@@ -56,3 +56,13 @@ def test_an_event_that_is_posted_twice_waits_for_the_worker_and_is_applied_once(
         assert worker.wait(timeout=60) == 0
     assert log.read_text().count("pushed to main") == 1
     terminal.run("python -m repos_inbox dead-letters check")
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(sys.platform == "win32", reason="the guide's commands need a POSIX shell")
+def test_the_guides_test_goes_from_a_signed_request_to_its_effect(tmp_path):
+    *setup, _serve, _post, _work = blocks(section("brokers/webhooks.md", "Receive an event"))
+    terminal = Terminal(tmp_path)
+    for block in [*setup, *blocks(section("brokers/webhooks.md", "Test an event"))]:
+        terminal.follow(block)
+    assert "1 passed" in terminal.output

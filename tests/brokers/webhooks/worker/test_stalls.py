@@ -4,10 +4,10 @@ from collections import Counter
 from datetime import UTC, datetime, timedelta
 
 import pytest
-from sqlalchemy import event, update
+from sqlalchemy import NullPool, create_engine, event, update
 from sqlalchemy.exc import OperationalError
 
-from tests.brokers.webhooks.worker.queued import GITHUB, SPECS
+from tests.brokers.webhooks.worker.queued import GITHUB, SPECS, QueuedServer
 from tests.support import shop
 
 ON_EACH_DATABASE = pytest.mark.parametrize("on", ["sqlite", "postgresql", "mysql", "mariadb"])
@@ -21,9 +21,11 @@ def fail_once(server):
     server.pass_time(days=1)
 
 
-@pytest.mark.parametrize("on", ["mysql", "mariadb"])
-def test_a_retry_does_not_block_the_route(queued):
+@pytest.mark.parametrize(("on", "scheme"), [("mysql", "mysql"), ("mariadb", "mariadb"), ("mariadb", "mysql")])
+def test_a_retry_does_not_block_the_route(queued, scheme):
     server = queued(GITHUB)
+    url = server.engine.url.set(drivername=f"{scheme}+pymysql")
+    server = QueuedServer(GITHUB, create_engine(url, poolclass=NullPool), server._call)
     fail_once(server)
     # New requests then belong in the gap before the event's row, whatever its hash is.
     model = server.package.models.DeadLetter
