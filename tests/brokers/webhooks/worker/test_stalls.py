@@ -1,6 +1,7 @@
 """No request, handler or clock holds up the others unnoticed."""
 
 from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -27,24 +28,22 @@ def test_a_retry_does_not_block_the_route(queued, scheme):
     url = server.engine.url.set(drivername=f"{scheme}+pymysql")
     server = QueuedServer(GITHUB, create_engine(url, poolclass=NullPool), server._call)
     fail_once(server)
-    # New requests then belong in the gap before the event's row, whatever its hash is.
-    model = server.package.models.DeadLetter
-    with server.engine.begin() as connection:
-        connection.execute(update(model).where(model.id == server.letters[0].id).values(identity=b"\xff" * 32))
+    # New requests belong in the gap before the event's row.
+    assert server.letters[0].identity > server.identities.ALL_REQUESTS[1]
+    statuses = []
 
     @event.listens_for(server.engine, "connect")
     def shorten_waits(connection, _):
         connection.cursor().execute("SET innodb_lock_wait_timeout = 1")
 
     def apply(session, message):
-        with server.engine.begin() as connection:
-            delivery = server.package.core("decoding.delivery").Delivery(b"{}", {})
-            server.queue.add(connection, "credit", delivery)
-        session.execute(shop.credit("a"))
+        if message["id"] == "a":
+            with ThreadPoolExecutor() as threads:
+                statuses.append(threads.submit(server.push, "b").result())
 
     server._harness.set_handler("credit", apply)
-    assert server.command(f"dead-letters replay {server.letters[0].id}").code == 0
-    assert (server.effects, [row.reason for row in server.rows]) == (Counter("a"), ["waiting"])
+    server.work()
+    assert statuses == [204]
 
 
 @pytest.mark.parametrize("on", ["mariadb"])
