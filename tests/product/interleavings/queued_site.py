@@ -1,5 +1,15 @@
 """A webhook's route, its workers and an operator, whose steps and faults a seed chooses.
 
+The invariants, which hold under every fault:
+
+1. An event that got a 2xx status is applied once, or is stored. A drop excuses only the copies that were sent before
+   it ended.
+2. A failing event is dead only after one of its requests has had `max_failures` attempts of its own.
+3. When `replay ID` has applied an event, no request remains that holds only this event, awaited a retry when the
+   command began, and was left alone by the workers.
+4. When `drop` has ended an event that was not applied, no request remains that awaited its retry when the command
+   began, even if a worker took it meanwhile. The event would come back.
+
 The workers run the real loop and channel. Their background thread would not pause, so they do its work between steps.
 """
 
@@ -23,9 +33,11 @@ from tests.product.interleavings.tables import EFFECTS, empty_tables
 ACTORS = 4
 MAX_FAILURES = 3
 HEALTHY, FLAKY, POISON, PERMANENT = ("a", "b"), "flaky", "poison", "permanent"
-EVENTS = (*HEALTHY, FLAKY, POISON, PERMANENT)
+BROKEN = "broken"  # It fails until the operator fixes the handler, just before a replay.
+EVENTS = (*HEALTHY, FLAKY, POISON, PERMANENT, BROKEN)
 OLD = "old"  # Its marker has expired since a resend arrived, which still waits.
 KILL, LOST_REPLY, OUTAGE, EXPIRY = FAULTS = ("kill", "lost reply", "outage", "lease expiry")
+_IDLE = ("retrying", "died")  # the reasons of a request that awaits a retry
 _STEPS_OF_A_WORKER = 8
 _LONGEST_DELAY = timedelta(days=1)
 
@@ -61,6 +73,13 @@ class QueuedSite:
         self._has_items = self._module("decoding").DECODER.format.has_items
         self._acknowledged = set()
         self._dropped = set()
+        self._dropping = set()  # the events that the running command may drop
+        self._drops = Counter()
+        self._most_attempts = Counter()  # of any one request, by event
+        self._taken = set()  # the tokens of the requests that were leased since the last command began
+        self._events_by_id = {}
+        self._handled_in = {}  # the thread of each event's last successful handler
+        self._is_fixed = False
         self._killed = set()
         self._has_failed_once = False
         self._is_down = False
@@ -82,6 +101,8 @@ class QueuedSite:
 
     def scenario(self, _database):
         self._leave_old_resend()
+        if self._random.random() < 0.7:
+            self._leave_failing_copies()
         for _ in range(3):
             self._post(self._database.engine, self._choose_events())
         works = {"route": self._route, "worker 1": self._worker, "worker 2": self._worker, "operator": self._operator}
@@ -95,7 +116,8 @@ class QueuedSite:
                 actor = random.choice(paused)
             is_commit = actor.label == COMMIT
             action = Action.CONTINUE
-            if self._strikes(KILL, 0.025):
+            # A command has many steps, and only one that finishes can be checked for what it has ended.
+            if self._strikes(KILL, 0.008 if actor.name == "operator" else 0.025):
                 action = Action.CRASH
             elif is_commit and self._strikes(LOST_REPLY, 0.08):
                 action = Action.LOSE_REPLY
@@ -110,7 +132,7 @@ class QueuedSite:
                 self._is_down = self._strikes(OUTAGE, 0.2 if actor.name == "route" else 0.02)
             yield Step(actor.name, action)
             if is_commit:
-                self._check_nothing_is_lost()
+                self._check_rows()
 
     def _leave_old_resend(self):
         engine, marker = self._database.engine, self._package.models.Marker
@@ -123,6 +145,15 @@ class QueuedSite:
         with engine.begin() as connection:
             connection.execute(sa.update(marker).values(received_at=marked_at, processed_at=marked_at))
             connection.execute(self._letters.update().values(first_at=resent_at))
+
+    def _leave_failing_copies(self):
+        """Give the commands something to end from the first step on."""
+        requests = [[event] for event in (POISON, BROKEN) for _ in range(self._random.randint(1, MAX_FAILURES))]
+        if self._has_items and self._random.random() < 0.5:
+            requests = [[POISON, BROKEN]]  # Ending one must leave the request for the other.
+        for events in requests:
+            self._post(self._database.engine, events)
+        self._run_loop(self._database.engine, iter(requests))
 
     def _strikes(self, fault, chance):
         strikes = fault in self._faults and self._random.random() < chance
@@ -151,9 +182,11 @@ class QueuedSite:
         session.execute(EFFECTS.insert().values(payment=event["id"]))
         if event["id"] == PERMANENT:
             raise self._package.runtime.PermanentFailure
-        if event["id"] == POISON or (event["id"] == FLAKY and not self._has_failed_once):
+        is_failing = {POISON: True, FLAKY: not self._has_failed_once, BROKEN: not self._is_fixed}
+        if is_failing.get(event["id"]):
             self._has_failed_once |= event["id"] == FLAKY
             raise RuntimeError("the handler failed")
+        self._handled_in[event["id"]] = threading.current_thread()
 
     def _route(self, actor):
         """Receive requests, some of which repeat an event. Like GitHub, the provider ignores a failure."""
@@ -161,17 +194,23 @@ class QueuedSite:
             self._restarting(actor, partial(self._post, actor.engine, self._choose_events()))
 
     def _choose_events(self):
+        stored = sorted({self._event_of(row) for row in self._event_rows()})
+        if stored and self._random.random() < 0.3:
+            self.happened["copy of a failed event"] += 1
+            return [self._random.choice(stored)]
         return self._random.sample(EVENTS, self._random.randint(1, 2) if self._has_items else 1)
 
     def _post(self, engine, ids):
         events = [{"id": id} for id in ids]
         body = json.dumps(events if self._has_items else events[0]).encode()
         request = self._module("_core.webhook.requests").Request.of("credit", "POST", (), body)
+        drops = {id: self._drops[id] for id in ids if id not in self._dropping}
         status = self._module("transport")._new_endpoint(sessionmaker(engine)).receive(request).status
         assert status in (204, 503)
         if status == 204:
             self.happened["resend"] += not self._acknowledged.isdisjoint(set(ids) - {OLD})
             self._acknowledged.update(ids)
+            self._dropped -= {id for id, count in drops.items() if count == self._drops[id]}
 
     def _worker(self, actor):
         steps = iter(range(_STEPS_OF_A_WORKER))
@@ -190,7 +229,10 @@ class QueuedSite:
                 pass
 
             def receive(self, limit, timeout, **options):
-                return super().receive(random.randint(1, 3), 0, **options)
+                messages = super().receive(random.randint(1, 3), 0, **options)
+                for message in messages:
+                    site._record_lease(message)
+                return messages
 
         class Loop(self._module("_core.sync.worker.loop").Loop):
             def _step(self):
@@ -220,57 +262,106 @@ class QueuedSite:
         handle, has_ended = (partial(call, sessions) for call in (dispatcher.handle_all, dispatcher.has_recorded_end))
         Loop(new_channel, handle, isolation, stop, 60, has_ended).run()
 
+    def _record_lease(self, message):
+        place = message.raw.current
+        self._taken.add(self._identities.token_of(place.identity))
+        self._most_attempts |= Counter(dict.fromkeys(self._events_in(message.delivery.body), place.attempts))
+
     def _wait_for_retries(self):
         """Let time pass, unless that would end a lease."""
         if all(row.reason != "at work" for row in self._requests()):
             self._time += _LONGEST_DELAY
 
     def _operator(self, actor):
-        """Run commands on whichever rows exist, including those of requests."""
-        for _ in range(3):
-            for _ in range(self._random.randrange(12)):
+        for _ in range(4):
+            for _ in range(self._random.choice([0, 0, 4, 12])):
                 self._restarting(actor, partial(actor.pause, "wait"))
-            rows = self._read(self._letters)
-            row = self._random.choice(rows) if rows else None
-            choices = [["dead-letters", "replay", "--all"], ["purge"]]
-            if row is not None:
-                choices += [["dead-letters", name, str(row.id)] for name in ("replay", "drop")]
-            arguments = self._random.choice(choices)
-            drops_event = "drop" in arguments and not self._identities.is_request(row.identity)
-            dropped = [self._event_of(row)] if drops_event else []
-            self.happened[" ".join(arguments[:2])] += 1
-            self._restarting(actor, partial(self._command, actor.engine, arguments, dropped))
+            self._restarting(actor, partial(self._operate, actor.engine))
 
-    def _command(self, engine, arguments, dropped):
+    def _operate(self, engine):
+        """Run a command on an event's row, on all of them, or on a request's row, which it must not touch."""
+        random = self._random
+        rows = self._read(self._letters) if random.random() < 0.15 else self._event_rows()
+        row = random.choice(rows) if rows and random.random() < 0.7 else None
+        action = random.choice(["replay", "drop", "drop"] if row else ["replay", "drop", "purge"])
+        self._is_fixed |= action == "replay" and random.random() < 0.7
+        if action == "purge":
+            self._command(engine, ["purge"])
+        elif row is None:
+            selection = ["--all"] if action == "replay" else ["--consumer", "credit", "--yes"]
+            self._end_events(engine, action, selection, EVENTS)
+        else:
+            named = [] if self._identities.is_request(row.identity) else [self._event_of(row)]
+            self._end_events(engine, action, [str(row.id)], named)
+
+    def _end_events(self, engine, action, selection, named):
+        """Run `drop` or `replay`, which may end the named events, and check the requests that remain."""
+        idle = {self._identities.token_of(row.identity) for row in self._requests() if row.reason in _IDLE}
+        self._check_rows()  # which records the event of each id
+        self._taken.clear()
+        self._dropping = set(named) if action == "drop" else set()
+        self._drops.update(self._dropping)
+        dropped = self._dropping  # Without a result, it is unknown whether the commit succeeded.
+        try:
+            result = self._command(engine, ["dead-letters", action, *selection])
+            if result is None:
+                return
+            if action == "drop":
+                ended = dropped = {self._events_by_id.get(id) for id in result.data["dropped"]}.intersection(named)
+            elif result.ok and selection != ["--all"]:  # only then does the result say which event it ended
+                ended = {event for event in named if self._handled_in.get(event) is threading.current_thread()}
+            else:
+                ended = set()
+        except self._module("_core.support.command_results").CommandError:
+            self.happened[f"rejected {action}"] += 1
+            dropped = ended = set()
+        finally:
+            self._dropped |= dropped
+            self._dropping = set()
+        self._check_requests_have_ended(action, ended, idle)
+
+    def _command(self, engine, arguments):
+        """Return the command's result, or None if the operator reads of a conflict or an outage."""
         command_line = self._module("__main__").COMMAND_LINE
         options = _parser_of(command_line).parse_args(arguments)
-        command = command_line.commands[options.command]
-        dropped_before = self._dropped
-        self._dropped = dropped_before.union(dropped)
         try:
-            command.run(sessionmaker(engine), options)
-        except self._module("_core.support.command_results").CommandError:
-            self._dropped = dropped_before
-        except sa.exc.DBAPIError as error:  # The operator reads of a conflict or an outage.
+            return command_line.commands[options.command].run(sessionmaker(engine), options)
+        except sa.exc.DBAPIError as error:
             assert self._package.runtime.INBOX.classifier.classify(error).name == "TRANSIENT", error
+            return None
 
-    def _check_nothing_is_lost(self):
+    def _check_requests_have_ended(self, action, ended, idle):
+        self.happened[f"ended by {action}"] += len(ended)
+        unapplied = ended - {row.payment for row in self._read(EFFECTS)}
+        for row in self._requests():
+            token, events = self._identities.token_of(row.identity), self._events_in(row.body)
+            if token not in idle:
+                continue
+            if action == "drop":
+                assert events.isdisjoint(unapplied), f"a dropped event will come back: {events}"
+            elif row.reason in _IDLE and token not in self._taken:
+                assert events != ended, f"replay left a request: {events}"
+
+    def _check_rows(self):
         # One statement reads one state, even while a commit that had to wait is finishing.
         letters = self._letters.c
-        effects = sa.select(EFFECTS.c.payment, sa.null(), sa.null(), sa.null())
-        rows = sa.select(letters.message_key, letters.state, letters.identity, letters.body)
-        applied, kept = Counter(), set()
+        effects = sa.select(EFFECTS.c.payment, *[sa.null()] * 4)
+        rows = sa.select(letters.message_key, letters.state, letters.identity, letters.body, letters.id)
+        applied, kept, dead = Counter(), set(), set()
         for row in self._execute(rows.union_all(effects)):
             if row.state is None:
                 applied[row.message_key] += 1
             elif self._identities.is_request(row.identity):
-                events = json.loads(row.body)
-                kept.update(event["id"] for event in (events if self._has_items else [events]))
-            elif row.state == "dead" and row.message_key:
-                kept.add(self._event_of(row))
+                kept |= self._events_in(row.body)
+            elif row.message_key:
+                self._events_by_id[row.id] = self._event_of(row)
+                if row.state == "dead":
+                    dead.add(self._event_of(row))
         assert max(applied.values(), default=1) == 1, f"applied twice: {applied}"
-        lost = self._acknowledged - kept - set(applied) - self._dropped
+        lost = self._acknowledged - kept - dead - set(applied) - self._dropped - self._dropping
         assert not lost, f"lost: {lost}"
+        early = {event for event in dead - {PERMANENT} if self._most_attempts[event] < MAX_FAILURES}
+        assert not early, f"dead before any request had all its attempts: {early}"
 
     def _finish(self):
         """Let one worker finish without faults, and check the result."""
@@ -280,7 +371,7 @@ class QueuedSite:
             self._time += _LONGEST_DELAY
             self._run_loop(self._database.engine, iter(range(_STEPS_OF_A_WORKER)))
         assert not self._requests(), "a request is never finished"
-        self._check_nothing_is_lost()
+        self._check_rows()
 
         applied = Counter(row.payment for row in self._read(EFFECTS))
         marked = Counter(row.message_id for row in self._read(self._package.models.Marker.__table__))
@@ -297,6 +388,13 @@ class QueuedSite:
 
     def _event_of(self, row):
         return json.loads(row.message_key or "{}").get("message_id")
+
+    def _events_in(self, body):
+        events = json.loads(body)
+        return {event["id"] for event in (events if self._has_items else [events])}
+
+    def _event_rows(self):
+        return [row for row in self._read(self._letters) if not self._identities.is_request(row.identity)]
 
     def _requests(self):
         return [row for row in self._read(self._letters) if self._identities.is_request(row.identity)]

@@ -1,5 +1,6 @@
 """Each event that got a 2xx status is applied exactly once, or is a dead letter until an operator drops it.
 
+`queued_site.py` also states what copies of an event, `drop` and `replay` must leave behind.
 A failure names its seed. INBOXGEN_TEST_SCHEDULES sets the number of seeds.
 """
 
@@ -37,6 +38,7 @@ def test_no_event_is_lost_or_repeated(open_database, on, shape):
 
 
 RECEIVER, QUEUE = "_core/sync/webhook/receiver", "_core/worker/request_queue"
+COMMAND = "_core/sync/commands/dead_letters"
 RETRY = "self._postpone([message.raw], decision.delay, RETRYING)"
 
 
@@ -45,26 +47,42 @@ class Mutation(NamedTuple):
     violation: str
     first_seed: int = 0  # one that has found it, to save time
     on: str = "sqlite"  # the fastest, but it has no outages
+    shape: str = "single"
 
 
 MUTATIONS = {
     "the route answers without a commit": Mutation(
-        Change("_core/sync/webhook/intake", "return False", "return True"), "lost", on="postgresql"
+        Change("_core/sync/webhook/intake", "return False", "return True"), "lost", 3, "postgresql"
     ),
     "a retry deletes the request": Mutation(Change(RECEIVER, RETRY, "self.acknowledge([message])"), "lost"),
-    "a release deletes the request": Mutation(Change(RECEIVER, "self._queue.release", "self._queue.remove"), "lost"),
+    "a release deletes the request": Mutation(
+        Change(RECEIVER, "self._queue.release", "self._queue.remove"), "lost", 12
+    ),
     "a lease never expires": Mutation(
-        Change(QUEUE, ".where(is_due)", ".where(is_due, column.reason != IN_FLIGHT)"), "never finished", 1
+        Change(QUEUE, ".where(is_due)", ".where(is_due, column.reason != IN_FLIGHT)"), "never finished", 3
     ),
     "purge ignores a waiting resend": Mutation(
-        Change("_core/commands/purge/needed_markers", "math.ceil(waited.total_seconds())", "0"), "applied twice", 5
+        Change("_core/commands/purge/needed_markers", "math.ceil(waited.total_seconds())", "0"), "applied twice"
+    ),
+    "copies share their attempts": Mutation(
+        Change("_core/sync/webhook/attempts", "max_failures=maxsize", "max_failures=self._limit"), "dead before", 1
+    ),
+    "a replay leaves the requests": Mutation(
+        Change(COMMAND, "if result.succeeded and", "if False and"), "replay left", 6
+    ),
+    "a failed replay deletes the requests": Mutation(Change(COMMAND, "if result.succeeded and", "if"), "lost", 24),
+    "drop ignores a running request": Mutation(
+        Change("_core/commands/letters/dropping", "return status.marker is None or", "return"), "will come back", 21
+    ),
+    "a command deletes other events": Mutation(
+        Change("_core/commands/status/holding_requests", "len(items) == 1", "True"), "lost", 25, shape="items"
     ),
 }
 
 
 @pytest.mark.parametrize("name", MUTATIONS)
 def test_the_search_finds_a_planted_fault(open_database, name):
-    change, violation, first_seed, on = MUTATIONS[name]
+    change, violation, first_seed, on, shape = MUTATIONS[name]
     database = open_database(on, LEVELS[on], actors=ACTORS)
     with pytest.raises(Violation, match=f"^AssertionError: .*{violation}"):
-        search(database, generated(SINGLE, changes=(NO_PAUSE, change)), range(first_seed, 200))
+        search(database, generated(SHAPES[shape], changes=(NO_PAUSE, change)), range(first_seed, 200))
