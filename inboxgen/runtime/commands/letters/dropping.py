@@ -53,7 +53,8 @@ class Dropper:
         if options.dry_run:
             return self._preview(connection, ids, skipped=0)._replace(ok=found_all)
         self._end_requests(connection, ids)
-        self._reject_retried(connection, ids)  # A worker may have been faster.
+        # A worker may have been faster, and may even have returned the request since.
+        self._reject_retried(connection, ids, have_ended=True)
         closed = self._delete(connection, ids)
         lines = [f"{len(ids)} dropped", *map(_describe_letter, rows)]
         lines += _describe_claims(closed, "")
@@ -83,13 +84,15 @@ class Dropper:
         self._lock(connection, ids)
         ids = self._droppable(connection, selection, ids, options)
         self._end_requests(connection, ids)
-        ids = self._droppable(connection, selection, ids, options)
+        ids = self._droppable(connection, selection, ids, options, have_ended=True)
         closed = self._delete(connection, ids)
         return _report(ids, closed, skipped=len(matching) - len(ids), is_preview=False)
 
-    def _reject_retried(self, connection: sa.Connection, ids: Sequence[int]) -> None:
+    def _reject_retried(
+        self, connection: sa.Connection, ids: Sequence[int], *, have_ended: bool = False
+    ) -> None:
         statuses = self._messages.find_letters(connection, ids)
-        if returning := self._returning(connection, statuses):
+        if returning := self._returning(connection, statuses, have_ended):
             letter_id = min(returning)
             replay = advised(f"dead-letters replay {letter_id}")
             raise CommandError(
@@ -101,7 +104,7 @@ class Dropper:
             )
 
     def _returning(
-        self, connection: sa.Connection, statuses: Sequence[Status]
+        self, connection: sa.Connection, statuses: Sequence[Status], have_ended: bool
     ) -> set[int]:
         """Return the ids of the letters whose drop a worker's retry would undo."""
         ids = [
@@ -113,7 +116,7 @@ class Dropper:
         return {
             letter_id
             for letter_id, requests in holding.items()
-            if not all(request.is_removable for request in requests)
+            if have_ended or not all(request.is_removable for request in requests)
         }
 
     def _end_requests(self, connection: sa.Connection, ids: Sequence[int]) -> None:
@@ -134,6 +137,8 @@ class Dropper:
         selection: Selection,
         ids: Sequence[int],
         options: Namespace,
+        *,
+        have_ended: bool = False,
     ) -> list[int]:
         """Select the rows that a filter may delete."""
         statuses = [
@@ -142,7 +147,9 @@ class Dropper:
             if _is_dead(status) or _is_unwanted(status, options)
         ]
         # A retry of an ignored event stores nothing.
-        returning = () if options.ignored else self._returning(connection, statuses)
+        returning = (
+            () if options.ignored else self._returning(connection, statuses, have_ended)
+        )
         ids = [status.letter.id for status in statuses if status.letter]
         return [letter_id for letter_id in ids if letter_id not in returning]
 

@@ -52,7 +52,9 @@ class _WebhookAttempt(TableAttempt[_K]):
         self._resends = attempts.resends
         self._admitted: Resend | None = None
         self._limited = attempts
-        self._own_number = self.number - delivery.lost  # among its request's attempts
+        # Among its request's attempts. A resend's number starts at 2, and stays ahead.
+        leases = delivery.envelope.delivery_count
+        self._own_number = min(self.number - delivery.lost, leases)
         self._limit = attempts.failures.max_failures
         if not attempts.in_framework and self._own_number <= self._limit:
             unlimited = replace(attempts.failures, max_failures=maxsize)

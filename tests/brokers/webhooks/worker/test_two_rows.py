@@ -1,6 +1,7 @@
 """A failing event has its requests and a row of its own. They end together, and each request has its own attempts."""
 
 from collections import Counter
+from functools import cache
 
 import pytest
 from sqlalchemy import text
@@ -205,3 +206,39 @@ def test_a_retry_may_change_the_search_path(queued):
     server._harness.set_handler("credit", apply)
     next_round(server)
     assert (server.effects, server.rows) == (Counter("a"), [])
+
+
+@pytest.mark.parametrize("on", ["postgresql"])
+def test_a_resend_gets_all_of_its_attempts_in_one_process(queued, monkeypatch):
+    server = queued(GITHUB)  # `max_failures` is 3.
+    monkeypatch.setattr(server.package.core("deliveries.rules"), "uniform", lambda low, high: 100)
+    supervisor = server.package.core("sync.worker.supervisor")
+    monkeypatch.setattr(supervisor, "History", cache(supervisor.History))  # as if the worker kept running
+    server.errors["a"] = LookupError()
+    for _ in range(2):
+        server.push("a")
+        server.work()
+    next_round(server)
+    assert [(row.reason, row.attempts) for row in server.requests] == [("retrying", 2)] * 2
+    assert [row.state for row in server.letters] == ["failing"]
+
+
+@pytest.mark.parametrize("on", ["postgresql"])
+def test_drop_misses_no_request_that_a_worker_takes_and_returns(queued, monkeypatch):
+    server = queued(GITHUB)
+    server.errors["a"] = LookupError()
+    server.push("a")
+    server.work()
+    server.pass_time(days=1)
+    dropper = server.package.core("commands.letters.dropping").Dropper
+    end_requests = dropper._end_requests
+
+    def race(*arguments):
+        (message,) = server.take(1)
+        end_requests(*arguments)
+        with server.engine.begin() as connection:
+            server.queue.release(connection, [message.raw])
+
+    monkeypatch.setattr(dropper, "_end_requests", race)
+    code = server.command(f"dead-letters drop {id_of(server, 'a')}").code
+    assert (code, len(server.letters), len(server.requests)) in [(0, 0, 0), (3, 1, 1)]
