@@ -2,13 +2,15 @@
 
 from inboxgen.cli.steps.consumers import added_consumers
 from inboxgen.model import Inbox
+from inboxgen.repository.plan.decisions import Action
+from inboxgen.repository.plan.planner import Plan
 from inboxgen.targets.package.webhook import has_verify_module
 
 
-def route_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
+def route_steps(inbox: Inbox, plan: Plan) -> list[str]:
     """Name each new route. Until the provider knows its URL, the consumer is healthy but receives nothing."""
-    previous_webhook = previous if previous and previous.is_webhook else None
-    return [*_tenant_steps(inbox, previous_webhook), *_registration_steps(inbox, previous_webhook)]
+    previous = plan.previous if plan.previous and plan.previous.is_webhook else None
+    return [*_tenant_steps(inbox, previous, plan), *_registration_steps(inbox, previous)]
 
 
 def tenant_advice(inbox: Inbox) -> str:
@@ -22,15 +24,18 @@ def tenant_advice(inbox: Inbox) -> str:
     )
 
 
-def _tenant_steps(inbox: Inbox, previous: Inbox | None) -> list[str]:
+def _tenant_steps(inbox: Inbox, previous: Inbox | None, plan: Plan) -> list[str]:
     if previous is None or inbox.url_parameters == previous.url_parameters:
         return []
     steps = []
-    if has_verify_module(inbox) and not (inbox.url_parameters and previous.url_parameters):
+    is_new = any(step.path == f"{inbox.package}/verify.py" and step.action is Action.CREATE for step in plan.changes)
+    if has_verify_module(inbox) and not is_new and not (inbox.url_parameters and previous.url_parameters):
         steps.append("delete verify.py, and run `inboxgen new` again, because `verify` now takes other arguments")
     if not inbox.url_parameters:
         return [*steps, "remove `secrets_of` from the call of `webhooks`"]
     names = " and ".join(inbox.url_parameters)
+    if previous.letters:
+        steps.append(f"before you deploy, let the previous release finish its stored events, which lack {names}")
     mount = f"add the routes under a prefix with {names}, pass `secrets_of`, and register each tenant's URL"
     return [*steps, f"{mount}; {tenant_advice(inbox)}"]
 

@@ -14,7 +14,7 @@ from ..sync.webhook.endpoint import Endpoint
 from ..webhook import requests
 from ..webhook.replies import Reply, unanswered, unreadable, unverified
 from ..webhook.settings import WebhookSettings
-from ..webhook.tenant_secrets import Secrets, usable_secrets
+from ..webhook.tenant_secrets import Secrets, route_name, usable_secrets
 
 Verify = Callable[[Request], bool | Response]
 SecretsOf = Callable[..., Secrets | Awaitable[Secrets]]
@@ -93,7 +93,8 @@ def _view(
         if isinstance(verdict, Response):
             return verdict
         if verdict is not True:
-            return _response(unverified(endpoint.settings.log, consumer, verdict))
+            route = route_name(consumer, values)
+            return _response(unverified(endpoint.settings.log, route, verdict))
         headers = request.headers.items()
         body = request.get_data()
         verified = requests.Request.of(consumer, request.method, headers, body, values)

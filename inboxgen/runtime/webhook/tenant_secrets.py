@@ -56,7 +56,10 @@ class TenantSecrets:
                 )
                 return retry_after(_MISSING_PARAMETER_RETRY_SECONDS)
         # Any other parameter may be a secret, and must not be stored.
-        return {name: str(url_values[name]) for name in self.parameters}
+        values = {name: str(url_values[name]) for name in self.parameters}
+        # No tenant has such a name, and a lookup on PostgreSQL would raise.
+        has_nul = any("\0" in value for value in values.values())
+        return self.unknown(consumer, values) if has_nul else values
 
     def unknown(self, consumer: str, values: Mapping[str, str]) -> Reply:
         """Log and reject a request whose tenant has no secret."""
@@ -78,6 +81,11 @@ class TenantSecrets:
             describe(error),
         )
         return retry_after(_FAILED_LOOKUP_RETRY_SECONDS)
+
+
+def route_name(consumer: str, values: Mapping[str, str]) -> str:
+    """Name a route in the log, with its tenant if it has one."""
+    return f"{consumer} ({_describe_values(values)})" if values else consumer
 
 
 def usable_secrets(found: object) -> list[str]:

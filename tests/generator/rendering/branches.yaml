@@ -281,3 +281,27 @@
         messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}
 - {steps: [{producer: github, broker: {kind: webhook, client: flask, worker: true}, dead_letters: true, dialects: [postgresql], table: {schema: per-tenant},
         messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}
+- {steps: [{dialects: [sqlite], broker: {kind: webhook, client: fastapi}, dead_letters: true, key: {tenant: string(50), event_id: string(99)},
+        producer: {preset: github, key: {tenant: property.tenant, event_id: header.X-GitHub-Delivery}},
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}
+- {steps: [{dialects: [sqlite], broker: {kind: webhook, client: flask}, dead_letters: true, key: {tenant: string(50), event_id: string(99)},
+        producer: {preset: pubsub, key: {tenant: property.tenant, event_id: body.message.messageId}},
+        consumers: [credit]}]}
+- {steps: [{dialects: [sqlite], broker: {kind: webhook, client: fastapi}, dead_letters: true, key: {tenant: string(50), event_id: string(99)},
+        producer: {preset: shopify, key: {tenant: property.tenant, event_id: header.X-Shopify-Webhook-Id}},
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}
+- {steps: [{dialects: [sqlite], broker: {kind: webhook, client: flask}, dead_letters: true, key: {tenant: string(50), event_id: string(99)},
+        producer: {preset: slack, key: {tenant: property.tenant, event_id: body.event_id}},
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}
+- {steps: [{dialects: [sqlite], broker: {kind: webhook, client: fastapi}, dead_letters: true, key: {tenant: string(50), event_id: string(99)},
+        producer: {preset: sns, key: {tenant: property.tenant, event_id: body.MessageId}},
+        consumers: [credit]}]}
+- {steps: [{dialects: [sqlite], broker: {kind: webhook, client: flask}, dead_letters: true, key: {tenant: string(50), event_id: string(99)},
+        producer: {preset: svix, key: {tenant: property.tenant, event_id: header.svix-id}},
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}
+- {steps: [{dialects: [sqlite], broker: {kind: webhook, client: fastapi}, dead_letters: true, key: {tenant: string(50), event_id: string(99)},
+        producer: {preset: stripe, key: {tenant: property.tenant, event_id: body.id}},
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}
+- {steps: [{dialects: [sqlite], broker: {kind: webhook, client: flask}, dead_letters: true, key: {tenant: string(50), event_id: string(99)},
+        producer: {preset: event-grid, key: {tenant: property.tenant, event_id: body.id}},
+        messages: {Event: 'builtins:dict'}, consumers: {credit: {handles: {'*': Event}}}}]}

@@ -26,6 +26,16 @@ def test_an_unknown_tenant_is_rejected_like_another_tenants_secret(service):
     assert service.is_untouched()
 
 
+def test_a_name_with_nul_is_unknown_without_a_lookup(service):
+    service.mount(secrets_of=lambda tenant: 1 / 0)
+    assert service.push("acme%00", "1", SECRETS["acme"]) == 401
+
+
+def test_the_log_names_the_tenant_of_a_wrong_signature(service, caplog):
+    assert service.push("zeta", "1", SECRETS["acme"]) == 401
+    assert "credit (tenant=zeta): responding with 401" in caplog.text
+
+
 def test_an_empty_secret_never_verifies(service):
     for found in (None, "", " ", [], [""], [None, " "], ("", "x" * 8)):
         service.mount(secrets_of=lambda tenant, found=found: found)

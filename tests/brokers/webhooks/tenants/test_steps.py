@@ -37,6 +37,19 @@ def test_the_steps_replace_a_verify_for_the_other_kind_of_spec(tmp_path):
         assert ("GITHUB_WEBHOOK_SECRET" in verify.read_text()) is (changed is plain)
 
 
+def test_no_step_deletes_a_new_verify_or_asks_the_producer_for_the_urls_tenant(tmp_path):
+    spec = spec_for(
+        "fastapi-sync", worker=True, lines="producer: github\ntable: {schema: per-tenant}\nmigrations: none\n"
+    )
+    spec = spec.replace("postgresql, sqlite, mysql, mariadb", "postgresql")
+    new(tmp_path, spec.replace("from: property.tenant", "from: header.tenant"))
+    (tmp_path / "orders_inbox/verify.py").unlink()
+    output = new(tmp_path, spec)
+    assert "finish its stored events, which lack tenant" in output
+    assert "delete verify.py" not in output
+    assert "make the producer send" not in output
+
+
 @pytest.mark.parametrize(
     ("old", "replacement", "advice"),
     [("sqlite", "sqlite", ""), ("sqlite", "mariadb", "max_allowed_packet"), ("github", "stripe", "invoice.created")],
