@@ -149,7 +149,7 @@ def attempt_email(
         message,
         handler.handle,
         before_work=past.forget_error,
-        complete_with=past.delete_with,
+        complete_with=past.delete_with_completion,
     )
     return as_handled(past.delete_if_done(report))
 

@@ -153,7 +153,7 @@ async def attempt_receipts(
         message,
         handler.handle,
         before_work=past.forget_error,
-        complete_with=past.delete_with,
+        complete_with=past.delete_with_completion,
     )
     return as_handled(await past.delete_if_done(report))
 
