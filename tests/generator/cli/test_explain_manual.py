@@ -59,7 +59,7 @@ def test_the_printed_steps_open_their_pages(inboxgen, tmp_path, monkeypatch):
     Path("shop.yaml").write_text(
         "inbox: shop\ndialects: [sqlite]\nconsumers: [credit]\nruntime: none\ntransaction: caller\nmigrations: none\n"
     )
-    steps = inboxgen("new", "shop.yaml").err
+    steps = inboxgen("new", "shop.yaml").err + inboxgen("checklist", "shop.yaml").out
     for page in ("docs/own-loop.md", "docs/sends.md", "docs/route-test.md"):
         assert run_printed(steps, "inboxgen explain", page) == manual.read(page)
 

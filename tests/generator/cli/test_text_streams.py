@@ -30,6 +30,7 @@ COMMANDS = {
     "check --format json": (1, '"code"'),
     f"lint {SPEC}": (Exit.DONE, "no problems"),
     f"verify {SPEC} --url {URL}": (Exit.DONE, "no problems"),
+    f"checklist {SPEC}": (Exit.DONE, "inboxgen lint"),
     "schema": (Exit.DONE, '"$schema"'),
     "explain R413": (Exit.DONE, "R413"),
     "new missing.yaml": (Exit.USAGE, "missing.yaml"),

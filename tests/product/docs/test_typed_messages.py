@@ -122,6 +122,7 @@ def test_the_recipe_and_the_decoder_read_the_same_values():
     assert asdict(worker.decoding.read_order_paid(worker.delivery(BODY.encode()))) == VALUES
 
 
+@pytest.mark.slow
 def test_a_message_can_be_the_body_of_a_fastapi_route():
     fastapi = pytest.importorskip("fastapi")
     order_paid = message_classes(EVERY_FIELD).OrderPaid

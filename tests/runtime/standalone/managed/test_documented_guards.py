@@ -34,7 +34,7 @@ SECTIONS_WITHOUT_A_CASE = {
     "Concurrent updates": 0,  # Neither package has a guard.
     "Cleanup after an error": 4,  # tests/runtime/hold/test_cleanup.py runs both packages.
     "Event listeners": 8,  # This describes no mistake.
-    "Unread replies on pg8000": 4,  # test_each_package_recovers_pg8000 runs both packages, in separate processes.
+    "Unread replies on pg8000": 0,  # test_each_package_recovers_pg8000 runs both packages, in separate processes.
 }
 # This needs a failover, and is not a mistake in guards.md.
 ENTRIES_WITHOUT_A_CASE = ("Staying on a read-only server after a failover",)
