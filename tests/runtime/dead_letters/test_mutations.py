@@ -45,7 +45,7 @@ MUTATIONS: dict[str, tuple[Change, Callable[..., None], str]] = {
         "postgresql",
     ),
     "row is deleted with the effect": (
-        Change("_core/sync/letters/past_failures", "connection.execute(delete)\n            return", "return"),
+        Change("_core/sync/letters/past_failures", "connection.execute(delete)\n                return", "return"),
         test_failures.test_success_deletes_the_row,
         "sqlite",
     ),

@@ -9,10 +9,10 @@ from sqlalchemy import Connection
 from ...core.hold import Hold, hold_of
 from ...engines.failover import leaving_read_only_server
 from ...inbox.definition import InboxDefinition
+from ..fixture_sessions import fixture_of
 from ..flavor import core_connection
 from ..restart import forbid_restart, run_restartable
 from ..sessions import Factory, open_session
-from ..transactions import TEST_SOURCES, TransactionSource, commit, transaction
 
 _T = TypeVar("_T")
 
@@ -21,16 +21,9 @@ def in_transaction(
     inbox: InboxDefinition, sessions: Factory, work: Callable[[Connection], _T]
 ) -> _T:
     """Run `work` in a new transaction on the inbox's database, and commit."""
-    if inbox in TEST_SOURCES or _is_test(sessions):
-        with transaction(inbox, sessions) as (session, connection, guard):
-            result = work(connection)
-            commit(session, guard)
-            return result
+    if fixture := fixture_of(inbox, sessions):
+        return fixture.run_own_work(sessions, work)
     return run_restartable(inbox, sessions, _run_and_commit, inbox, sessions, work)
-
-
-def _is_test(sessions: object) -> bool:
-    return isinstance(sessions, TransactionSource) and sessions.is_test
 
 
 def _run_and_commit(
