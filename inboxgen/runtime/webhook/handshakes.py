@@ -7,6 +7,7 @@ import json
 import re
 from collections.abc import Collection
 from logging import Logger
+from typing import cast
 
 from ..support.text import printable
 from .replies import Reply
@@ -44,10 +45,12 @@ def slack(
         return Reply(200)
     if not any(name in request.body for name in _SLACK_TYPES):
         return None  # saves parsing every event twice
-    match _parse(request.body):
+    content = _parse(request.body)
+    match content:
         case {"type": "url_verification", "challenge": str(challenge)}:
             return _json_reply({"challenge": challenge})
-        case {"type": "app_rate_limited", **notice}:
+        case {"type": "app_rate_limited"}:
+            notice = cast("dict[str, object]", content)
             log.error(
                 "%s: Slack has rate-limited the app, and is dropping events of the "
                 "workspace %s. Subscribe to fewer events, and fetch the missed ones",

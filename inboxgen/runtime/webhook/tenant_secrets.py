@@ -90,9 +90,11 @@ def route_name(consumer: str, values: Mapping[str, str]) -> str:
 
 def usable_secrets(found: object) -> list[str]:
     """List a lookup's secrets without the blank ones, with which anyone can sign."""
-    is_several = isinstance(found, Sequence | Set) and not isinstance(found, str)
+    candidates: Collection[object] = [found]
+    if isinstance(found, Sequence | Set) and not isinstance(found, str):
+        candidates = cast("Collection[object]", found)
     secrets: list[str] = []
-    for secret in cast("Collection[object]", found) if is_several else [found]:
+    for secret in candidates:
         if not isinstance(secret, str | None):
             raise TypeError(
                 "it must return a string, a list of strings or None, but its result "
