@@ -60,7 +60,11 @@ def test_it_fails_without_the_unique_key(dialect, api, transaction, tmp_path, mo
 
         (key,) = package.Marker.__table__.indexes
         key.drop(engine)
-        with pytest.raises((AssertionError, sa.exc.ProgrammingError)):
+        if dialect == "postgresql":
+            failure = pytest.raises((AssertionError, sa.exc.ProgrammingError))
+        else:
+            failure = pytest.raises(package.AtomicityError, match="has lost its unique key")
+        with failure:
             test()
         assert left(package, engine) == 0
 
