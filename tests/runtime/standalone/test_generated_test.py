@@ -60,7 +60,7 @@ def test_it_fails_without_the_unique_key(dialect, api, transaction, tmp_path, mo
 
         (key,) = package.Marker.__table__.indexes
         key.drop(engine)
-        if dialect == "postgresql":
+        if dialect == "postgresql" or api == "async":  # The async test asserts on the deliveries' errors.
             failure = pytest.raises((AssertionError, sa.exc.ProgrammingError))
         else:
             failure = pytest.raises(package.AtomicityError, match="has lost its unique key")
