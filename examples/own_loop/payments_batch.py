@@ -15,6 +15,10 @@ sessions = sessionmaker(create_engine(DATABASE_URL, pool_recycle=60))
 def credit_all(events: list[dict[str, Any]]) -> None:
     """Record each payment once. If this returns, all of them can be acknowledged."""
     pairs = [(MessageKey(event_id=event["event_id"]), event) for event in events]
-    with sessions() as session, begin(session), claim_credit_batch(session, pairs) as new:
+    with (
+        sessions() as session,
+        begin(session),
+        claim_credit_batch(session, pairs) as new,
+    ):
         if new:
             session.execute(text("INSERT INTO payment VALUES (:amount)"), new)
