@@ -42,7 +42,7 @@ def examples(page, heading):
 
 def quoted(pattern):
     """Return the inline code of the tenants' page that matches."""
-    (code,) = re.findall(f"`({pattern})`", read_page("tenants.md"))
+    (code,) = set(re.findall(f"`({pattern})`", read_page("tenants.md")))
     return code
 
 
