@@ -13,8 +13,7 @@ from sqlalchemy import Connection, event
 from sqlalchemy.orm import Session
 
 from ..core.errors import AtomicityError
-from ..core.request_session import LOCK, UNSEEN, WRITE, earlier_work
-from ..core.sqlalchemy_internals import open_connections
+from ..core.request_session import LOCK, UNSEEN, WRITE, connections_of, earlier_work
 from .request_state import Request, RequestState
 
 _LACKS = (
@@ -68,19 +67,15 @@ def _requiring_tenant(job: Session, scoped: Any) -> Generator[None, None, None]:
 
 def _require_settings(job: Session, session: Session) -> None:
     """Raise if a transaction begins without a setting of the job's open one."""
-    needed = {own.engine: _settings(own) for own in _connections(job)}
+    needed = {own.engine: _settings(own) for own in connections_of(job)}
 
     def check(_session: object, _transaction: object, connection: Connection) -> None:
         if missing := needed.get(connection.engine, set()) - _settings(connection):
             _refuse(_LACKS.format(what=f"run `{min(missing)}`"))
 
-    for connection in _connections(session):
+    for connection in connections_of(session):
         check(session, None, connection)
     event.listen(session, "after_begin", check)  # This follows the application's.
-
-
-def _connections(session: Session) -> set[Connection]:
-    return {entry[0] for entry in open_connections(session).values()}
 
 
 def _settings(connection: Connection) -> set[str]:
