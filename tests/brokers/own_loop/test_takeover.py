@@ -38,7 +38,8 @@ def handle(session, message):
 """
 PURGED, RESENT, NEW = 1, 2, 3
 
-QUEUE_STEPS = re.findall(r"^    \d\. (\w+)", GUIDE, re.MULTILINE)  # the first word of each, in the guide's order
+# The first word of each, in the guide's order.
+QUEUE_STEPS = re.findall(r"(?m)^\d\. (\w+)", section("runtime.md", "If the loop calls several consumers"))
 MAIL = """
 import os
 

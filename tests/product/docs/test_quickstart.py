@@ -102,6 +102,8 @@ def test_rabbitmq_walkthrough(target, terminal):
         for block in steps:
             terminal.follow(block)
 
+    assert " passed" in terminal.output
+    assert "skipped" not in terminal.output
     assert target.is_empty()
     assert target.count(".dead") == 0
     assert query(terminal, "SELECT id FROM orders_dead_letters") == []

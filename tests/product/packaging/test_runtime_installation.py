@@ -10,9 +10,9 @@ import pytest
 
 from inboxgen.runtime.version import exact_version
 from tests.product.packaging.tools import COMMIT, PYPROJECT, contents
-from tests.support.pages import ROOT, snippets
+from tests.support.pages import ROOT
 
-_, SPEC = snippets("runtime.md", "yaml")
+SPEC = "inbox: orders\ndialects: [postgresql, sqlite]\nconsumers: [credit]\nruntime: library\n"
 WORKSPACE = '[tool.uv.workspace]\nmembers = ["services/*"]\n'
 
 
