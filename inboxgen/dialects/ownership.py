@@ -1,6 +1,6 @@
 """How a migration tells its own objects from others that have the same name.
 
-A step that is skipped on a second run would also be skipped for somebody else's object, which a downgrade then drops.
+A step that is skipped on a second run would also be skipped for another application's object, which a downgrade drops.
 Such steps are preceded by conflict queries. Each returns at most one row, with a description such as `Table orders`
 if another object has the name, and otherwise NULL.
 

@@ -16,7 +16,7 @@ from inboxgen.verification.drift import Difference, Drift, find_drift
 from inboxgen.verification.probing import run_probes
 
 _NOT_OURS = (
-    "The definition is not the inbox's, so a revision may have mistaken somebody else's object for its own. "
+    "The definition is not the inbox's, so a revision may have mistaken another application's object for its own. "
     "Do not downgrade or generate further migrations: they can drop the object and its data"
 )
 _REPAIRS = {
@@ -25,12 +25,12 @@ _REPAIRS = {
         "If the revision has already run, create the inbox's table as in {script}"
     ),
     Drift.OTHER_COLUMN: (
-        "If the column is somebody else's, rename it, and if the revision has already run, add the inbox's as in "
-        "{script}. Otherwise restore its definition. See `inboxgen explain V702`"
+        "If the column is another application's, rename it, and if the revision has already run, add the inbox's as "
+        "in {script}. Otherwise restore its definition. See `inboxgen explain V702`"
     ),
     Drift.OTHER_KEY_COLUMN: (
-        "Stop the consumers, which can process old messages again. If the column is somebody else's, copy its values "
-        "to a new column, and set it to the `backfill` value in older markers. Then restore the definition in "
+        "Stop the consumers, which can process old messages again. If the column is another application's, copy its "
+        "values to a new column, and set it to the `backfill` value in older markers. Then restore the definition in "
         "{script}. See `inboxgen explain V702`"
     ),
     Drift.OTHER_INDEX: (
@@ -60,7 +60,7 @@ def verify_database(
         diagnostics.append(Diagnostic(spec, "U701", "could not run the checks of the tables: the schema is incomplete"))
     probes = database.check_builder.server_checks if is_incomplete else all_probes(inbox, database)
     if any(difference.kind is Drift.OTHER_COLUMN for difference in differences):
-        # This check's fix would alter a `state` column that may be somebody else's.
+        # This check's fix would alter a `state` column that may be another application's.
         probes = [probe for probe in probes if probe.name != "default"]
     results = run_probes(connection, probes, schema or "")
     for failure in results.failures:

@@ -324,7 +324,7 @@ def test_a_pending_change_is_not_mistaken_for_somebody_elses_object(deployment, 
     if deployment.url.get_backend_name() == "sqlite" and key == "message_id: string(200)":
         assert output == "orders.yaml: no problems found\n"  # A widening changes nothing there.
     else:
-        assert "is pending" in output and "somebody else" not in output
+        assert "is pending" in output and "another application" not in output
 
 
 @pytest.mark.parametrize("on", ["postgresql"])
