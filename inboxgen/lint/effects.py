@@ -9,7 +9,7 @@ HTTP = "sends an HTTP request"
 MAIL = "sends mail"
 PUBLISH = "publishes a message"
 
-_HTTP_CLIENT = r"(requests|httpx|aiohttp|urllib3|niquests)(\.\w+)*?(\.\w*([Ss]ession|Client|PoolManager)\(\))?"
+_HTTP_CLIENT = r"(requests|httpx2?|aiohttp|urllib3|niquests)(\.\w+)*?(\.\w*([Ss]ession|Client|PoolManager)\(\))?"
 _AWS_CLIENT = r"(boto3|aioboto3|botocore|aiobotocore)\..*"
 _BROKER_CLIENT = (
     r"(pika|aio_pika|kombu|kafka|aiokafka|confluent_kafka|nats|redis|faststream|celery|rq|arq"

@@ -10,7 +10,7 @@ from tests.support.pages import blocks
 
 IMPORTS = """
 import asyncio, smtplib, sqlite3, threading, uuid
-import backoff, boto3, httpx, requests, stripe, tenacity
+import backoff, boto3, httpx, httpx2, requests, stripe, tenacity
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, nullcontext, suppress
 from functools import partial
@@ -244,6 +244,8 @@ BODIES = {
         async with httpx.AsyncClient() as client:
             await client.request("PUT", url)  # L105
             await client.request("GET", url)
+        httpx2.Client().post(url)  # L105
+        httpx2.get(url)
         await asyncio.to_thread(requests.post, url)  # L105
         smtplib.SMTP().send_message(mail)  # L105
         boto3.client("sns").publish(Message="paid")  # L105
