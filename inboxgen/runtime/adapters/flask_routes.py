@@ -148,4 +148,5 @@ def _may_have_body() -> bool:
 
 
 def _response(reply: Reply) -> Response:
-    return Response(reply.body, reply.status, dict(reply.headers))
+    # Hypercorn never answers if the body's only chunk is empty.
+    return Response(reply.body or None, reply.status, dict(reply.headers))

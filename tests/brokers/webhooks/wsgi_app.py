@@ -16,7 +16,7 @@ webhooks = import_module(f"{os.environ['WEBHOOK_PACKAGE']}.transport").webhooks
 sessions = sessionmaker(create_engine(os.environ["WEBHOOK_DATABASE"]))
 app = Flask(__name__)
 # A signature would reveal a missing body. A token, like this check, does not.
-# Hypercorn 0.18 turns any 204 from Flask into 500.
+# Unlike a 204, a 200 has a body, and a server can mishandle an empty one.
 app.register_blueprint(webhooks(sessions, verify=lambda _: True, success_status=200))
 
 if __name__ == "__main__":
