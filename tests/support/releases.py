@@ -35,6 +35,7 @@ COMMITS = {
     "0.21": "94822441b",
     "0.22": "c29a848d6",
     "0.23": "6b709ff76",
+    "0.24": "4f1568fb7",
 }
 # Programs and public names are compared only with this release. Stored data is tested for all of them.
 PREVIOUS = list(COMMITS)[-1]

@@ -55,6 +55,7 @@ EXAMPLES = [
     "extra_columns_worker",
     "fields",
     "github_flask",
+    "github_tenants",
     "github_worker",
     "ignore_older",
     "kafka",

@@ -17,7 +17,7 @@ LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 RELEASED = yaml.load(released_path(recorded(PREVIOUS, "interface.yaml")).read_text(), LOADER)
 
 # The deliberate breaks of this version. Each needs its step in docs/upgrading.md. Empty them after recording a release.
-REMOVED_FROM_GENERATOR = ["spec.app.scoped_sessions", "spec.on_lock_timeout*"]
+REMOVED_FROM_GENERATOR = []
 REMOVED_FROM_PACKAGES = []
 
 CLIENTS = {
@@ -29,6 +29,7 @@ CLIENTS = {
     "extra_columns_worker": "confluent_kafka",
     "fields": "confluent_kafka",
     "github_flask": "flask",
+    "github_tenants": "fastapi",
     "github_worker": "fastapi",
     "kafka": "confluent_kafka",
     "kafka_worker": "confluent_kafka",

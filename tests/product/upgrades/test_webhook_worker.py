@@ -125,3 +125,36 @@ def test_stored_requests_are_applied_by_either_release(released, url, tree):
     assert run(post, tree.root, url, events("c d")) == (204, [])
     assert run(work, old, url, 0) == events("d")
     assert run(stored_letters, tree.root, url) == []
+
+
+def post_as_tenant(inbox, sessions, tenant, event_id):
+    """Post an event to a tenant's URL, and return the status."""
+    import flask
+
+    transport = importlib.import_module("orders_inbox.transport")
+    routes = transport.webhooks(sessions, verify=lambda request, secrets: True, secrets_of=lambda tenant: ["secret"])
+    app = flask.Flask(__name__)
+    app.register_blueprint(routes, url_prefix="/hooks/<tenant>")
+    return app.test_client().post(f"/hooks/{tenant}/credit", json={"id": event_id}).status_code
+
+
+def work_for_tenants(inbox, sessions):
+    """Run the worker until no request is left. Return the tenant and the id of each event that was applied."""
+    return sorted((message.tenant, message.id) for message in work(inbox, sessions, 0))
+
+
+@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.24", "webhook_tenants")))
+def test_stored_requests_keep_their_tenant_in_either_release(released, url, tree):
+    old = released_tree(released)
+    assert run(post_as_tenant, old, url, "acme", "done") == 204
+    assert run(work_for_tenants, old, url) == [("acme", "done")]
+    for tenant in ("acme", "zeta"):
+        assert run(post_as_tenant, old, url, tenant, "done") == 204
+
+    tree.generate()
+    tree.migrate(url, "check")
+    assert run(work_for_tenants, tree.root, url) == [("zeta", "done")]
+
+    for tenant, event_id in (("zeta", "done"), ("acme", "new")):
+        assert run(post_as_tenant, tree.root, url, tenant, event_id) == 204
+    assert run(work_for_tenants, old, url) == [("acme", "new")]
