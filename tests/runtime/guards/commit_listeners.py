@@ -6,7 +6,7 @@ from sqlalchemy import Connection, event, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session, SessionTransaction, sessionmaker
 
-from tests.runtime.guards.delivery import Counter, DeliveryResult, apply
+from tests.runtime.guards.delivery import Counter, DeliveryResult
 
 
 def hidden_at_commit(counter: Counter) -> DeliveryResult:
@@ -38,7 +38,7 @@ def working_after_the_commit(counter: Counter) -> DeliveryResult:
     return result
 
 
-def committing_before_the_commit(counter: Counter, place: str = "the class") -> DeliveryResult:
+def committing_before_the_commit(counter: Counter) -> DeliveryResult:
     """Deliver with a listener that commits through Core just before the session commits."""
 
     def commit(session: Session) -> None:
@@ -48,12 +48,5 @@ def committing_before_the_commit(counter: Counter, place: str = "the class") -> 
             session.connection().commit()
 
     sessions = sessionmaker(counter.engine, class_=type("Listened", (Session,), {}))
-    if place == "the session":
-
-        def handler(session: Session, message: str) -> None:
-            apply(session, message)
-            event.listen(session, "before_commit", commit)
-
-        return counter.deliver(handler, sessions=sessions)
-    event.listen(sessions if place == "the factory" else sessions.class_, "before_commit", commit)
+    event.listen(sessions.class_, "before_commit", commit)
     return counter.deliver(sessions=sessions)

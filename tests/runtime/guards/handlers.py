@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable
 from contextlib import nullcontext, suppress
 from datetime import UTC, datetime
-from typing import Any
 
 from sqlalchemy import insert, text
 from sqlalchemy.exc import DBAPIError
@@ -138,31 +137,15 @@ def write_marker(counter: Counter, *, by_flush: bool = False, swallow: bool = Tr
     return handle
 
 
-def _invalidated(session: Session) -> Any:
-    return session.invalidate()
-
-
 COMMITS: dict[str, Handler] = {
     "session": commit,
     "session, swallowed": commit_and_swallow,
     "connection": after_applying(lambda session: session.connection().commit()),
-    "transaction of the session": after_applying(lambda session: session.get_transaction().commit()),  # type: ignore[union-attr]
-    "transaction of the connection": after_applying(
-        lambda session: session.connection().get_transaction().commit()  # type: ignore[union-attr]
-    ),
-    "in a savepoint": after_applying(lambda session: session.begin_nested().session.commit()),
 }
 ROLLBACKS: dict[str, Handler] = {
     "session": after_applying(lambda session: session.rollback()),
     "connection": after_applying(lambda session: session.connection().rollback()),
-    "transaction of the session": after_applying(lambda session: session.get_transaction().rollback()),  # type: ignore[union-attr]
-    "transaction of the connection": after_applying(
-        lambda session: session.connection().get_transaction().rollback()  # type: ignore[union-attr]
-    ),
     "close": after_applying(lambda session: session.close()),
-    "close of the connection": after_applying(lambda session: session.connection().close()),
-    "invalidate": after_applying(_invalidated),
-    "reset": after_applying(lambda session: session.reset()),
 }
 SWALLOWS: dict[str, Handler] = {
     "statement": swallow,

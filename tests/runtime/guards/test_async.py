@@ -9,7 +9,7 @@ from sqlalchemy import insert, text
 from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 
-from tests.runtime.guards.async_delivery import DRIVERS, AsyncDeliverer, Handler, apply, swallow_unseen
+from tests.runtime.guards.async_delivery import DRIVERS, AsyncDeliverer, apply, swallow_unseen
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, DeliveryResult, rolled_back
 from tests.runtime.guards.handlers import TAKEN
 from tests.support import shop
@@ -20,41 +20,6 @@ from tests.support.library import runtime_module
 async def _violate(session: AsyncSession) -> None:
     for _ in range(2):
         await session.execute(insert(shop.orders).values(number=TAKEN))
-
-
-async def _commit(session: AsyncSession, message: str) -> None:
-    await apply(session, message)
-    await session.commit()
-
-
-async def _commit_swallowed(session: AsyncSession, message: str) -> None:
-    with suppress(Exception):
-        await _commit(session, message)
-
-
-async def _commit_by_connection(session: AsyncSession, message: str) -> None:
-    await apply(session, message)
-    await (await session.connection()).commit()
-
-
-async def _commit_by_text(session: AsyncSession, message: str) -> None:
-    await apply(session, message)
-    await session.execute(text("COMMIT"))
-
-
-async def _rollback(session: AsyncSession, message: str) -> None:
-    await apply(session, message)
-    await session.rollback()
-
-
-async def _rollback_by_text(session: AsyncSession, message: str) -> None:
-    await apply(session, message)
-    await session.execute(text("rollback"))
-
-
-async def _close(session: AsyncSession, message: str) -> None:
-    await apply(session, message)
-    await session.close()
 
 
 async def _swallow(session: AsyncSession, message: str) -> None:
@@ -75,32 +40,13 @@ async def _violation(session: AsyncSession, message: str) -> None:
     await _violate(session)
 
 
-async def _in_sync_half(session: AsyncSession, message: str) -> None:
-    await session.run_sync(lambda half: half.execute(shop.credit(message)))
-    await session.run_sync(lambda half: half.commit())
-
-
 @pytest.mark.parametrize("async_deliverer", ["asyncpg", "psycopg"], indirect=True)
 def test_swallowed_driver_level_error_is_rejected(async_deliverer: AsyncDeliverer) -> None:
     assert async_deliverer.run(swallow_unseen, apply, apply) == [rolled_back(), PROCESSED, DUPLICATE]
 
 
-@pytest.mark.parametrize(
-    "handler",
-    [
-        _commit,
-        _commit_swallowed,
-        _commit_by_connection,
-        _commit_by_text,
-        _rollback,
-        _rollback_by_text,
-        _close,
-        _swallow,
-        _in_sync_half,
-    ],
-)
-def test_breaking_atomicity_is_rejected(async_deliverer: AsyncDeliverer, handler: Handler) -> None:
-    assert async_deliverer.run(handler, apply, apply) == [rolled_back(), PROCESSED, DUPLICATE]
+def test_swallowed_error_is_rejected(async_deliverer: AsyncDeliverer) -> None:
+    assert async_deliverer.run(_swallow, apply, apply) == [rolled_back(), PROCESSED, DUPLICATE]
 
 
 def test_error_inside_a_savepoint_is_allowed(async_deliverer: AsyncDeliverer) -> None:

@@ -38,20 +38,3 @@ def test_concurrent_deliveries_on_one_connection_are_rejected(async_deliverer: A
     """Closing the second session rolls back the first delivery, because they share the connection."""
     assert at_once(async_deliverer) == rolled_back()
     assert async_deliverer.run(apply, apply) == [PROCESSED, DUPLICATE]
-
-
-@pytest.mark.parametrize("swallowed", [False, True], ids=["raised", "swallowed"])
-def test_rollback_during_error_handling_preserves_the_error(async_deliverer: AsyncDeliverer, swallowed: bool) -> None:
-    """An AtomicityError must not hide the handler's own error."""
-
-    async def handle(session: AsyncSession, message: str) -> None:
-        try:
-            await apply(session, message)
-            raise LookupError(message)
-        except BaseException:
-            await session.rollback()
-            if not swallowed:
-                raise
-
-    ends = async_deliverer.run(handle, apply, apply)
-    assert ends == [rolled_back("AtomicityError" if swallowed else "LookupError"), PROCESSED, DUPLICATE]

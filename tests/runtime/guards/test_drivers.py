@@ -11,31 +11,11 @@ from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, apply, rolled_ba
 from tests.runtime.guards.session_factories import sessions
 
 
-@pytest.mark.parametrize(
-    "handler",
-    [
-        handlers.swallow,
-        handlers.swallow_flush,
-        handlers.COMMITS["connection"],
-        handlers.ROLLBACKS["session"],
-    ],
-    ids=["swallow", "swallowed flush", "commit", "rollback"],
-)
-def test_breaking_atomicity_is_rejected(driver_case: DriverCase, handler: Callable[[Session, str], None]) -> None:
+@pytest.mark.parametrize("handler", [handlers.swallow, handlers.swallow_flush], ids=["statement", "flush"])
+def test_swallowed_error_is_rejected(driver_case: DriverCase, handler: Callable[[Session, str], None]) -> None:
     counter = driver_case[0]
     factory = sessions(driver_case)
     assert counter.deliver(handler, sessions=factory) == rolled_back()
-    assert counter.deliver(sessions=factory) == PROCESSED
-    assert counter.deliver(sessions=factory) == DUPLICATE
-
-
-# mariadb 1.1 releases a connection reference that it does not own when a cursor is garbage collected. The process
-# crashes some time after any error between creating a cursor and executing its statement.
-@pytest.mark.parametrize("driver_case", [name for name in SYNC_DRIVERS if name != "mariadb"], indirect=True)
-def test_statement_that_ends_the_transaction_is_rejected(driver_case: DriverCase) -> None:
-    counter = driver_case[0]
-    factory = sessions(driver_case)
-    assert counter.deliver(handlers.sending("COMMIT"), sessions=factory) == rolled_back()
     assert counter.deliver(sessions=factory) == PROCESSED
     assert counter.deliver(sessions=factory) == DUPLICATE
 

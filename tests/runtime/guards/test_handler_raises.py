@@ -156,15 +156,6 @@ def test_application_listener_is_guarded_too(counter: Counter) -> None:
     counter.assert_intact()
 
 
-def test_rollback_while_an_error_is_handled_is_rejected(counter: Counter) -> None:
-    """This happens when a worker retries from inside its `except` block."""
-    try:
-        raise LookupError
-    except LookupError:
-        assert counter.deliver(handlers.roll_back_and_apply) == rolled_back()
-    counter.assert_intact()
-
-
 def test_handler_stub_raises(counter: Counter) -> None:
     """Otherwise an unimplemented handler would acknowledge messages."""
     with pytest.raises(NotImplementedError):

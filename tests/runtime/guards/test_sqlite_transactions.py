@@ -63,16 +63,6 @@ def test_hook_may_write_before_the_marker(counter: Counter) -> None:
     assert [counter.deliver(sessions=sessions) for _ in range(2)] == [PROCESSED, DUPLICATE]
 
 
-def test_implicit_commit_of_executescript_is_detected(counter: Counter) -> None:
-    """`executescript` commits first. The guard raises afterwards, but cannot undo the commit."""
-
-    def handle(session: Session, message: str) -> None:
-        apply(session, message)
-        session.connection().connection.driver_connection.executescript("SELECT 1")  # type: ignore[union-attr]
-
-    assert counter.deliver(handle).status == "AtomicityError"
-
-
 def test_ddl_is_part_of_the_transaction(counter: Counter) -> None:
     def handle(session: Session, message: str) -> None:
         apply(session, message)

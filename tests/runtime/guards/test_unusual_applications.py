@@ -12,7 +12,6 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.commit_listeners import (
-    committing_before_the_commit,
     hidden_at_commit,
     working_after_the_commit,
 )
@@ -44,18 +43,6 @@ def test_error_swallowed_by_a_before_commit_listener_is_rejected(counter: Counte
     def audit(session: Session) -> None:
         with suppress(DBAPIError):
             session.execute(text("INSERT INTO no_such_table VALUES (1)"))
-
-    assert counter.deliver(sessions=sessions) == rolled_back()
-    counter.assert_intact()
-
-
-def test_commit_listener_that_ends_the_transaction_is_rejected(counter: Counter) -> None:
-    sessions = sessionmaker(counter.engine)
-
-    @event.listens_for(sessions, "before_commit")
-    def end(session: Session) -> None:
-        with suppress(Exception):
-            session.execute(text("COMMIT"))
 
     assert counter.deliver(sessions=sessions) == rolled_back()
     counter.assert_intact()
@@ -200,12 +187,6 @@ def test_listener_may_query_after_the_commit(counter: Counter) -> None:
     assert counter.deliver() == DUPLICATE
 
 
-@pytest.mark.parametrize("place", ["the class", "the factory", "the session"])
-def test_early_commit_by_a_listener_is_rejected(counter: Counter, place: str) -> None:
-    assert committing_before_the_commit(counter, place) == rolled_back()
-    counter.assert_intact()
-
-
 def test_swallowed_commit_error_is_detected(counter: Counter) -> None:
     """PROCESSED is returned only if the driver has committed."""
 
@@ -229,18 +210,6 @@ def test_session_without_autobegin_is_accepted(counter: Counter) -> None:
     sessions = sessionmaker(counter.engine, autobegin=False)
     assert counter.deliver(sessions=sessions) == PROCESSED
     assert counter.deliver(sessions=sessions) == DUPLICATE
-
-
-@pytest.mark.parametrize("act", ["commit", "rollback"])
-def test_work_after_ending_the_transaction_on_the_driver_is_not_lost(counter: Counter, act: str) -> None:
-    """This is common after COPY, and would put later statements outside the marker's transaction."""
-
-    def handler(session: Session, message: str) -> None:
-        getattr(session.connection().connection.dbapi_connection, act)()
-        apply(session, message)
-
-    cannot_be_refused = act == "commit" and counter.on in ("mariadb", "mysql")
-    assert counter.deliver(handler) == (PROCESSED if cannot_be_refused else rolled_back())
 
 
 def test_detached_connection_is_accepted(counter: Counter) -> None:

@@ -15,7 +15,7 @@ from sqlalchemy.orm import sessionmaker
 from sqlalchemy.util import await_only
 
 from tests.runtime.hold.packages import package
-from tests.runtime.hold.tables import Stored
+from tests.runtime.hold.tables import NOTHING, Stored
 
 BLOCK = "block"  # `claim_*` inside `with session.begin():`
 CONSUME = "consume"
@@ -114,6 +114,9 @@ class Application:
         with self.entered(self.sessions.begin()) as db:
             yield db.sync_session if self.is_async else db
 
+    def deduplicate(self, db, message="1"):
+        return self.entered(self.caller.deduplicate_credit(async_session(db) or db, self.key(message)))
+
     def batch(self, db, messages):
         pairs = [(self.key(message), message) for message in messages]
         return self.entered(self.caller.claim_credit_batch(async_session(db) or db, pairs))
@@ -156,6 +159,26 @@ class Application:
         """Deliver a message whose work fails, and check that the sender gets that error."""
         with pytest.raises(TimeoutError, match="a temporary failure"):
             self.deliver(BLOCK, lambda db: (write(db), fail()), "fails")
+
+    def check_rejected(self, work, match=None):
+        """Check that a handler with this work raises `AtomicityError`, and stores nothing."""
+        with pytest.raises(self.managed.AtomicityError, match=match) as raised:
+            self.deliver(CONSUME, work)
+        assert raised.type is self.managed.AtomicityError
+        assert self.stored() == NOTHING
+
+    def check_processed(self, work, stored="a"):
+        """Check that a handler with this work is reported as processed, and stores it with a marker."""
+        assert self.deliver(CONSUME, work).outcome.name == "PROCESSED"
+        assert self.stored() == (stored, 1)
+
+    def check_redelivery(self, form=CONSUME):
+        """Check that the message of a rejected delivery is processed next time, and is a duplicate after that."""
+        for outcome in ("PROCESSED", "DUPLICATE"):
+            handled = self.deliver(form)
+            if form == CONSUME:
+                assert handled.outcome.name == outcome
+            assert self.stored() == ("a", 1)
 
     def check_next_use(self):
         """Check that the pooled connection commits an unrelated write and a new message, and nothing else."""

@@ -18,6 +18,17 @@ _LEFT_OUT = () if FULL_MATRIX else ("pg8000", "psycopg-async", "mysqlclient-on-m
 MAIN_DRIVERS = tuple(driver for driver in EVERY_DRIVER if driver not in _LEFT_OUT)
 
 
+# Every driver whose server is not a stand-in. For the tests of code that depends much on the driver.
+REAL_DRIVERS = tuple(DRIVERS)
+# mariadb 1.1 releases a connection reference that it does not own when a cursor is garbage collected. The process
+# crashes some time after any error between creating a cursor and executing its statement.
+SAFE_TO_REFUSE = tuple(driver for driver in REAL_DRIVERS if driver != "mariadb")
+
+
+def drivers_of(*servers):
+    return tuple(driver for driver in REAL_DRIVERS if ALL_DRIVERS[driver][0] in servers)
+
+
 def is_async(driver):
     return ALL_DRIVERS[driver][2]
 

@@ -4,7 +4,7 @@ In each, a sender tries twice. The work is "a" and "b", and "c" is written after
 """
 
 from tests.runtime.hold.application import CONSUME, RETURNED, Result
-from tests.runtime.hold.drivers import EVERY_DRIVER, MYSQL, POSTGRESQL
+from tests.runtime.hold.drivers import EVERY_DRIVER, MYSQL, POSTGRESQL, REAL_DRIVERS
 
 AUTOCOMMITS = ("asyncpg",)  # After a ROLLBACK or COMMIT of the application, each statement commits by itself.
 
@@ -30,7 +30,7 @@ LOSES_EVERYTHING = Result((RETURNED,), "", 0)
 # Without a block, a mistake can be the very call that a correct program makes at its end.
 WITHOUT_A_BLOCK = {
     "session.commit()": (EVERY_DRIVER, LOSES_THE_REST),
-    "session.rollback()": (EVERY_DRIVER, LOSES_EVERYTHING),
+    "session.rollback()": (REAL_DRIVERS, LOSES_EVERYTHING),
     "session.close()": (EVERY_DRIVER, LOSES_EVERYTHING),
     "session.commit(), caught, twice": (EVERY_DRIVER, Result((RETURNED,), "abc", 1)),
     "driver's commit()": (MYSQL, LOSES_THE_REST),

@@ -18,7 +18,7 @@ key: {{message_id: string(100)}}
 """
 _CONSUMERS = {"caller": "consumers: {credit: {batch: whole}}\n", "managed": "consumers: [credit]\n"}
 # A package with the runtime has all of these.
-_EXTRAS = "extras: [service_session, scoped_session, simulate_commits]\n"
+_EXTRAS = "service_session, scoped_session, simulate_commits"
 _HANDLERS = {
     "sync": "def handle(session, message):\n    message['work'](session)\n",
     "async": "async def handle(session, message):\n    await session.run_sync(message['work'])\n",
@@ -26,10 +26,10 @@ _HANDLERS = {
 
 
 @cache
-def package(runtime, transaction, api="sync", dialects=EVERY_DIALECT, settings=""):
+def package(runtime, transaction, api="sync", dialects=EVERY_DIALECT, settings="", extras=_EXTRAS):
     """Return a package whose handler calls the function that the message brings, with a sync session."""
     spec = _SPEC.format(runtime=runtime, transaction=transaction, api=api, dialects=dialects)
-    spec += _CONSUMERS[transaction] + settings + (_EXTRAS if runtime == "none" else "")
+    spec += _CONSUMERS[transaction] + settings + (f"extras: [{extras}]\n" if runtime == "none" else "")
     if transaction == "caller":
         return generated(spec)
     stub = package_sources(spec)["handlers/credit.py"]

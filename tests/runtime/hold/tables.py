@@ -29,6 +29,13 @@ SCRATCH = sa.Table("scratch", Base.metadata, sa.Column("id", sa.Integer))
 _MYSQL_PROCEDURES = ("CREATE PROCEDURE settle() COMMIT", "CREATE PROCEDURE give_up() BEGIN ROLLBACK; SELECT 1; END")
 
 
+class Part(Base):
+    """A part of the work, as an ORM object."""
+
+    __table__ = WORK
+    __mapper_args__ = {"primary_key": [WORK.c.part]}  # noqa: RUF012
+
+
 class Stored(NamedTuple):
     """The committed parts of the work, sorted and joined, and the number of committed markers."""
 

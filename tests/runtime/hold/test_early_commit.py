@@ -50,6 +50,7 @@ def test_session_commit_raises_at_the_call_and_again_if_the_work_catches_that(ap
     with pytest.raises(error):
         app.deliver(form, work)
     assert app.stored() == NOTHING
+    app.check_redelivery(form)
 
 
 @on(*MAIN_DRIVERS)
@@ -66,6 +67,20 @@ def test_a_listener_of_the_claim_cannot_commit_the_marker(app, form):
     sa.event.remove(app.engine, "after_execute", commit_each_insert)
     app.deliver(form)
     assert app.stored() == ("a", 1)
+
+
+@on(*POSTGRESQL, *SQLITE)
+@pytest.mark.parametrize("name", ["session.commit()", "connection.commit()", "COMMIT"])
+def test_a_listener_cannot_commit_in_the_middle_of_a_claim(app, name):
+    def commit(statement, **_):
+        if statement.startswith("INSERT"):
+            COMMITS[name].make(db)
+
+    sa.event.listen(app.connect(), "after_cursor_execute", commit, named=True)
+    with app.session() as db, pytest.raises(app.caller.AtomicityError, match="before the message's work"):
+        app.claim(db)
+    assert app.stored() == NOTHING
+    sa.event.remove(app.engine, "after_cursor_execute", commit)
 
 
 @on(*POSTGRESQL, *SQLITE)

@@ -42,6 +42,8 @@ def test_in_a_handler_and_in_a_block(app, name):
     for form in (CONSUME, BLOCK, BATCH):
         app.tables.clear()
         results[form] = send_with_mistake(app, form, name)
+        if results[form] == REJECTED:
+            app.check_redelivery(form)
     assert results == {form: guarded_result(app, form, name) for form in results}
 
 

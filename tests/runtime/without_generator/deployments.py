@@ -55,6 +55,15 @@ class Deployment:
             while True:
                 spec, legacy = own_end.recv()
                 specs.add(spec)
-                own_end.send(package_sources(f"{spec}\n{settings}", legacy))
+                own_end.send(package_sources(_with_settings(spec, settings), legacy))
         assert process.returncode == 0, "see pytest's report in the captured output"
         return specs
+
+
+def _with_settings(spec, settings):
+    """Add the settings to a spec. Their `runtime` replaces a copied runtime, and leaves a standalone package alone."""
+    if "runtime:" in settings:
+        if "runtime: none" in spec:
+            return spec
+        spec = spec.replace("runtime: copy\n", "")
+    return f"{spec}\n{settings}"

@@ -9,6 +9,8 @@ from tests.support.generated import ASYNC, SYNC
 from tests.support.library import LIBRARY
 
 GUARDS = "tests/runtime/guards"
+# The modules of tests/runtime/hold in which a handler ends its transaction.
+ENDINGS = ("test_handler_endings.py", "test_left_transaction.py", "test_mistakes.py", "test_translated_errors.py")
 OTHER_DRIVERS = ("mysql", "mariadb", "asyncmy", "pg8000", "psycopg2")
 IGNORED_MODULES = (
     "test_binary_text_lists.py",  # MySQL only
@@ -40,3 +42,9 @@ def test_the_guard_tests_pass(deployment, tmp_path):
     left_out = OTHER_DRIVERS + IGNORED_TESTS
     specs = deployment.run_tests(*arguments, left_out=left_out, scratch=tmp_path, settings=LIBRARY)
     assert {SYNC, ASYNC} <= specs
+
+
+def test_the_tests_of_commits_and_rollbacks_pass(deployment, tmp_path):
+    arguments = [*(f"tests/runtime/hold/{module}" for module in ENDINGS), "-p", only_library.__name__]
+    specs = deployment.run_tests(*arguments, left_out=(*OTHER_DRIVERS, "none"), scratch=tmp_path, settings=LIBRARY)
+    assert {"api: async" in spec for spec in specs if "runtime: copy" in spec} == {False, True}

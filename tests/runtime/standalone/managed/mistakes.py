@@ -265,28 +265,11 @@ HELD = "rejects every commit"
 # Quotations from "Fewer guards".
 REDIRECTS = "A statement that changes the connection's schema or role"
 
-ENDINGS = {
-    "sqlite": [*statements.STANDARD, *statements.SQLITE],
-    "postgresql": [
-        *statements.STANDARD,
-        *statements.POSTGRESQL,
-        "UPDATE orders SET number = number; END",
-        r"SELECT E'\''; COMMIT; SELECT ''",
-    ],
-    "mysql": statements.MYSQL,
-    "mariadb": statements.MARIADB,
-}
-
-
-def ending_by_statement(sql, counter):
-    alter_schema(counter, ["CREATE TABLE IF NOT EXISTS scratch (id INTEGER)"])
-    return counter.deliver(sending_raw(sql))
-
 
 def in_sql():
-    for database, endings in ENDINGS.items():
-        for sql in (*statements.EVERYWHERE, *endings):
-            yield Mistake(sql, database, partial(ending_by_statement, sql), SQL)
+    for sql in ("COMMIT", "ROLLBACK"):  # tests/runtime/hold/ending_sql.py has the other statements.
+        yield from on(ENGINES, sql, by(sending_raw(sql)), SQL)
+    yield from on(MYSQL_DIALECTS, "DDL", by(sending_raw("DROP TABLE IF EXISTS absent")), DDL)
     yield from on(MYSQL_DIALECTS, "EXECUTE", by(after_applying(executing_a_prepared_commit)), DDL)
     for database, redirections in statements.REDIRECTING_STATEMENTS.items():
         for sql in redirections:

@@ -30,13 +30,6 @@ def read_all(result):
 
 
 @on_each_server
-def test_a_rollback_is_noticed_even_if_the_result_is_not_read(on, full_counter_on):
-    body = "ROLLBACK; SELECT 'failed'"
-    assert call(full_counter_on(on, standalone(on)), body, lambda result: None) == rolled_back()
-    assert call(full_counter_on(on, standalone(on)), body, read_all) == rolled_back()
-
-
-@on_each_server
 @pytest.mark.parametrize("driver, module", [("pymysql", "pymysql"), ("mysqldb", "MySQLdb")])
 @pytest.mark.parametrize("has_runtime", [False, True], ids=["standalone", "runtime"])
 def test_an_error_is_noticed_only_before_the_result(on, driver, module, has_runtime, full_counter_on, caplog):

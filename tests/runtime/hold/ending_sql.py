@@ -1,0 +1,75 @@
+"""Each database's statements that end a transaction."""
+
+EVERYWHERE = [
+    "COMMIT",
+    "commit work",
+    "  Commit  ",
+    "/* all is well */ COMMIT",
+    "-- all is well\nCOMMIT",
+    "ROLLBACK",
+    "rollback work",
+]
+STANDARD = ["END", "END TRANSACTION", "ROLLBACK TRANSACTION"]
+SQLITE = ["\ufeffCOMMIT"]
+POSTGRESQL = [
+    "ABORT",
+    "COMMIT AND CHAIN",
+    "ROLLBACK AND CHAIN",
+    "PREPARE TRANSACTION 'credit'",
+    "SELECT 1; COMMIT",
+    "SELECT ';'; SELECT $$;$$; COMMIT; SELECT 1",
+    # SQL Server's bracketed names must not apply to arrays.
+    "SELECT ARRAY[[1], [2]]; COMMIT; SELECT ARRAY[3]",
+    "SELECT ARRAY ['a', ']']; COMMIT; SELECT 'b'",
+    "/* a /* b */ c */ COMMIT",
+    "SELECT 1 -- all is well\r; COMMIT",
+    "SELECT 1 AS a$x$; COMMIT; SELECT 2 AS b$x$",
+    "UPDATE work SET part = part; END",
+    r"SELECT E'\''; COMMIT; SELECT ''",
+]
+MYSQL = [
+    "# all is well\nCOMMIT",
+    "COMMIT AND CHAIN",
+    "/*!50000 COMMIT */",
+    "BEGIN",
+    "START TRANSACTION",
+    "CREATE TABLE other (id INTEGER)",
+    "DROP TABLE IF EXISTS other",
+    "ALTER TABLE scratch COMMENT 'x'",
+    "RENAME TABLE scratch TO scratch2, scratch2 TO scratch",
+    "TRUNCATE TABLE scratch",
+    "truncate scratch",
+    "CREATE TEMPORARY TABLE mine (id INTEGER); TRUNCATE mine",
+    "ANALYZE TABLE scratch",
+    "ANALYZE LOCAL TABLE scratch",
+    "SET DEFAULT ROLE NONE",
+    "OPTIMIZE TABLE scratch",
+    "LOCK TABLES scratch WRITE",
+    "LOCK TABLE scratch WRITE",
+    "UNLOCK TABLES",
+    "FLUSH TABLES",
+    "SET autocommit = 1",
+    "set session autocommit=1",
+    "SET LOCAL autocommit = 1",
+    "SET @@autocommit = 1",
+    "SET @@session.autocommit = 1",
+    "SET @@local.autocommit = 1",
+    "SET sql_mode = '', autocommit = 1",
+    "SET @x = 1, @@autocommit = 1",
+    "SET `autocommit` = 1",
+    "/*! */ COMMIT",
+    "/*!99999 x */ COMMIT",
+    "SET @v = 1--1; COMMIT",
+]
+MARIADB = [
+    *MYSQL,
+    "/*M!100000 COMMIT */",
+    "create or replace table other (id INTEGER)",
+    "EXECUTE IMMEDIATE 'COMMIT'",
+    "SET STATEMENT max_statement_time = 5 FOR COMMIT",
+    "BEGIN NOT ATOMIC COMMIT; END",
+    "IF 1 THEN COMMIT; END IF",
+    "CASE WHEN 1 THEN COMMIT; END CASE",
+    "FOR i IN 1..1 DO COMMIT; END FOR",
+]
+BY_SERVER = {"sqlite": STANDARD + SQLITE, "postgresql": STANDARD + POSTGRESQL, "mysql": MYSQL, "mariadb": MARIADB}
