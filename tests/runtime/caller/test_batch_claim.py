@@ -65,19 +65,6 @@ def test_a_caught_error_cannot_commit_the_other_markers(app):
         assert claim(app, session, "amz") == [0, 1, 2]
 
 
-@pytest.mark.parametrize("owner", [lambda session: session, Session.connection], ids=["session", "connection"])
-@pytest.mark.parametrize("is_inside", [True, False])
-def test_an_unfinished_block_cannot_commit(app, owner, is_inside):
-    with app.session() as session, pytest.raises(app.package.AtomicityError, match=r"block|commit\(\) was called"):
-        with suppress(Rejected), block(app, session, [""]):
-            app.insert(session, "first")
-            if is_inside:
-                owner(session).commit()
-            raise Rejected
-        owner(session).commit()
-    assert app.committed() == set()
-
-
 def test_the_savepoint_of_a_failed_block_cannot_be_released(app):
     with app.session() as session:
         savepoint = session.begin_nested()
@@ -106,23 +93,6 @@ def test_rolling_back_an_inner_savepoint_does_not_undo_the_failure(app, has_fail
         with pytest.raises(app.package.AtomicityError, match="has failed"):
             session.commit()
     assert app.committed() == set()
-
-
-def test_a_write_after_a_rollback_cannot_commit(app):
-    with app.session() as session:
-        with pytest.raises(app.package.AtomicityError), block(app, session, [""]):
-            session.rollback()
-            app.add(session, "late")
-        with pytest.raises(app.package.AtomicityError):
-            session.commit()
-    assert app.committed() == set()
-
-
-def test_the_block_raises_a_refusal_that_was_caught(app):
-    with app.session() as session, pytest.raises(app.package.AtomicityError), block(app, session, [""]):
-        with suppress(app.package.AtomicityError):
-            session.commit()
-        session.rollback()
 
 
 def test_rollbacks_and_savepoints_still_work(app):

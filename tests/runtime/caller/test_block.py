@@ -1,4 +1,4 @@
-"""What one block keeps, undoes and rejects."""
+"""What one block keeps, undoes and rejects. hold/test_deduplicate.py has the commits and rollbacks inside it."""
 
 import asyncio
 from contextlib import nullcontext, suppress
@@ -87,90 +87,6 @@ def test_autocommit_is_rejected_before_any_write(app):
     assert app.committed() == set()
 
 
-def test_commit_in_the_block_is_stopped(app):
-    stopped = app.package.AtomicityError
-    with app.session() as session:
-        app.add(session, "earlier")
-        for commit in (session.commit, session.get_transaction().commit, lambda: session.execute(sa.text("COMMIT"))):
-            with pytest.raises(stopped, match="the block"), app.block(session):
-                app.insert(session, "half")
-                with pytest.raises(stopped):
-                    commit()
-            assert app.committed() == set()
-        session.commit()
-    assert app.committed() == {"earlier"}
-
-
-def test_a_refused_commit_leaves_an_earlier_claim_and_its_work(app):
-    with app.session() as session:
-        assert app.claim(session, "email")
-        app.add(session, "earlier")
-        with pytest.raises(app.package.AtomicityError, match="COMMIT"), app.block(session):
-            app.insert(session, "half")
-            session.execute(sa.text("COMMIT"))
-        session.commit()
-    assert app.committed() == {"email", "earlier"}
-
-
-def test_commit_of_the_connection_is_stopped(app):
-    with app.session() as session:
-        with pytest.raises(app.package.AtomicityError, match="was called before the message's"), app.block(session):
-            app.insert(session, "half")
-            session.connection().commit()
-        assert_needs_rollback(app, session)
-
-
-@on("mariadb", "mysql")
-def test_implicit_commit_is_stopped(app):
-    with app.session() as session, pytest.raises(app.package.AtomicityError, match="DROP"), app.block(session):
-        session.execute(sa.text("DROP TABLE IF EXISTS absent"))
-    assert app.committed() == set()
-
-
-@pytest.mark.parametrize("through", ["session", "driver"])
-def test_effect_cannot_commit_after_a_rollback_in_the_block(app, through):
-    with app.session() as session:
-        with pytest.raises(app.package.AtomicityError, match="ended"), app.block(session):
-            (session if through == "session" else session.connection().connection).rollback()
-            app.add(session, "without marker")
-        assert_needs_rollback(app, session)
-
-
-@pytest.mark.parametrize("reraises", [False, True])
-def test_earlier_block_is_not_lost_silently_by_a_rollback_in_the_next(app, reraises):
-    """A caller that catches each block's error would acknowledge the first message after an empty commit."""
-    with app.session() as session:
-        assert app.deliver(session)
-        with pytest.raises(Rejected if reraises else app.package.AtomicityError), app.block(session, "email"):
-            session.rollback()
-            if reraises:
-                raise Rejected
-        assert_needs_rollback(app, session)
-
-
-def test_callers_savepoint_does_not_hide_a_lost_transaction(app):
-    with app.session() as session:
-        app.insert(session, "earlier")
-        with pytest.raises(app.package.AtomicityError, match="ended"), session.begin_nested(), app.block(session):
-            session.connection().connection.rollback()
-        assert_needs_rollback(app, session)
-
-
-def test_commit_after_a_rollback_in_the_block_is_stopped(app):
-    with app.session() as session:
-        for commit in (
-            session.commit,
-            lambda: session.connection().commit(),
-            lambda: session.execute(sa.text("COMMIT")),
-        ):
-            with pytest.raises(app.package.AtomicityError), app.block(session):
-                session.rollback()
-                app.insert(session, "without marker")
-                commit()
-            session.rollback()
-            assert app.committed() == set()
-
-
 def test_swallowed_flush_error_is_raised(app):
     with app.session() as session:
         app.insert(session, "earlier")
@@ -249,29 +165,6 @@ def test_purge_deletes_only_expired_markers(app):
     assert app.committed() == {"credit", "effect"}
 
 
-@pytest.mark.parametrize("through", ["session", "driver"])
-def test_only_the_block_that_lost_the_transaction_is_to_blame(app, through):
-    def lose_transaction():
-        with pytest.raises(app.package.AtomicityError) as culprit, app.block(session):
-            (session if through == "session" else session.connection().connection).rollback()
-        assert app.package.classify(culprit.value).name == "OTHER"
-
-    with app.session() as session:
-        lose_transaction()
-        for follow in (lambda: app.deliver(session), session.commit):
-            with pytest.raises(exc.PendingRollbackError) as innocent:
-                follow()
-            assert app.package.classify(innocent.value).name == "TRANSIENT"
-        session.rollback()
-        with (
-            pytest.raises((exc.SQLAlchemyError, app.package.AtomicityError)) as outer,
-            app.block(session, "email"),
-        ):
-            lose_transaction()
-            app.insert(session, "without marker")
-        assert app.package.classify(outer.value).name == "OTHER"
-
-
 def test_block_that_continues_after_its_failed_flush_is_to_blame(app):
     with app.session() as session:
         app.insert(session, "earlier")
@@ -281,12 +174,3 @@ def test_block_that_continues_after_its_failed_flush_is_to_blame(app):
                 session.flush()
             app.insert(session, "later")
         assert app.package.classify(raised.value).name == "CONFLICT"
-
-
-@on("sqlite", "postgresql")
-def test_block_that_invalidates_the_connection_is_to_blame(app):
-    with app.session() as session:
-        with pytest.raises(app.package.AtomicityError, match="ended") as raised, app.block(session):
-            session.connection().invalidate()
-        assert app.package.classify(raised.value).name == "OTHER"
-        assert_needs_rollback(app, session)

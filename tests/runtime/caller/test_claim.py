@@ -137,15 +137,6 @@ def test_releasing_the_first_savepoint_commits_nothing(app, reads_first):
     assert app.committed() == {"credit"}
 
 
-@on("sqlite")
-def test_block_around_a_claim_still_detects_a_replaced_transaction(app):
-    with app.session() as session, pytest.raises(app.package.AtomicityError), app.block(session):
-        assert app.claim(session, "email")
-        driver = session.connection().connection
-        driver.rollback()
-        driver.cursor().execute("BEGIN")
-
-
 @on("postgresql")
 def test_error_on_the_drivers_cursor_fails_the_commit(app):
     with app.session() as session, pytest.raises(app.package.AtomicityError), session.begin():
@@ -231,27 +222,6 @@ def test_error_in_an_open_pipeline_fails_the_commit(app):
                 driver.execute("SELECT 1 / 0").fetchall()
             with pytest.raises((app.package.AtomicityError, exc.DBAPIError)):
                 session.commit()
-    assert app.committed() == set()
-
-
-INTERRUPTIONS = {
-    "session": lambda session: session.commit(),
-    "connection": lambda session: session.connection().commit(),
-    "SQL": lambda session: session.connection().exec_driver_sql("COMMIT"),
-}
-
-
-@on("sqlite", "postgresql")
-@pytest.mark.parametrize("way", INTERRUPTIONS)
-def test_listener_cannot_commit_in_the_middle_of_a_claim(app, way):
-    def commit(statement, **_):
-        if statement.startswith("INSERT"):
-            INTERRUPTIONS[way](session)
-
-    with app.session() as session:
-        sa.event.listen(session.bind, "after_cursor_execute", commit, named=True)
-        with pytest.raises(app.package.AtomicityError, match="before the message's work"):
-            app.claim(session)
     assert app.committed() == set()
 
 

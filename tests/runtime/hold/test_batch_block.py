@@ -4,10 +4,11 @@ from contextlib import suppress
 
 import pytest
 import sqlalchemy as sa
+from sqlalchemy.orm import Session
 
 from tests.runtime.hold.application import sql, write
 from tests.runtime.hold.drivers import MAIN_DRIVERS, on
-from tests.runtime.hold.tables import NOTHING, Customer
+from tests.runtime.hold.tables import NOTHING, Customer, Part
 
 pytestmark = on(*MAIN_DRIVERS, "pymssql")
 MESSAGES = "12345"
@@ -100,6 +101,36 @@ def test_commit_between_items_fails_the_block(app):
     with pytest.raises(app.caller.AtomicityError, match="service_session"):
         deliver_batch(app, handle)
     assert app.stored() == NOTHING
+
+
+@pytest.mark.parametrize("owner", [lambda db: db, Session.connection], ids=["session", "connection"])
+@pytest.mark.parametrize("is_inside", [True, False])
+def test_unfinished_block_cannot_commit(app, owner, is_inside):
+    with app.session() as db, pytest.raises(app.caller.AtomicityError, match=r"block|commit\(\) was called"):
+        with suppress(LookupError), app.batch(db, "1"):
+            write(db)
+            if is_inside:
+                owner(db).commit()
+            raise LookupError
+        owner(db).commit()
+    assert app.stored() == NOTHING
+
+
+def test_write_after_a_rollback_cannot_commit(app):
+    with app.session() as db:
+        with pytest.raises(app.caller.AtomicityError), app.batch(db, "1"):
+            db.rollback()
+            db.add(Part(part="a"))
+        with pytest.raises(app.caller.AtomicityError):
+            db.commit()
+    assert app.stored() == NOTHING
+
+
+def test_block_raises_a_refusal_that_was_caught(app):
+    with app.session() as db, pytest.raises(app.caller.AtomicityError), app.batch(db, "1"):
+        with suppress(app.caller.AtomicityError):
+            db.commit()
+        db.rollback()
 
 
 def test_savepoint_that_succeeds_is_allowed(app):

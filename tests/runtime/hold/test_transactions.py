@@ -12,7 +12,7 @@ from sqlalchemy.orm import Session, scoped_session, sessionmaker
 from tests.runtime.hold.application import BLOCK, CONSUME, EXPLICIT, GUARDED_FORMS, write
 from tests.runtime.hold.drivers import EVERY_DRIVER, MAIN_DRIVERS, MYSQL, POSTGRESQL, SQL_SERVER_DRIVERS, on, on_sync
 from tests.runtime.hold.services import pay
-from tests.runtime.hold.tables import NOTHING, Customer
+from tests.runtime.hold.tables import NOTHING, Customer, Part
 
 
 @on(*EVERY_DRIVER, *SQL_SERVER_DRIVERS)
@@ -79,6 +79,18 @@ def test_explicit_rollback_and_retry(app):
         write(db)
         db.commit()
     assert app.stored() == ("a", 1)
+
+
+@on(*EVERY_DRIVER)
+def test_session_is_reusable_after_giving_up(app):
+    with app.session() as db:
+        for part, give_up in (("r", db.rollback), ("c", db.close)):
+            assert app.claim(db)
+            db.add(Part(part="a"))
+            give_up()
+            write(db, part)
+            db.commit()
+    assert app.stored() == ("cr", 0)
 
 
 @on(*MAIN_DRIVERS)

@@ -32,6 +32,7 @@ SAMPLE = (
     "batches/test_outcomes.py",
     "caller/test_after_commit.py",
     "caller/test_block.py",
+    "hold/test_deduplicate.py",
     "package/test_context_annotations.py",
 )
 # Before Python 3.14, the application's own module fails at such an annotation.

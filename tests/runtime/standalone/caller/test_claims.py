@@ -61,16 +61,6 @@ def test_retry_without_a_rollback_is_no_duplicate(app):
     assert app.committed() == APPLIED
 
 
-def test_session_is_reusable_after_giving_up(app):
-    with app.session() as session:
-        for end in ("rollback", "close"):
-            assert app.deliver(session)
-            getattr(session, end)()
-            app.insert(session, end)
-            session.commit()
-    assert app.committed() == {"rollback", "close"}
-
-
 @pytest.mark.parametrize("continues", [False, True])
 def test_caught_error_prevents_the_commit(app, continues):
     with app.session() as session:
