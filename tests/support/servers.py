@@ -18,7 +18,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import cache, lru_cache
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, NoReturn
 from uuid import uuid4
 
 from sqlalchemy import URL, Engine, create_engine, make_url, text
@@ -41,7 +41,7 @@ CONNECT_SECONDS = 30
 # The timeout argument of the drivers that do not call it `connect_timeout`.
 _TIMEOUT = {"pymssql": "login_timeout", "pyodbc": "timeout", "mssqlpython": "timeout", "pysqlite": "timeout"}
 _NO_SUCH_THREAD = 1094  # ER_NO_SUCH_THREAD
-_servers_allowed = True
+_refuse_server: Callable[[], NoReturn] | None = None
 
 
 class NoServer(Exception):
@@ -160,14 +160,15 @@ def mssql_server() -> URL:
     return _url_or_raise(_mssql_server)
 
 
-def forbid_servers() -> None:
-    """Fail any test that asks for a server, so that the fast tier behaves the same whether or not one is running."""
-    global _servers_allowed
-    _servers_allowed = False
+def forbid_servers(refuse: Callable[[], NoReturn]) -> None:
+    """Call `refuse` when a test asks for a server, so that a tier behaves the same whether or not one is running."""
+    global _refuse_server
+    _refuse_server = refuse
 
 
 def _url_or_raise(find: Callable[[], URL | str]) -> URL:
-    assert _servers_allowed, "a test in the fast tier needs a server: mark it with @pytest.mark.slow"
+    if _refuse_server:
+        _refuse_server()
     found = find()
     if isinstance(found, str):
         raise NoServer(found)

@@ -1,34 +1,43 @@
-"""Which cases the fast tier selects."""
+"""Which tests each value of `--tier` selects."""
 
-import subprocess
-import sys
 from types import SimpleNamespace
 
 import pytest
 
-from tests.support.tiers import FAST_CASES, TESTS, is_in_tier
+from tests.support.tiers import FOLDER_TIERS, TESTS, is_selected, may_have_selected_tests
+
+
+def selections_of(module, marked=None):
+    marker = marked and pytest.mark.tier(marked).mark
+    item = SimpleNamespace(path=TESTS / module, nodeid=module, get_closest_marker=lambda _: marker)
+    return [selection for selection in ("fast", "local", "slow", "all") if is_selected(selection, item)]
 
 
 @pytest.mark.parametrize(
-    ("module", "name", "is_fast"),
+    ("module", "marked", "selections"),
     [
-        ("runtime/standalone/test_keys.py", "test_presets[kafka]", True),
-        ("runtime/standalone/test_keys.py", "test_a_postgresql_key", True),
-        ("runtime/standalone/caller/test_claims.py", "test_claim[aiosqlite-none]", True),
-        ("runtime/standalone/caller/test_claims.py", "test_claim[asyncpg-none]", False),
-        ("runtime/standalone/managed/test_races.py", "test_violation[postgresql-all extras-sqlite]", False),
-        ("runtime/guards/test_async.py", "test_guard[sqlite]", True),
-        ("runtime/guards/test_async.py", "test_guard", False),
-        ("runtime/guards/test_async.py", "test_guard[sqlite-mariadb]", False),
+        ("generator/spec/test_rules.py", None, ["fast", "local", "all"]),
+        ("generator/spec/test_rules.py", "slow", ["slow", "all"]),
+        ("runtime/standalone/caller/test_claims.py", None, ["local", "slow", "all"]),
+        ("runtime/standalone/caller/test_claims.py", "matrix", ["all"]),
+        ("runtime/relay/test_order.py", None, ["slow", "all"]),
+        ("runtime/relay/test_order.py", "fast", ["fast", "local", "all"]),
     ],
 )
-def test_a_case_is_in_exactly_one_tier(module, name, is_fast):
-    item = SimpleNamespace(path=TESTS / module, name=name, fixturenames=(), get_closest_marker=lambda _: None)
-    assert (is_in_tier("fast", item), is_in_tier("slow", item)) == (is_fast, not is_fast)
+def test_a_marker_overrides_the_folder(module, marked, selections):
+    assert selections_of(module, marked) == selections
 
 
-@pytest.mark.slow
-def test_the_named_cases_exist_and_are_the_only_fast_ones_of_their_modules():
-    command = [sys.executable, "-m", "pytest", "--collect-only", "-q", "--tier", "fast", *FAST_CASES]
-    listed = subprocess.run(command, cwd=TESTS, capture_output=True, text=True, check=True).stdout.splitlines()
-    assert {line.partition("::")[2] for line in listed if "::" in line} == set().union(*FAST_CASES.values())
+def test_a_misspelled_tier_is_an_error():
+    with pytest.raises(pytest.UsageError, match="unknown tier 'quick'"):
+        selections_of("generator/spec/test_rules.py", "quick")
+
+
+def test_the_fast_tier_imports_only_modules_that_have_a_fast_test():
+    assert may_have_selected_tests("fast", TESTS / "generator/spec/test_rules.py")
+    assert may_have_selected_tests("fast", TESTS / "product/docs/test_quickstart.py")
+    assert not may_have_selected_tests("fast", TESTS / "product/docs/test_pages.py")
+
+
+def test_each_listed_folder_has_tests():
+    assert [folder for folder in FOLDER_TIERS if not any((TESTS / folder).rglob("test_*.py"))] == []

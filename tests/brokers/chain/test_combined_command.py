@@ -22,8 +22,6 @@ from tests.brokers.transport.rabbitmq import queue
 from tests.brokers.transport.workers import ForkServer, wait_until
 from tests.support.generated import generated, package_sources
 
-pytestmark = pytest.mark.slow
-
 RELAY_BACKENDS = """
 FROM pg_stat_activity WHERE application_name = :name AND pid <> pg_backend_pid() AND query LIKE '%orders_outbox%'
 """

@@ -36,6 +36,7 @@ def test_prefetched_requests_are_put_back_without_an_attempt(deploy):
     check_release_at_shutdown(deploy(changes=KEEPS_ALL))
 
 
+@pytest.mark.tier("matrix")
 @pytest.mark.adapters("webhook-worker")
 def test_a_release_that_keeps_the_lease_is_found(deploy):
     fault = Change("_core/worker/request_queue", "(lease.current, lease.before)", "(lease.current, lease.current)")
@@ -43,6 +44,7 @@ def test_a_release_that_keeps_the_lease_is_found(deploy):
         check_release_at_shutdown(deploy(changes=(*KEEPS_ALL, fault)))
 
 
+@pytest.mark.tier("matrix")
 @pytest.mark.adapters("webhook-worker")
 def test_a_renewal_that_forgets_the_new_place_is_found(deploy):
     service = deploy(changes=(Change(RECEIVER, RENEW, RENEW_COPIES),))

@@ -16,6 +16,8 @@ from inboxgen.runtime.decoding.delivery import Delivery
 from tests.support.generated import generated
 from tests.support.golden import Golden
 
+pytestmark = pytest.mark.tier("local")
+
 # Enables every feature that adds an outcome.
 SPEC = """
 inbox: orders

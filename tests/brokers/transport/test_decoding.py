@@ -12,6 +12,8 @@ import pytest
 
 from tests.support.generated import Change, generated
 
+pytestmark = pytest.mark.tier("local")
+
 SPEC = """
 inbox: orders
 dialects: [postgresql, sqlite]

@@ -71,7 +71,6 @@ def service_bus_delivery(package, properties=None):
     return package.module("_core.brokers.service_bus.messages").read_delivery(message, "orders", 0, package.settings)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("kind", "client", "library", "delivery_of"),
     [
@@ -91,7 +90,6 @@ def test_content_type_is_passed_on_for_cloudevents(kind, client, library, delive
     assert "content_type" not in delivery_of(Wired(kind, client)).headers
 
 
-@pytest.mark.slow
 def test_binary_key_on_service_bus_is_not_decoded():
     pytest.importorskip("azure.servicebus")
     package = Wired("azure-service-bus", "azure-servicebus", "bytes(4)")

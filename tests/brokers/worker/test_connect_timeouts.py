@@ -25,7 +25,10 @@ def worker_engine(url, *changes):
 
 @pytest.mark.parametrize(
     ("driver", "module"),
-    [("postgresql+pg8000", "pg8000"), pytest.param("mysql+mysqlconnector", "mysql.connector", marks=pytest.mark.slow)],
+    [
+        ("postgresql+pg8000", "pg8000"),
+        pytest.param("mysql+mysqlconnector", "mysql.connector", marks=pytest.mark.tier("slow")),
+    ],
 )
 def test_connecting_to_a_silent_server_times_out(driver, module):
     pytest.importorskip(module)
@@ -45,7 +48,7 @@ def test_pg8000_has_no_timeout_once_connected(postgresql_url):
     engine.dispose()
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_mssql_python_gets_a_login_timeout_and_no_query_timeout():
     driver = pytest.importorskip("mssql_python")
     pytest.importorskip("sqlalchemy.dialects.mssql.mssqlpython")

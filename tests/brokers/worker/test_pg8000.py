@@ -11,7 +11,7 @@ from tests.support.databases import database
 from tests.support.generated import generated
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.usefixtures("postgresql_url")  # skips the test if there is no server
 def test_bad_message_is_dead_lettered_and_the_next_takes_effect_once(tmp_path):
     pytest.importorskip("pg8000")

@@ -28,7 +28,7 @@ def warnings(caplog):
     return [record.getMessage() for record in caplog.records if record.levelno == logging.WARNING]
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("table", ["", "dead_letters: true"], ids=["headers", "table"])
 @pytest.mark.parametrize("consumer", ["single", "batched"])
 def test_markers_of_an_open_transaction_are_reported_once(tmp_path, monkeypatch, caplog, consumer, table):

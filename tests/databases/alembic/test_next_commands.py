@@ -57,7 +57,7 @@ METADATA = {
     "adopted table": "app: {metadata: 'shop.db:Base.metadata'}\n",
 }
 ROWS = [
-    pytest.param(*row, marks=[pytest.mark.slow] if row[1] == "schema" else [])
+    pytest.param(*row, marks=[pytest.mark.tier("slow")] if row[1] == "schema" else [])
     for row in product(METADATA, ["no schema", "schema"], ["sync", "async"], ["none", "copy"])
     # Only a standalone package gets another env.py for an adopted table.
     if (row[0], row[3]) != ("adopted table", "copy")

@@ -163,7 +163,7 @@ def test_nothing_runs_on_a_server_that_the_spec_does_not_have(connection: Connec
     assert offline(module, connection.dialect.name) == ""
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize(("server", "listed"), [("mariadb", "mysql"), ("mysql", "mariadb")])
 @pytest.mark.parametrize("replaces", [False, True])
 def test_the_other_server_is_refused_until_the_spec_lists_it(
@@ -204,7 +204,7 @@ def in_schema(inbox: Inbox, schema: str | None) -> Inbox:
 
 
 @pytest.mark.parametrize("api", Api)
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_output_passes_mypy_and_ruff(tmp_path: Path, mypy_cache: str, api: Api) -> None:
     inbox = in_schema(make_inbox(api=api), "messaging")
     write_package(tmp_path, inbox)

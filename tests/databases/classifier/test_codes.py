@@ -10,6 +10,8 @@ from inboxgen.runtime.support.error_causes import is_read_only
 from tests.databases.classifier import shapes
 from tests.databases.classifier.shapes import KEY, NUMBERED
 
+pytestmark = pytest.mark.tier("fast")
+
 APPENDIX = "https://www.postgresql.org/docs/current/errcodes-appendix.html"
 MYSQL_SERVER = "https://dev.mysql.com/doc/mysql-errors/en/server-error-reference.html"
 MYSQL_CLIENT = "https://dev.mysql.com/doc/mysql-errors/en/client-error-reference.html"

@@ -12,6 +12,8 @@ from tests.databases.classifier import shapes
 from tests.databases.classifier.shapes import DUPLICATE_KEY_ERRORS, KEY, NUMBERED, SQL_SERVER, duplicate_key_error
 from tests.support.generated import generated
 
+pytestmark = pytest.mark.tier("fast")
+
 # Key values that a sender could use to confuse the parser: inbox names, error numbers and punctuation.
 VALUES = (
     f"x' with unique index '{KEY}'. The duplicate key value is (y",

@@ -4,6 +4,8 @@ import pytest
 
 from tests.databases.classifier.near_misses import cases
 
+pytestmark = pytest.mark.tier("fast")
+
 
 @pytest.fixture(scope="module")
 def classifier(build):

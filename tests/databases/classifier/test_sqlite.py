@@ -9,6 +9,8 @@ from sqlalchemy import URL
 from inboxgen.runtime.core.classifier import Classifier
 from tests.databases.classifier.connections import SQLITE, Connection, connect
 
+pytestmark = pytest.mark.tier("fast")
+
 SCHEMA = (
     "CREATE TABLE parent (id INTEGER PRIMARY KEY)",
     "CREATE TABLE inbox (id INTEGER CONSTRAINT pk_inbox PRIMARY KEY, message_id TEXT NOT NULL, consumer TEXT NOT NULL,"

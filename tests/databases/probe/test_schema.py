@@ -10,7 +10,7 @@ from tests.support.generated import generated
 from tests.support.printed import run_command
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("on", ["sqlite", "postgresql", "mariadb", "mysql"])
 def test_an_incomplete_side_table_is_reported_once(on, tmp_path):
     damages = {
@@ -24,7 +24,7 @@ def test_an_incomplete_side_table_is_reported_once(on, tmp_path):
             assert (finding["fault"], finding["found"], finding["mend"]) == ("schema", found, "alembic upgrade head")
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_printed_migration_runs_on_a_branch(tmp_path):
     def run(command):
         url = f"sqlite:///{tmp_path / 'app.sqlite'}"

@@ -22,6 +22,8 @@ from tests.databases.scaling.service import (
     spec,
 )
 
+pytestmark = pytest.mark.tier("local")
+
 BY_MESSAGE = "distribute: {by: message_id}"
 # Each returns the specs before and after, given the `table` option. There is no spec before a new inbox.
 CASES = {

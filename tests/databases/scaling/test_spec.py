@@ -9,6 +9,8 @@ from inboxgen.targets.sql.scripts import golden_files
 from tests.databases.scaling.service import DISTRIBUTE, KEY, PARTITION, change, inbox_of, spec
 from tests.support.repositories import Repository
 
+pytestmark = pytest.mark.tier("local")
+
 
 @pytest.mark.parametrize(
     ("text", "message"),

@@ -98,6 +98,7 @@ MUTATIONS = {
 }
 
 
+@pytest.mark.tier("matrix")
 @pytest.mark.parametrize("rule", MUTATIONS)
 def test_mutation_applies_a_message_twice(new_bench, rule: str) -> None:
     change, faulty = MUTATIONS[rule]

@@ -9,6 +9,8 @@ from tests.databases.sql_server import test_deliveries, test_rejected_claims
 from tests.databases.sql_server.deliveries import SPEC, Bench
 from tests.support.generated import Change, generated
 
+pytestmark = pytest.mark.tier("matrix")
+
 Scenario = Callable[[Bench], None]
 
 MSSQL = "_core/core/mssql"

@@ -28,7 +28,7 @@ from tests.support.generated import generated
 from tests.support.pages import snippets
 from tests.support.servers import autocommit_engine
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(sys.platform != "linux", reason="needs Linux's socket options")]
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="needs Linux's socket options")
 
 SPEC = "inbox: orders\ndialects: [postgresql, mysql, mariadb]\nconsumers: [credit]\n"
 POSTGRESQL = ("psycopg", "psycopg_async", "psycopg2", "asyncpg", "pg8000")

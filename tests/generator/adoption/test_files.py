@@ -16,6 +16,8 @@ from tests.generator.spec.specs import load_text
 from tests.support.repositories import Repository
 from tests.support.trees import inbox as example
 
+pytestmark = pytest.mark.tier("local")
+
 SSMS = Path(__file__).with_name("ssms_inbox.sql").read_text(encoding="utf-8")
 ALTERNATE_KEY = "ALTER TABLE [dbo].[Inbox] ADD  CONSTRAINT [AK_Inbox] UNIQUE NONCLUSTERED"
 INDEX = "CREATE UNIQUE NONCLUSTERED INDEX [IX_Inbox] ON [dbo].[Inbox]"

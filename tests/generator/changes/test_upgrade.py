@@ -15,6 +15,8 @@ from tests.generator.changes.upgrading import ROUND, SILENT, assert_fresh, prepa
 from tests.support.repositories import ROWS, Repository, count, fill
 from tests.support.schema_hook import add_schema_hook, printed_schema_hook
 
+pytestmark = pytest.mark.tier("local")
+
 PAIRS = [(name, engine) for name, case in CASES.items() for engine in case.engines]
 WITH_DDL = [name for name, case in CASES.items() if case.revision or case.settled]
 

@@ -49,7 +49,7 @@ def project(root, library):
     return Tree(root)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_a_generated_route_is_async_despite_celery(tmp_path):
     pytest.importorskip("fastapi")
     tree = project(tmp_path, "celery")

@@ -61,7 +61,7 @@ def test_switching_back_restores_every_file(options, tree):
     assert tree.files() == copied
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_released_tree_switches_during_a_pending_change(tmp_path):
     copy = Tree.copy_of(recorded("0.4", "key_change"), tmp_path / "copy")
     copy.generate()

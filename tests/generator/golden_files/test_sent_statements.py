@@ -130,7 +130,7 @@ def url(request, database, tmp_path):
         yield request.getfixturevalue(f"{database.split()[0]}_url")
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("database", SENT)
 def test_a_message_and_its_duplicate_send_the_listed_statements(recording, database):
     inbox = recording.inbox
@@ -139,7 +139,7 @@ def test_a_message_and_its_duplicate_send_the_listed_statements(recording, datab
         recording.assert_sent(names)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("database", ["mariadb"])
 def test_an_escaped_marker_is_deleted_by_the_listed_statements(recording):
     def commit_and_fail(session):
@@ -151,7 +151,7 @@ def test_an_escaped_marker_is_deleted_by_the_listed_statements(recording):
     recording.assert_sent("storage, claim, find own, delete own")
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("database", ["postgresql"])
 def test_a_duplicate_after_a_write_is_proven_by_the_listed_statement(url, tmp_path):
     recording = Recording(f"{SPEC}runtime: none\ntransaction: caller\n", url, tmp_path)
@@ -163,7 +163,7 @@ def test_a_duplicate_after_a_write_is_proven_by_the_listed_statement(url, tmp_pa
     recording.assert_sent("claim, find, prove, close")
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("database", ["mssql"])
 def test_a_duplicate_with_a_write_is_checked_by_the_listed_statement(url, tmp_path):
     recording = Recording(f"{SPEC}runtime: none\ntransaction: caller\n", url, tmp_path)

@@ -10,7 +10,6 @@ from tests.generator.golden_files.snapshots import (
     AS_DIFF,
     IN_SHOWCASE,
     IN_SNAPSHOTS,
-    WITH_FOLDER,
     check_snapshot,
     check_statements,
     current_links,
@@ -22,8 +21,11 @@ from tests.support.golden import SHOWCASE, SNAPSHOTS, Golden
 from tests.support.repositories import Repository
 from tests.support.trees import SPEC_PATHS, tree
 
+# Together, the trees in golden/ have the SQL of every dialect.
+FAST_TREES = [pytest.param(name, marks=pytest.mark.tier("fast")) for name in IN_SHOWCASE]
 
-@pytest.mark.parametrize("name", WITH_FOLDER)
+
+@pytest.mark.parametrize("name", [*FAST_TREES, *IN_SNAPSHOTS])
 def test_snapshot(name, golden):
     files = snapshot(name)
     selected = {path.removeprefix(f"{name}/") for path in selected_paths() if path.startswith(f"{name}/")}
@@ -33,6 +35,7 @@ def test_snapshot(name, golden):
     check_snapshot(golden, name, files, links)
 
 
+@pytest.mark.tier("fast")
 def test_diff_of_an_added_column(golden, tmp_path):
     project = Repository(shutil.copytree(tree("orders"), tmp_path / "orders"))
     shutil.copy(SPEC_PATHS[AS_DIFF], project.root / "orders.yaml")

@@ -75,7 +75,7 @@ def test_project_still_passes_its_black(tmp_path, setting):
     assert "credit.py" in black("--check").stderr
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_isort_skips_the_generated_files_only(tmp_path):
     isort = pytest.importorskip("isort")
     repository(tmp_path, {"pyproject.toml": "[tool.isort]\nprofile = 'google'\n", "db/env.py": ENV}).generate(

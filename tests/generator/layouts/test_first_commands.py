@@ -51,7 +51,7 @@ def follow(root, output, *then):
         run_command(command, cwd=root, env=None if command.startswith("inboxgen") else variables)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("command", COMMANDS)
 def test_flask_db_works_after_the_printed_commands(tmp_path, command):
     pytest.importorskip("flask_migrate")

@@ -10,7 +10,7 @@ from tests.generator.layouts.runners import FlaskAlembic, FlaskMigrate, ScriptRu
 from tests.support.alembic_projects import write
 from tests.support.servers import MYSQL_DRIVER, POSTGRESQL_DRIVER, mysql_database, postgresql_database
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.tier("slow")
 
 ENV = """import os
 

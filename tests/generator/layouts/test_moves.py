@@ -238,7 +238,7 @@ def test_path_that_a_spec_cannot_hold_is_not_suggested():
     follow_steps(MOVED)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize(
     "released",
     [

@@ -151,7 +151,7 @@ def test_the_warning_lasts_until_the_online_call_is_corrected(tmp_path):
     assert_fix_keeps_the_inbox(tree, generate(tree, "database: billing"))
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize(("old", "new"), [("", "billing"), ("billing", "")])
 def test_flask_migrate(tmp_path, old, new):
     tree = repository(tmp_path, {"app.py": FLASK_APP})

@@ -37,7 +37,7 @@ EXTENSIONS = {
 }
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("extension", EXTENSIONS)
 def test_flask_merges_the_heads(tmp_path, extension):
     pytest.importorskip(extension)

@@ -11,7 +11,7 @@ import pytest
 from tests.conftest import missing
 from tests.generator.layouts.applications import repository
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.tier("slow")
 
 SPEC = "inbox: orders\ndialects: [sqlite, mssql]\nconsumers: [credit]\nretention: 30d\n"
 KEY = "key: {message_id: string(100)}\n"

@@ -10,6 +10,8 @@ from tests.generator.plan.conftest import Planner
 from tests.support.fake_product import rewrite
 from tests.support.printed import by_system
 
+pytestmark = pytest.mark.tier("fast")
+
 MODELS = "orders_inbox/models.py"
 HANDLER = "orders_inbox/handlers/credit.py"
 

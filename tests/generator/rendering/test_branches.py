@@ -62,7 +62,7 @@ def generate(case, root):
         assert answer.code == 0, answer.output
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_every_branch_is_rendered(tmp_path, monkeypatch):
     branches, sources = Branches(), set()
     monkeypatch.setattr(Environment, "_parse", lambda *arguments: branches.parse(*arguments))

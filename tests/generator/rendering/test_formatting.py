@@ -72,7 +72,7 @@ by_black = lru_cache(maxsize=None)(run_black)
 
 @settings(max_examples=4 if FULL_MATRIX else 2, derandomize=True)
 @given(SPECS)
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_rendered_modules_are_formatted_as_by_black(spec: dict[str, Any]) -> None:
     with TemporaryDirectory() as folder:
         path = Path(folder) / "spec.yaml"

@@ -154,7 +154,7 @@ KEYS = ["inbox", "dialects", "consumers", "drivers", "uniqueness", "key", "fallb
         "package", "python", "migrations", "messages", "broker", "retention", "dead_letters", "mssql"]  # fmt: skip
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @settings(deadline=None, max_examples=500 if FULL_MATRIX else 150, suppress_health_check=[*HealthCheck])
 @given(st.dictionaries(st.sampled_from(KEYS), VALUES, min_size=1, max_size=8))
 def test_arbitrary_values_load_or_raise_spec_error(tmp_path: Path, data: dict[str, Any]) -> None:

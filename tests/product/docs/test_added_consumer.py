@@ -62,7 +62,7 @@ def test_an_added_webhook_consumer_needs_its_url_registered_and_no_second_router
     assert "register the URL" not in new(tmp_path, "[audit, credit, email]", webhook)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_worker_logs_its_queue_and_receives_once_that_is_bound(target, tmp_path):
     pika = pytest.importorskip("pika")
     new(tmp_path, "[credit]")

@@ -23,7 +23,7 @@ for _ in range(2):
 """
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_a_repeated_event_stores_one_payment_and_one_task(tmp_path):
     pytest.importorskip("fastapi")
     write_application(tmp_path)
@@ -87,7 +87,7 @@ with SessionLocal() as session:
 """
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize(
     ("page", "runtime"), [("caller-transaction.md", "copy"), ("fastapi.md", "copy"), ("fastapi.md", "none")]
 )

@@ -25,7 +25,7 @@ def recipe_with_tables(package, url):
         yield recipe
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("spec", SPECS)
 @pytest.mark.parametrize("engine_url", DRIVERS, indirect=True)
 def test_recipe_applies_each_message_once(engine_url, spec):

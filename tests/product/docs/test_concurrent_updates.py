@@ -107,19 +107,19 @@ def total_without_autoflush(code, engine):
     return total(engine)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("code", EXAMPLES)
 def test_a_row_that_is_already_loaded_gets_both_payments(code, engine):
     assert total_with_a_loaded_row(code, engine) == 17
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("code", [example for example in EXAMPLES if "commit()" not in example.values[0]])
 def test_two_updates_without_autoflush_are_both_stored(code, engine):
     assert total_without_autoflush(code, engine) == 17
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("code", EXAMPLES)
 def test_a_pending_change_is_stored_without_autoflush(code, engine):
     pay = payment_function(code, engine)
@@ -130,17 +130,17 @@ def test_a_pending_change_is_stored_without_autoflush(code, engine):
     assert total(engine) == 17
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_reload_is_needed(engine):
     assert total_with_a_loaded_row(LOCKING_READ.replace(", populate_existing=True", ""), engine) == 10
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_flush_is_needed(engine):
     assert total_without_autoflush(LOCKING_READ.replace("session.flush()", ""), engine) == 7
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_reload_resets_a_relationship_unless_it_loads_it(engine):
     with Session(engine) as session:
         order = session.get_one(Order, 1, options=[selectinload(Order.lines)])

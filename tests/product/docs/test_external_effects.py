@@ -24,7 +24,7 @@ EXPLANATION = "../inboxgen/diagnostics/explanations/external.md"
 FAILS_AFTER_CHARGING = ("dropped", "timeout", "504", "303")
 FAILS_WITHOUT_CHARGING = ("503", "429", "402")
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.tier("slow")
 
 
 class PaymentApi(ThreadingHTTPServer):

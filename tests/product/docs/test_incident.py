@@ -37,7 +37,7 @@ FAILING_BODIES = [CREDIT] * CREDITS + [b"not JSON"] * 3
 TIME_OR_DURATION = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d(:\d\d,\d+)?|\b\d+ s\b")
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_incident_page(target, postgresql_url, tmp_path):
     steps = ("1. Wait out an outage", "2. Find the cause", "3. Fix and replay", "4. Drop what cannot be processed")
     during_outage, diagnosis, *recovery = (

@@ -91,7 +91,7 @@ def task_service(heading, has_remedy, folder):
     return CreditService(spec_in("brokers/celery.md", heading) | remedy, folder)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @with_and_without_remedy
 def test_celery(tmp_path, has_remedy, expected):
     celery = pytest.importorskip("celery")
@@ -103,7 +103,7 @@ def test_celery(tmp_path, has_remedy, expected):
     assert service.credits() == expected
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @with_and_without_remedy
 def test_dramatiq(tmp_path, has_remedy, expected):
     dramatiq = pytest.importorskip("dramatiq")
@@ -129,7 +129,7 @@ def credits_from(service, source, *preload):
     return service.credits()
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("has_remedy", [False, True], ids=["remedy after the dead letters", "remedy"])
 def test_aio_pika_with_an_id_in_the_header(target, tmp_path, has_remedy):
     aio_pika = pytest.importorskip("aio_pika")
@@ -154,7 +154,7 @@ def test_aio_pika_with_an_id_in_the_header(target, tmp_path, has_remedy):
         assert sorted(service.credits()) == ONCE
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_advice_for_two_ids_loses_and_repeats_nothing(target, tmp_path):
     """The header is shared by two events, and the first of them already has a marker."""
     spec = spec_in("brokers/rabbitmq.md", "Consume a queue")
@@ -184,7 +184,7 @@ def replay(service):
         wait_until(lambda: not service.column("SELECT 1 FROM orders_dead_letters"), "the replay")
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @with_and_without_remedy
 def test_service_bus(tmp_path, has_remedy, expected):
     sdk = pytest.importorskip("azure.servicebus")

@@ -43,7 +43,7 @@ PAID_AGAIN = PAID | {"sent_at": 2}
 SHIPPED = PAID | {"status": "shipped", "sent_at": 3}
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize(
     ("settings", "files", "expected"),
     [

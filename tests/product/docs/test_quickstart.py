@@ -58,6 +58,7 @@ def terminal(quickstart, tmp_path):
     return terminal
 
 
+@pytest.mark.tier("fast")
 def test_the_quickstart_applies_each_credit_once_without_the_runtime(terminal):
     # The route test sends a related message to seven accounts: twice in each order, and in three races.
     assert query(terminal, "SELECT balance FROM account WHERE balance != 10") == [(20,)] * 7
@@ -67,6 +68,7 @@ def test_the_quickstart_applies_each_credit_once_without_the_runtime(terminal):
     assert not (terminal.directory / "orders_inbox/testing.py").exists()  # an optional part
 
 
+@pytest.mark.tier("fast")
 def test_the_quickstart_has_the_readmes_spec_and_installs_what_its_route_imports():
     assert snippets("quickstart.md", "yaml")[0] == snippets("../README.md", "yaml")[0]
     (installed,) = re.findall("pip install (.*)", snippets("quickstart.md", "sh")[0])
@@ -75,7 +77,7 @@ def test_the_quickstart_has_the_readmes_spec_and_installs_what_its_route_imports
     assert imported - sys.stdlib_module_names - set(installed.split()) == {"orders_inbox"}
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_route_test_fails_as_the_quickstart_says(terminal):
     route = terminal.directory / "route.py"
     route.write_text(substitute(route.read_text(), 'event["id"]', "str(uuid4())"))
@@ -83,7 +85,7 @@ def test_the_route_test_fails_as_the_quickstart_says(terminal):
     assert "REPEATED [twice]" in terminal.output
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_rabbitmq_walkthrough(target, terminal):
     ((earlier_markers,),) = query(terminal, "SELECT COUNT(*) FROM inbox")
     target.delete()  # The worker's --declare must create the queue.
@@ -115,7 +117,7 @@ def test_rabbitmq_walkthrough(target, terminal):
     assert query(terminal, "SELECT COUNT(*) FROM inbox") == [(earlier_markers + 1,)]
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("runtime", ["none", "copy"])
 def test_testing_page(postgresql_url, terminal, runtime):
     if runtime == "copy":
@@ -141,7 +143,7 @@ def test_testing_page(postgresql_url, terminal, runtime):
         assert connection.exec_driver_sql("SELECT * FROM inbox").all() == []
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_test_of_a_handler_that_publishes(terminal):
     outbox = "outbox: {broker: own, publishes: {OrderPaid: {to: paid}}}\n"
     terminal.write(snippets("runtime.md", "yaml")[0] + outbox)
@@ -164,7 +166,7 @@ def test_the_test_of_a_handler_that_publishes(terminal):
     assert "1 passed" in terminal.output
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_applications_sessions_replace_the_variable(terminal):
     (setting,) = re.findall("`(app: .*?)`", section("runtime.md", "1. Change the spec"))
     terminal.write(snippets("runtime.md", "yaml")[0])
@@ -185,7 +187,7 @@ def test_the_applications_sessions_replace_the_variable(terminal):
     assert "credit" in terminal.output
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_migration_guide(terminal):
     markers = query(terminal, "SELECT message_id, 'shop', consumer FROM inbox ORDER BY id")
     spec = terminal.directory / "orders.yaml"
@@ -211,7 +213,7 @@ def test_migration_guide(terminal):
     assert query(terminal, "SELECT message_id, source, consumer FROM inbox ORDER BY id") == markers
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_alembic_commands_of_the_migration_tools_page(terminal):
     if not shutil.which("sqlite3"):
         pytest.skip("sqlite3 is not installed")
@@ -225,7 +227,7 @@ def test_alembic_commands_of_the_migration_tools_page(terminal):
     assert query(terminal, "SELECT message_id, event_type FROM inbox ORDER BY id") == markers
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_retention_page(terminal):
     follow(terminal, read_page("retention.md"))
     expired, recent, unprocessed, *others = query(terminal, "SELECT id FROM inbox ORDER BY id")

@@ -37,7 +37,7 @@ def only_publishing(messages, publishes, broker="rabbitmq"):
     return spec | yaml.safe_load(setting)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_a_service_that_only_publishes_passes_its_tests_without_a_handler(tmp_path):
     spec = only_publishing({"Credited": FIELDS}, PUBLISHER["outbox"]["publishes"])
     terminal = Terminal(tmp_path)
@@ -68,7 +68,7 @@ class Publisher:
         return running(self.package, ["relay"], self.engine, broker_url)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize(
     ("settings", "expected_credits", "expected_dead_letters"),
     [
@@ -198,7 +198,7 @@ def topic():
     admin.delete_topics([name])[name].result(60)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("stops_relay_first", [False, True])
 def test_added_partitions_split_a_key_unless_the_relays_were_stopped(topic, tmp_path, stops_relay_first):
     """A consumer that has caught up reads a key's later messages in order only if they share a partition."""

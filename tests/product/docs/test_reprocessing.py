@@ -21,7 +21,7 @@ DELETE = printed_command(GUIDE, "python marker.py", "--delete")
 DRIVERS = ["sqlite+pysqlite", "postgresql+psycopg", "mysql+pymysql", "mariadb+pymysql"]
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("spec", ["index", "ef-core"])
 @pytest.mark.parametrize("engine_url", DRIVERS, indirect=True)
 def test_deleting_a_marker_repeats_one_message_for_one_consumer(engine_url, spec, monkeypatch, capsys):

@@ -171,7 +171,7 @@ def terminal(followed, tmp_path):
     return terminal
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_guides_tests_pass_and_fail_without_the_claim(terminal, postgresql_url):
     for text in OTHER_TESTS:
         terminal.write(text)
@@ -186,7 +186,7 @@ def test_the_guides_tests_pass_and_fail_without_the_claim(terminal, postgresql_u
     assert terminal.output.count("REPEATED [twice]") >= 4
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("session", ["db", "SessionLocal()"])
 def test_the_first_test_needs_no_other_file_and_spares_the_real_database(terminal, session):
     terminal.edit("shop/api.py", "import get_db", "import SessionLocal, get_db")
@@ -199,7 +199,7 @@ def test_the_first_test_needs_no_other_file_and_spares_the_real_database(termina
     assert real_database.read_bytes() == before
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_both_web_tests_find_a_key_that_two_events_share(terminal):
     for name in ("shop/payments.py", "shop/web.py"):
         terminal.edit(name, "MessageKey(event_id=event_id)", "MessageKey(event_id=account)")
@@ -208,14 +208,14 @@ def test_both_web_tests_find_a_key_that_two_events_share(terminal):
     assert terminal.output.count("LOST [related]") >= 2
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_flask_test_finds_a_repeated_send(terminal):
     terminal.edit("shop/web.py", "    if is_new:\n", "    if True:\n")
     terminal.run(f"{COMMAND} -k flask || true")
     assert "REPEATED [twice]" in terminal.output
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_copied_module_works_without_inboxgen(terminal):
     (command,) = (text for text in snippets("reference/route-test.md", "sh") if text.startswith("cp "))
     terminal.run(command)
@@ -227,7 +227,7 @@ def test_the_copied_module_works_without_inboxgen(terminal):
     assert "1 passed" in terminal.output
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_guide_shows_the_examples_real_failure():
     output = subprocess.check_output([sys.executable, ROOT / "examples/route_test/run.py"], text=True)
     (failure,) = snippets("route-test.md", "text")

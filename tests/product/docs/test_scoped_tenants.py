@@ -117,7 +117,7 @@ EXPIRED_MARKER = """\
 INSERT INTO {}.inbox (message_id, consumer, received_at, processed_at)
 VALUES ('old', 'credit', '2020-01-01', '2020-01-01')"""
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.tier("slow")
 with_and_without_flask = pytest.mark.parametrize("has_flask", [True, False], ids=["app.flask", "no app.flask"])
 
 

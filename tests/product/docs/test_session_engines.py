@@ -15,7 +15,7 @@ from tests.support.generated import generated
 from tests.support.pages import blocks, read_page, section
 from tests.support.servers import POSTGRESQL_DRIVER, postgresql_database
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.tier("slow")
 
 SPEC = "inbox: orders\ndialects: [postgresql]\nkey: {message_id: string(100)}\nconsumers: [credit]\n"
 SERIALIZABLE = {"isolation_level": "SERIALIZABLE"}

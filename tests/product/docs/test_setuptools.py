@@ -10,7 +10,7 @@ import pytest
 from tests.generator.layouts.applications import repository
 from tests.support.pages import section
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.tier("slow")
 
 SECTION = section("deployment.md", "What to put in an image")
 SPEC = "dialects: [sqlite]\nkey: {event_id: string(255)}\nconsumers: [credit]\n"

@@ -38,7 +38,7 @@ def parse(field_type, text):
     return follow_recipe(adapter, f'{{"value": {text}}}').value
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_example_skips_a_failed_payment_and_stores_nothing_for_an_invalid_one(tmp_path):
     terminal = Terminal(tmp_path)
     for block in FIRST_EXAMPLE:
@@ -54,7 +54,7 @@ def test_the_example_skips_a_failed_payment_and_stores_nothing_for_an_invalid_on
     assert terminal.output == "Outcome.PROCESSED\n"
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_example_with_an_own_model(tmp_path):
     terminal = Terminal(tmp_path)
     _spec, generate, handler, *delivery = FIRST_EXAMPLE
@@ -122,7 +122,7 @@ def test_the_recipe_and_the_decoder_read_the_same_values():
     assert asdict(worker.decoding.read_order_paid(worker.delivery(BODY.encode()))) == VALUES
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_a_message_can_be_the_body_of_a_fastapi_route():
     fastapi = pytest.importorskip("fastapi")
     order_paid = message_classes(EVERY_FIELD).OrderPaid

@@ -62,6 +62,7 @@ def append(path: Path, text: str) -> None:
     path.write_text(path.read_text() + text)
 
 
+@pytest.mark.tier("matrix")
 @on_engines("sqlite", POSTGRESQL_DRIVER, MARIADB_DRIVER)
 def test_detects_missing_read_back(engine_url: URL, tmp_path: Path) -> None:
     migrate(repository(EXAMPLE, tmp_path), engine_url)
@@ -69,6 +70,7 @@ def test_detects_missing_read_back(engine_url: URL, tmp_path: Path) -> None:
     assert_seen(NO_MARKER, tmp_path, engine_url)
 
 
+@pytest.mark.tier("matrix")
 @on_engines(POSTGRESQL_DRIVER)
 def test_detects_missing_second_claim(engine_url: URL, tmp_path: Path) -> None:
     migrate(repository(EXAMPLE, tmp_path), engine_url)
@@ -79,6 +81,7 @@ def test_detects_missing_second_claim(engine_url: URL, tmp_path: Path) -> None:
     assert_seen(NO_MARKER, tmp_path, engine_url, "RefusedWithoutMarker")
 
 
+@pytest.mark.tier("matrix")
 @on_engines(POSTGRESQL_DRIVER)
 def test_detects_missing_guards(engine_url: URL, tmp_path: Path) -> None:
     migrate(repository(EXAMPLE, tmp_path), engine_url)

@@ -28,6 +28,7 @@ def test_async_deliveries(explore, name, first_fails):
     explore(deliveries(name, first_fails, AsyncShop))
 
 
+@pytest.mark.tier("matrix")
 def test_a_claim_that_inserts_no_row_but_proceeds_is_found(open_database):
     pytest.importorskip("asyncpg")
     proceeds = Change("_core/core/hold", "return count == 1", "return True")

@@ -106,6 +106,7 @@ def test_transactions(explore, name):
     explore(SCENARIOS[name])
 
 
+@pytest.mark.tier("matrix")
 def test_finds_a_failed_block_that_is_not_undone(open_database):
     keep_the_writes = Change("_core/caller/block", "self._undo(error)", "self._release()")
     scenario = transactions(["a"], ["a"], first_fails_for="a", changes=(keep_the_writes,))

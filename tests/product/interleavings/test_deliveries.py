@@ -44,6 +44,7 @@ def test_expiring_lease(explore, consumer, second_fails):
     explore(takeover(consumer, second_fails))
 
 
+@pytest.mark.tier("matrix")
 def test_completion_without_the_fencing_token_is_found(open_database):
     unfenced = Change(
         "_core/features/external/statements",

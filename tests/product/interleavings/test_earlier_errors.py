@@ -201,6 +201,7 @@ NO_HIDING = Change("_core/commands/letters/views", "if is_unconfirmed(row, statu
 NO_FILTERING = Change("_core/commands/letters/selection", 'if row["id"] in unconfirmed:', "if False:")
 
 
+@pytest.mark.tier("matrix")
 @pytest.mark.parametrize(
     ("change", "race", "violation"),
     [

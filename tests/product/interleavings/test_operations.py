@@ -166,6 +166,7 @@ def test_sample_with_a_sent_mail(sample, prepare_actors):
     sample(operations(prepare_actors))
 
 
+@pytest.mark.tier("matrix")
 def test_finds_a_replay_that_releases_the_attempt_of_another(open_database):
     release_later_attempts = Change(
         "_core/sync/commands/replay",

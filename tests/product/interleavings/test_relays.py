@@ -177,6 +177,7 @@ def test_relays(sample, name):
     sample(SCENARIOS[name])
 
 
+@pytest.mark.tier("matrix")
 @pytest.mark.parametrize(
     ("changes", "relays", "violation"),
     # One relay is enough to pass a row with a cursor. A second one only multiplies the schedules before that one.
@@ -189,6 +190,7 @@ def test_finds_a_planted_fault(open_database, changes, relays, violation):
         search.explore(open_database(*LEVELS[0], actors=4), scenario, search.Bound(preemptions=1, faults=0))
 
 
+@pytest.mark.tier("matrix")
 def test_finds_the_duplicate_of_a_relay_that_reads_before_it_claims(open_database):
     database = open_database(*LEVELS[0], actors=4)
     with pytest.raises(Violation, match="sent twice"):

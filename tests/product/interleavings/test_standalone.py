@@ -89,6 +89,7 @@ def test_standalone_deliveries(explore, name, first_fails):
     explore(copies(*map(generated, RIVALS[name]), first_fails))
 
 
+@pytest.mark.tier("matrix")
 def test_a_duplicate_that_reaches_the_handler_is_found(open_database):
     package = generated(MANAGED, changes=(Change("_core/sync/delivery", "if is_new:", "if True:"),))
     with pytest.raises(Violation, match="not applied exactly once"):

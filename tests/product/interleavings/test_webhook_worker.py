@@ -80,6 +80,7 @@ MUTATIONS = {
 }
 
 
+@pytest.mark.tier("matrix")
 @pytest.mark.parametrize("name", MUTATIONS)
 def test_the_search_finds_a_planted_fault(open_database, name):
     change, violation, first_seed, on, shape = MUTATIONS[name]

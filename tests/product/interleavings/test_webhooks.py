@@ -120,6 +120,7 @@ def test_sample_of_batches_in_opposite_orders(sample, first_fails_for):
     sample(requests(["a", "b"], ["b", "a"], first_fails_for=first_fails_for))
 
 
+@pytest.mark.tier("matrix")
 def test_finds_copies_that_collide_in_the_dead_letter_table(open_database):
     database = open_database("postgresql", "READ COMMITTED")
     scenario = requests(["a"], ["a"], changes=(NO_RETRY_OF_COLLISIONS,))

@@ -16,8 +16,6 @@ from tests.support.command_line import caller
 from tests.support.releases import Tree
 from tests.support.repositories import count
 
-pytestmark = pytest.mark.slow
-
 SPEC = "inbox: orders\ndialects: [sqlite, postgresql]\nconsumers: [credit]\ndead_letters: {max_failures: 3}\n"
 
 

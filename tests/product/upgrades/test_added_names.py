@@ -56,7 +56,7 @@ def test_a_claim_stores_both_keys(tmp_path, field, column):
     assert given == [marker.claim_idempotency_key_2] * 2
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("url", ["sqlite", "postgresql"], indirect=True)
 def test_the_names_stay_after_the_spec_frees_the_preferred_ones(tmp_path, monkeypatch, url):
     tree = Tree(tmp_path)

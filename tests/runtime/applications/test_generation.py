@@ -96,7 +96,6 @@ def test_the_next_steps_omit_the_sessions_argument(tmp_path, capsys):
     assert "webhooks(verify=verify)" in capsys.readouterr().err
 
 
-@pytest.mark.slow
 def test_mypy_finds_no_unreachable_code_with_any_session_factory(tmp_path):
     pytest.importorskip("mypy")
     spec = (

@@ -11,6 +11,8 @@ from tests.runtime.batches.shop import SPEC, Shop
 from tests.runtime.guards.handlers import sending
 from tests.support.generated import Change, generated
 
+pytestmark = pytest.mark.tier("matrix")
+
 
 def run(shop: Shop, statement: str) -> None:
     with shop.engine.begin() as connection:

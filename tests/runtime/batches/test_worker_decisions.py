@@ -64,7 +64,7 @@ def test_messages_whose_markers_a_handler_committed_are_dead_lettered(shop_on, o
     assert all(message in logged(caplog, logging.ERROR) for message in messages)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_a_failed_flush_after_an_escaped_commit_loses_no_other_message(shop_on):
     shop = shop_on("mariadb", spec=SPEC)
     reset(shop)

@@ -83,6 +83,7 @@ MUTANTS = {
 }
 
 
+@pytest.mark.tier("matrix")
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_mutant_is_detected(mutant: str) -> None:
     mutated = generated(SPEC, changes=(MUTANTS[mutant],)).consumers.fingerprint_of

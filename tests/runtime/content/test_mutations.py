@@ -11,6 +11,8 @@ from tests.support.crash import CRASH, CRASH_EXIT_CODE
 from tests.support.generated import Change, environment, generated
 from tests.support.outcomes import outcome_name
 
+pytestmark = pytest.mark.tier("matrix")
+
 # A delivery whose process is killed as soon as its transaction is committed.
 KILLED = f"""
 import os, sys

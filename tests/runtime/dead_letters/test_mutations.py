@@ -8,6 +8,8 @@ from tests.runtime.dead_letters import test_concurrency, test_failures
 from tests.runtime.dead_letters.harness import SPEC, Harness
 from tests.support.generated import Change, generated
 
+pytestmark = pytest.mark.tier("matrix")
+
 MUTATIONS: dict[str, tuple[Change, Callable[..., None], str]] = {
     "count before the handler": (
         Change("_core/deliveries/transitions", "status.attempts + 1\n", "status.attempts or 1\n"),

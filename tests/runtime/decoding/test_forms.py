@@ -139,7 +139,7 @@ def encoded_by_urllib3(fields):
 
 
 @pytest.mark.parametrize("encode", [encoded_by_werkzeug, encoded_by_httpx, encoded_by_urllib3])
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_empty_fields_as_libraries_encode_them(encode):
     fields = {"first": "", "id": "1", "line": "\r\n", "note": ""}
     body, content_type = encode(fields)

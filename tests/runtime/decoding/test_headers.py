@@ -84,7 +84,7 @@ def test_rabbitmq_message_with_two_keys_is_undecodable(kind, in_property, in_hea
     assert str(error).startswith("the property message_id and the header message_id differ")
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_rabbitmq_dead_letter_without_an_id_gets_none_when_it_is_sent_back():
     pytest.importorskip("aio_pika")
     broker = "api: async\nbroker: {kind: rabbitmq, client: faststream}\n"
@@ -101,7 +101,7 @@ def test_rabbitmq_dead_letter_without_an_id_gets_none_when_it_is_sent_back():
         key_of_copy({})
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_nats_dead_letter_that_is_sent_back_keeps_its_key():
     pytest.importorskip("nats")
     broker = "api: async\nbroker: {kind: nats, client: nats-py}\n"

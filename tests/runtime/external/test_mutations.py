@@ -13,6 +13,8 @@ from tests.runtime.external.harness import SPEC, ExternalInbox, Ledger
 from tests.support.databases import database
 from tests.support.generated import Change, generated
 
+pytestmark = pytest.mark.tier("matrix")
+
 MUTATIONS: dict[str, tuple[Change, Callable[..., None], str]] = {
     "token in the completion": (
         Change("_core/features/external/statements", "(matches_token, ", "("),

@@ -78,6 +78,7 @@ def test_distinct_ids_stay_distinct_without_the_runtime(setting: str, engine_wit
         assert not any(package.claim_credit(session, key) for key in keys)
 
 
+@pytest.mark.tier("matrix")
 @pytest.mark.parametrize("setting", SETTINGS[:2])
 def test_ids_bound_as_plain_text_would_collide(
     setting: str, counter: Counter, engine_with: Callable[[str], Engine]

@@ -106,7 +106,7 @@ def test_claim_counts_on_sqlalchemy_20(pytestconfig: pytest.Config, isolated_on:
     assert answer["counts"] == {name: expected(DRIVERS[name][0]) for name in installed}
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_claim_counts_on_the_oldest_sqlalchemy(
     pytestconfig: pytest.Config, isolated_on: Callable[..., Counter]
 ) -> None:
@@ -121,7 +121,7 @@ def test_claim_counts_on_the_oldest_sqlalchemy(
     assert "AtomicityError: the driver psycopg requires SQLAlchemy 2.0.40 or later" in done.stderr
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_claim_counts_on_the_oldest_python(pytestconfig: pytest.Config, isolated_on: Callable[..., Counter]) -> None:
     python = other_versions.oldest_python()
     oldest = "sqlalchemy[asyncio]==2.0.40", "psycopg==3.2.0", "psycopg-binary==3.2.0"

@@ -14,7 +14,7 @@ from sqlalchemy.orm import Session, sessionmaker
 from tests.support.generated import SYNC, generated
 from tests.support.library import runtime_module
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.tier("slow")
 
 
 class TimeLimit(Exception):

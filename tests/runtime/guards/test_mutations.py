@@ -26,6 +26,8 @@ from tests.runtime.guards.table_faults import alter_schema
 from tests.support.generated import ASYNC, SYNC, Change, generated
 from tests.support.sequences import cache_sequences
 
+pytestmark = pytest.mark.tier("matrix")
+
 Scenario = Callable[[Counter, Path], DeliveryResult]
 
 

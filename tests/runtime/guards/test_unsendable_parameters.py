@@ -50,7 +50,7 @@ def test_async_driver(async_deliverer):
     assert later == AFTERWARDS
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("mode", ["", "transaction: caller\n"], ids=["managed", "caller"])
 @pytest.mark.parametrize("runtime", ["", "runtime: none\nextras: []\n"], ids=["copy", "standalone"])
 def test_each_package_recovers_pg8000(counter_on, runtime, mode):

@@ -189,6 +189,7 @@ MUTANTS = {
 }
 
 
+@pytest.mark.tier("matrix")
 @pytest.mark.parametrize("rule", MUTANTS)
 def test_mutation_changes_the_outcomes(rule: str, counter_on: OPENED) -> None:
     on, change, versions, statuses = MUTANTS[rule]
@@ -196,6 +197,7 @@ def test_mutation_changes_the_outcomes(rule: str, counter_on: OPENED) -> None:
     assert deliver_versions(versioned(counter_on(on), change), *versions) == statuses
 
 
+@pytest.mark.tier("matrix")
 def test_version_stored_outside_the_transaction_would_lose_the_message(counter_on: OPENED) -> None:
     def fail(session: Session, message: str) -> None:
         raise LookupError

@@ -40,7 +40,7 @@ def test_a_package_without_commands_lists_what_enables_them(call, arguments, cod
     assert "purge: add `retention: 30d`" in (result.err if code else result.out)
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_printed_steps_enable_the_command(tmp_path):
     spec = tmp_path / "orders.yaml"
     spec.write_text(SMALLEST + "runtime: copy\nmigrations: none\n")

@@ -18,7 +18,7 @@ from tests.runtime.operations.tools import execute
 from tests.support.databases import database
 from tests.support.generated import generated
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.tier("slow")
 
 FORMER_KEY = {"event": uuid4(), "label": 'é "😀" \\', "token": b"\xab\x00z", "serial": 2**62 + 1, "tenant": "unknown"}
 OTHER_VALUES = {"event": uuid4(), "label": "other", "token": b"other", "serial": 2**62, "tenant": "globex"}

@@ -8,6 +8,8 @@ from tests.runtime.external.harness import SPEC, ExternalInbox
 from tests.runtime.operations import test_purge
 from tests.support.generated import Change, generated
 
+pytestmark = pytest.mark.tier("matrix")
+
 RETENTION = "_core/commands/purge/retention"
 NEEDED: dict[str, tuple[Change, Callable[..., None]]] = {
     "the last change of state": (

@@ -21,7 +21,7 @@ from tests.runtime.operations.tools import execute
 from tests.support.databases import database
 from tests.support.generated import generated
 
-pytestmark = pytest.mark.slow
+pytestmark = pytest.mark.tier("slow")
 
 PLAIN = """
 inbox: orders

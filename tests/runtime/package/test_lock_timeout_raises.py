@@ -48,7 +48,7 @@ def test_a_lock_timeout_raises_a_transient_error(spec, sqlite_url, monkeypatch):
     assert package.Outcome.IN_PROGRESS.value == "in progress"  # A leftover use would otherwise fail after the commit.
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("runtime", ["none", "copy"])
 @pytest.mark.parametrize("on", ["postgresql", "mysql", "mariadb"])
 def test_a_copy_that_times_out_on_a_server_raises(on, runtime, tmp_path, monkeypatch):

@@ -31,7 +31,7 @@ def calls(session: Session) -> None:
 """
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_mypy_reports_only_the_wrong_classes(tmp_path):
     pytest.importorskip("mypy")
     sources = package_sources((EXAMPLE / "orders.yaml").read_text())

@@ -10,6 +10,8 @@ from tests.runtime.races.failing_winners import two_fail
 from tests.support.databases import SHORT_LOCK_TIMEOUT
 from tests.support.generated import Change, generated
 
+pytestmark = pytest.mark.tier("matrix")
+
 
 def winner_commits(race: Race) -> str:
     winner, (loser,) = race.start(1)

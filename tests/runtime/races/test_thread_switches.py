@@ -177,6 +177,7 @@ def test_next_thread_may_use_the_connection_at_any_point(engine, name, scenario)
     assert (points == 0) is (name == "deduplicate" and scenario is duplicate)
 
 
+@pytest.mark.tier("matrix")
 def test_search_finds_a_call_between_checking_and_deleting_the_guard(engine):
     change = Change("_core/guards/guard", "GUARD_KEY in info and info[GUARD_KEY]", "info.get(GUARD_KEY)")
     package = generated(changes=(change,))

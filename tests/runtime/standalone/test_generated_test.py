@@ -16,7 +16,7 @@ from tests.runtime.operations.markers import left
 from tests.support.databases import database
 from tests.support.trees import generate, text_files
 
-pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("full_shutdown")]
+pytestmark = [pytest.mark.tier("slow"), pytest.mark.usefixtures("full_shutdown")]
 
 SPEC = """
 inbox: {name}

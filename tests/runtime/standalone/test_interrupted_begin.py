@@ -69,7 +69,7 @@ def rows_after_a_retry(package, interrupt, write, table, tmp_path):
             return connection.scalar(sa.select(sa.func.count()).select_from(table))
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("interrupt", [cancel_begin, leave_transaction_open, query_from_another_loop])
 @pytest.mark.parametrize("runtime", ["none", "copy"])
 @pytest.mark.parametrize("mode", ["managed", "caller"])
@@ -78,7 +78,7 @@ def test_connection_is_replaced_before_the_claim(runtime, mode, interrupt, tmp_p
     assert rows_after_a_retry(package, interrupt, deliver, package.Marker, tmp_path) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("interrupt", [cancel_begin, leave_transaction_open])
 def test_connection_is_replaced_before_a_dead_letter_is_written(interrupt, tmp_path):
     """No claim precedes the dead letter of an undecodable message, which is acknowledged next."""
@@ -86,7 +86,7 @@ def test_connection_is_replaced_before_a_dead_letter_is_written(interrupt, tmp_p
     assert rows_after_a_retry(package, interrupt, store_dead_letter, package.models.DeadLetter, tmp_path) == 1
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 @pytest.mark.parametrize("runtime", ["none", "copy"])
 @pytest.mark.parametrize("follows_query", [False, True])
 def test_transaction_that_has_ended_on_the_driver_is_accepted(runtime, follows_query, tmp_path):

@@ -11,6 +11,8 @@ from sqlalchemy.orm import scoped_session, sessionmaker
 from inboxgen.model.extras import Extra
 from tests.support.generated import consume, generated
 
+pytestmark = pytest.mark.tier("fast")
+
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nruntime: none\n"
 
 

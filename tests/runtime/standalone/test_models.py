@@ -41,7 +41,7 @@ def compare_server_defaults(repository):
 @pytest.mark.parametrize(
     ("name", "servers"), [("mixed", DRIVERS), ("alternate key", DRIVERS), ("schema", ["postgresql"])]
 )
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_alembic_check_is_silent(request, tmp_path, name, servers):
     repository = Repository(tmp_path)
     answer = repository.new(SPECS[name] + STANDALONE, "--init-alembic")

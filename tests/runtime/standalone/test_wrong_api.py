@@ -11,6 +11,8 @@ from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
 from tests.support.generated import generated
 
+pytestmark = pytest.mark.tier("fast")
+
 SPEC = "inbox: orders\ndialects: [sqlite]\nkey: {message_id: string(9)}\nconsumers: [credit]\n"
 OTHER_FACTORIES = {"sync": async_sessionmaker(), "async": sessionmaker()}
 

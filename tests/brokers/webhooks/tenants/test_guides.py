@@ -44,7 +44,6 @@ for tenant, signer in [("acme", "acme"), ("zeta", "zeta"), ("zeta", "acme"), ("A
 """
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="the guide's commands need a POSIX shell")
 def test_a_service_with_two_tenants(tmp_path):
     spec, *code = blocks(URLS)

@@ -28,7 +28,6 @@ def is_listening(port):
         return client.connect_ex(("127.0.0.1", port)) == 0
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="the guide's commands need a POSIX shell")
 def test_an_event_that_is_posted_twice_waits_for_the_worker_and_is_applied_once(tmp_path):
     pytest.importorskip("uvicorn")
@@ -58,7 +57,6 @@ def test_an_event_that_is_posted_twice_waits_for_the_worker_and_is_applied_once(
     terminal.run("python -m repos_inbox dead-letters check")
 
 
-@pytest.mark.slow
 @pytest.mark.skipif(sys.platform == "win32", reason="the guide's commands need a POSIX shell")
 def test_the_guides_test_goes_from_a_signed_request_to_its_effect(tmp_path):
     *setup, _serve, _post, _work = blocks(section("brokers/webhooks.md", "Receive an event"))

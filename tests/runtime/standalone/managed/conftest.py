@@ -28,18 +28,15 @@ consumers: [credit, email]
 {extras}""")
 
 
-def reused(test, *, needs_server=False):
-    """Return a copy of one of the runtime's tests, which runs in a reduced matrix with the fixtures of this folder.
-
-    Pass `needs_server` if the test chooses its server itself, so that the ids of its cases do not name it.
-    """
+def reused(test):
+    """Return a copy of one of the runtime's tests, which runs in a reduced matrix with the fixtures of this folder."""
 
     @wraps(test)
     def copy(**arguments):
         test(**arguments)
 
     copy.pytestmark = [mark for mark in getattr(test, "pytestmark", []) if mark.name != "reduced_matrix"]
-    return pytest.mark.reduced_matrix(pytest.mark.slow(copy) if needs_server else copy)
+    return pytest.mark.reduced_matrix(copy)
 
 
 @pytest.fixture(params=["single", "mixed", "all extras"])

@@ -31,7 +31,7 @@ def test_a_factory_of_context_managers_is_rejected(counter_on):
     assert counter.deliver(sessions=lambda: nullcontext(Session(counter.engine))) == rolled_back("TypeError")
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_the_guard_sends_no_statement_on_psycopg(counter_on):
     counter = counter_on("postgresql")
     sent = []

@@ -13,6 +13,8 @@ from tests.runtime.standalone.specs import UNRESERVED
 from tests.support.databases import database
 from tests.support.generated import generated, package_sources
 
+pytestmark = pytest.mark.tier("fast")
+
 FULL = f"""
 inbox: orders
 dialects: [{EVERY_DIALECT}]

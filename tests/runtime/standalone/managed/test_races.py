@@ -64,3 +64,9 @@ def test_uncommitted_marker_of_a_second_claimant_is_not_a_duplicate(race):
         end = race.deliver(*race.instance_pool.take(1))
     assert end == "PROCESSED"
     assert (race.credits, race.markers) == (1, 1)
+
+
+@pytest.mark.tier("fast")
+@pytest.mark.parametrize(("full_race", "package_for"), [(("sqlite", "wal"), "single")], indirect=True, ids=["sqlite"])
+def test_a_race_without_a_server(race, full_race):
+    test_effect_is_applied_once_across_runtimes(race, full_race, first="standalone")

@@ -50,7 +50,7 @@ def deliver(counter, api, listener, **session_options):
 @pytest.mark.parametrize("api", ["sync", "async"])
 @pytest.mark.parametrize("extras", [NO_EXTRAS, ALL_EXTRAS], ids=["no extras", "all extras"])
 @pytest.mark.parametrize("mode", ["conditional_savepoint", "create_savepoint"])
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_a_listener_that_leaves_a_transaction_open_loses_no_message(full_counter_on, api, extras, mode):
     counter = full_counter_on("postgresql", standalone("postgresql", api, extras))
     result = deliver(counter, api, leave_open, join_transaction_mode=mode)
@@ -85,7 +85,7 @@ def test_releasing_a_savepoint_on_sqlite_is_no_commit(full_counter_on, api, extr
     assert result == PROCESSED
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_a_handler_may_leave_a_savepoint_open(full_counter_on):
     counter = full_counter_on("postgresql", standalone("postgresql", extras=ALL_EXTRAS))
     testing = import_module(f"{counter.package.__name__}.testing")
@@ -95,7 +95,7 @@ def test_a_handler_may_leave_a_savepoint_open(full_counter_on):
     assert counter.deliver(leave_savepoint_open) == PROCESSED
 
 
-@pytest.mark.slow
+@pytest.mark.tier("slow")
 def test_an_async_handler_may_leave_a_savepoint_open_under_simulated_commits(full_counter_on):
     counter = full_counter_on("postgresql", standalone("postgresql", "async", ALL_EXTRAS))
     testing = import_module(f"{counter.package.__name__}.testing")
