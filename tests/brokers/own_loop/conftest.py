@@ -1,6 +1,4 @@
 import shutil
-import subprocess
-import sys
 from contextlib import ExitStack, closing
 from functools import cache
 
@@ -8,7 +6,8 @@ import psycopg
 import pytest
 
 from tests.brokers.own_loop.harness import EXAMPLE, FAULTY_ERROR_LISTENER, PAYMENTS, Service
-from tests.support.generated import environment, python_path
+from tests.support.generated import python_path
+from tests.support.printed import run_command
 
 
 @pytest.fixture(scope="session")
@@ -19,8 +18,7 @@ def generate(tmp_path_factory):
     def generate(spec):
         folder = tmp_path_factory.mktemp("own_loop")
         (folder / "spec.yaml").write_text(spec)
-        command = [sys.executable, "-m", "inboxgen", "new", "spec.yaml"]
-        subprocess.run(command, cwd=folder, env=environment(), check=True, stdout=subprocess.DEVNULL)
+        run_command("inboxgen new spec.yaml", cwd=folder)
         return folder
 
     return generate

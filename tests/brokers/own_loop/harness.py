@@ -15,6 +15,7 @@ from typing import Protocol
 
 from tests.support.faulty_error import FaultyError
 from tests.support.generated import environment
+from tests.support.warm_start import warm
 
 EXAMPLE = Path(__file__).parents[3] / "examples" / "own_loop"
 WAIT_SECONDS = 120
@@ -116,6 +117,8 @@ class Service:
             name = f"instance-{self._starts}"
             variables = self._variables | settings | {"PGAPPNAME": name}
             command = [sys.executable, "-u", *(arguments or [self._script])]
+            if not arguments:  # Other programs are frameworks, whose start-up and forks are under test.
+                variables = warm(variables)
             with self._log.open("ab") as log:
                 self._instances[name] = subprocess.Popen(command, cwd=cwd, env=variables, stdout=log, stderr=log)
 

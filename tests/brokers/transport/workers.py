@@ -15,6 +15,7 @@ from sqlalchemy import Engine
 
 from tests.brokers.transport.blocking import async_url, is_async
 from tests.support.generated import environment
+from tests.support.warm_start import warm
 
 TIMEOUT_SECONDS = 60
 
@@ -26,7 +27,7 @@ class ForkServer:
         """The folders in `libraries` take precedence over the installed packages."""
         command = [sys.executable, "-m", "tests.brokers.transport.fork_server"]
         self._process = subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=environment(*libraries), text=True
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=warm(environment(*libraries)), text=True
         )
         self._lock = Lock()
 

@@ -18,6 +18,7 @@ from tests.databases.probe.damage import DROP_FAMILY, EVERY, KEY, SWALLOW
 from tests.runtime.content.shop import ASYNC_DRIVERS
 from tests.runtime.external.harness import ASYNC_SPEC
 from tests.support.generated import environment, generated
+from tests.support.warm_start import warm
 
 InboxFactory = Callable[[str], Probed]
 
@@ -83,7 +84,7 @@ def command(package: str, url: URL, *arguments: str) -> list[str]:
 
 def run(package: str, url: URL, *arguments: str) -> subprocess.CompletedProcess[str]:
     completed = command(package, url, *arguments)
-    return subprocess.run(completed, env=environment(), capture_output=True, text=True, check=False, timeout=60)
+    return subprocess.run(completed, env=warm(environment()), capture_output=True, text=True, check=False, timeout=60)
 
 
 DAMAGES: tuple[tuple[str, str, tuple[str, ...], tuple[str, ...]], ...] = (
@@ -135,7 +136,9 @@ def test_killed_probe_leaves_no_marker(probed_on: InboxFactory) -> None:
         f"SELECT COUNT(*) FROM pg_stat_activity WHERE usename = '{url.username}' AND state = 'idle in transaction'"
     )
     with probed.owner.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
-        process: Any = subprocess.Popen(command(probed.package.__name__, url, "probe", "--live"), env=environment())
+        process: Any = subprocess.Popen(
+            command(probed.package.__name__, url, "probe", "--live"), env=warm(environment())
+        )
         while not connection.exec_driver_sql(working).scalar():
             assert process.poll() is None
             time.sleep(0.02)

@@ -13,6 +13,7 @@ from tests.conftest import missing
 from tests.databases.sql_server.deliveries import SPEC
 from tests.databases.sql_server.stand_in import DRIVERS
 from tests.support.generated import generated
+from tests.support.warm_start import warm
 
 HANDLER = """\
 from sqlalchemy import text
@@ -49,7 +50,7 @@ def test_worker_processes_a_redelivered_message_once(new_bench, stand_in, driver
         for message in ("first", "first", "last"):
             queue.send({"message": message}, message)
         arguments = ["run", f"credit={queue.name}", "--concurrency", "1", "--url", url, "--broker", rabbitmq.URL]
-        with subprocess.Popen([sys.executable, "-m", "orders_inbox", *arguments], cwd=tmp_path) as worker:
+        with subprocess.Popen([sys.executable, "-m", "orders_inbox", *arguments], cwd=tmp_path, env=warm()) as worker:
             try:
                 deadline = time.monotonic() + 120
                 while bench.count("last") != (1, 1):

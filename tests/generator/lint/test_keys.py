@@ -9,6 +9,7 @@ import pytest
 from inboxgen.diagnostics.explain import explain
 from tests.generator.lint.conftest import SPEC
 from tests.support.pages import blocks
+from tests.support.warm_start import warm
 
 KEY = "key: {event_id: string(255), tenant: ascii(40)}\n"
 MODES = {
@@ -137,7 +138,7 @@ def test_calls_that_raise_are_reported(project, mode):
         found = [(entry["path"], entry["line"], entry["code"]) for entry in warnings(project, *arguments)]
         assert found == project.marks(r"# (W119)")
     if mode != "runtime":  # That package needs the runtime's wheel.
-        subprocess.run([sys.executable, "-c", RUN_CALLS], check=True)
+        subprocess.run([sys.executable, "-c", RUN_CALLS], env=warm(), check=True)
 
 
 def test_message_names_the_fields(project):

@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 
 from tests.support.pages import assert_excerpt
+from tests.support.warm_start import warm
 
 FILE_HEADER = re.compile(r"# (Add to )?(\S+)\n")
 EXPORT = re.compile(r"^export (\w+)=(\S+)$", re.MULTILINE)
@@ -16,10 +17,10 @@ INSTALLED = str(Path(__file__).with_name("installed"))
 class Terminal:
     """A working directory, with exported variables that persist between commands."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, *, starts_warm=True):
         self.directory = directory
         self.output = ""
-        self.environment = os.environ | {
+        self.environment = (warm() if starts_warm else os.environ) | {
             "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"])),
             "PYTHONPATH": os.pathsep.join(filter(None, (INSTALLED, os.environ.get("PYTHONPATH")))),
             # `pip install` then only confirms that the installed version meets the documented requirement.

@@ -13,6 +13,7 @@ from tests.product.docs.mail_server import mail_server
 from tests.support.generated import generated
 from tests.support.pages import snippets
 from tests.support.trees import generate
+from tests.support.warm_start import warm
 
 PAGE = "publishing.md"
 CONFTEST = """
@@ -45,7 +46,7 @@ def test_the_handler_passes_its_test(key_from, tmp_path):
     (tmp_path / "conftest.py").write_text(CONFTEST)
 
     command = [sys.executable, "-m", "pytest", "--disable-plugin-autoload", "test_page.py"]
-    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    result = subprocess.run(command, cwd=tmp_path, env=warm(), capture_output=True, text=True, check=False)
 
     assert "1 passed" in result.stdout, result.stdout + result.stderr
 

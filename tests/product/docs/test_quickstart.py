@@ -45,7 +45,8 @@ print(getattr(orders_inbox, "consume_" + sys.argv[1])(sessions, key, message).ou
 
 @pytest.fixture(scope="module")
 def quickstart(tmp_path_factory):
-    terminal = Terminal(tmp_path_factory.mktemp("quickstart"))
+    """Follow the quickstart in real new processes, which find a missing import."""
+    terminal = Terminal(tmp_path_factory.mktemp("quickstart"), starts_warm=False)
     follow(terminal, STEPS)
     return terminal
 

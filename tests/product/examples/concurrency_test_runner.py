@@ -17,6 +17,7 @@ from tests.support.generated import python_path
 from tests.support.library import runtime_folder
 from tests.support.matrix import FULL_MATRIX
 from tests.support.trees import inbox, tree
+from tests.support.warm_start import warm
 
 UNWRITTEN = re.compile(r"raise (NotImplementedError|NotApplied)\(.*\)")
 
@@ -101,7 +102,7 @@ def run_concurrency_test(
     return subprocess.run(
         [program, "-q", "-rfEs", "-p", "no:cacheprovider", "-k", only, *options, f"tests/test_{inbox.module}.py"],
         cwd=folder,
-        env=environment,
+        env=warm(environment),
         capture_output=True,
         text=True,
         check=False,

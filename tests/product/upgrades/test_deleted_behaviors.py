@@ -12,6 +12,7 @@ from inboxgen.diagnostics import RepositoryError
 from inboxgen.model.upgrades import BEHAVIOR_CHANGES
 from inboxgen.repository.lock.file import parse_lock
 from tests.support.releases import COMMITS, Tree, recorded, released_broker_tree, released_path
+from tests.support.warm_start import warm
 
 DELETED = (
     "dead_letter_old_records",
@@ -122,7 +123,7 @@ def list_deleted_behaviors(tree):
 
 def output_of(program, tree, argument):
     command = [sys.executable, "-B", "-c", program, argument]
-    return " ".join(subprocess.check_output(command, cwd=tree.root, text=True).split())
+    return " ".join(subprocess.check_output(command, cwd=tree.root, env=warm(), text=True).split())
 
 
 @pytest.fixture

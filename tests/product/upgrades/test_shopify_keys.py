@@ -8,6 +8,7 @@ from pathlib import Path
 
 from tests.support.releases import Tree
 from tests.support.typed_producers import with_handles
+from tests.support.warm_start import warm
 
 
 def test_released_tree_needs_no_confirmation_and_has_the_same_key_in_both_spellings(tmp_path):
@@ -18,5 +19,5 @@ def test_released_tree_needs_no_confirmation_and_has_the_same_key_in_both_spelli
     assert tree.lock.head == head
     for header in ("X-Shopify-Webhook-Id", "Shopify-Webhook-Id"):
         command = [sys.executable, "-m", "orders_inbox", "decode", "-", "--json", "--header", f"{header}=w1"]
-        output = subprocess.check_output(command, cwd=tree.root, input=b"{}")
+        output = subprocess.check_output(command, cwd=tree.root, env=warm(), input=b"{}")
         assert json.loads(output)[0]["key"] == {"event_id": "w1"}

@@ -10,6 +10,7 @@ from inboxgen.spec import from_normal_form, load, normal_form
 from tests.runtime.applications import flask_shop
 from tests.runtime.applications.conftest import on_postgresql
 from tests.support.generated import SYNC, environment
+from tests.support.warm_start import warm
 
 HANDLER = """
 from tests.runtime.applications.flask_shop import Post, db
@@ -45,7 +46,7 @@ def run_generated_test(shop, tmp_path, selection, conftest=CONFTEST):
     assert new(tmp_path, flask_shop.SPEC) == 0
     (tmp_path / "flask_shop_inbox/handlers/publish.py").write_text(HANDLER)
     (tmp_path / "conftest.py").write_text(conftest)
-    variables = environment() | {
+    variables = warm(environment()) | {
         "FLASK_SHOP_INBOX_TEST_URL": shop.engine.url.render_as_string(hide_password=False),
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
     }

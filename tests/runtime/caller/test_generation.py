@@ -14,6 +14,7 @@ from tests.product.examples.concurrency_test_runner import migrate, repository, 
 from tests.runtime.caller.application import SPEC, with_one_dialect
 from tests.support.generated import generated, package_sources
 from tests.support.trees import files, generate, inbox
+from tests.support.warm_start import warm
 
 MANAGED = """\
 inbox: orders
@@ -127,7 +128,7 @@ def test_autogenerate_needs_no_global_listener_on_postgresql(postgresql_url, tmp
 
 def deliver(folder, call, names):
     command = [sys.executable, "-c", PRELUDE.format(names=names) + call]
-    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    done = subprocess.run(command, cwd=folder, env=warm(), capture_output=True, text=True, check=False)
     return done.stdout.split() if done.returncode == 0 else done.stderr
 
 

@@ -11,6 +11,7 @@ from sqlalchemy import event, select
 
 from tests.runtime.dead_letters.harness import ASYNC_DRIVERS, Harness, fail
 from tests.support.generated import environment
+from tests.support.warm_start import warm
 
 # Successive workers receive the message and are killed while handling it, as by the OOM killer.
 CRASHING_WORKERS = """
@@ -67,7 +68,7 @@ def test_a_message_that_kills_its_worker_is_dead_lettered(on: str, harness_on: C
     harness = harness_on(on)
     url = harness.engine.url.render_as_string(hide_password=False)
     command = [sys.executable, "-c", CRASHING_WORKERS, harness.package.__name__, url, harness.id]
-    completed = subprocess.run(command, env=environment(), capture_output=True, text=True, check=True)
+    completed = subprocess.run(command, env=warm(environment()), capture_output=True, text=True, check=True)
     assert completed.stdout == "4 0\n"  # the first delivery is not a redelivery, so it is not counted
     assert harness.letter == (3, "dead", "died")
     assert harness.effects == 0
@@ -127,7 +128,7 @@ def test_killed_and_concurrent_replays_apply_once(on: str, harness_on: Callable[
     url = posts[0].engine.url.render_as_string(hide_password=False)
     letters = [f"{harness.id}:{harness.letters[0].id}" for harness in posts]
     command = [sys.executable, "-c", CRASHING_REPLAYS, posts[0].package.__name__, url, *letters]
-    completed = subprocess.run(command, env=environment(), capture_output=True, text=True, check=True)
+    completed = subprocess.run(command, env=warm(environment()), capture_output=True, text=True, check=True)
     outcome = [line.partition(": ")[2] for line in completed.stdout.splitlines()]
     assert outcome[0].startswith("not found")
     assert outcome.count("handled") == 1

@@ -13,6 +13,7 @@ from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, apply, fail, rol
 from tests.runtime.guards.pg8000_errors import HALF_AN_EMOJI
 from tests.support import shop
 from tests.support.generated import SYNC, environment, generated
+from tests.support.warm_start import warm
 
 ONE_CONNECTION = {"pool_size": 1, "max_overflow": 0}
 # The failing delivery shows that the connection still begins a transaction.
@@ -58,7 +59,7 @@ def test_each_package_recovers_pg8000(counter_on, runtime, mode):
     package = generated(SYNC + runtime + mode)
     url = counter_on("postgresql").engine.url.render_as_string(hide_password=False)
     command = [sys.executable, "-m", "tests.runtime.guards.pg8000_errors", package.__name__, url]
-    report = json.loads(subprocess.check_output(command, env=environment(), timeout=60))
+    report = json.loads(subprocess.check_output(command, env=warm(environment()), timeout=60))
 
     assert {name: (case["status"], case["keeps_connection"]) for name, case in report.items()} == {
         "bad_string": ("OTHER", True),

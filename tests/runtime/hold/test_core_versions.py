@@ -12,6 +12,7 @@ import sqlalchemy as sa
 from tests.runtime.hold.packages import package
 from tests.support.generated import environment
 from tests.support.releases import Tree, recorded
+from tests.support.warm_start import warm
 
 WITHOUT_VERSION = recorded("0.23", "standalone_batch")
 # Imports the packages in its arguments, claims a message with each, and prints the results.
@@ -40,7 +41,7 @@ ADVICE = "Run `inboxgen regenerate` for all of them"
 def run(folder, *packages):
     """Return what the program printed, and the packages whose claims are stored."""
     command = [sys.executable, "-c", PROGRAM, *packages]
-    lines = subprocess.check_output(command, env=environment(), text=True, cwd=folder).splitlines()
+    lines = subprocess.check_output(command, env=warm(environment()), text=True, cwd=folder).splitlines()
     with sa.create_engine(f"sqlite:///{folder}/shop.db", poolclass=sa.NullPool).connect() as connection:
         return lines, connection.exec_driver_sql("SELECT message_id FROM inbox ORDER BY id").scalars().all()
 

@@ -11,6 +11,7 @@ import pytest
 from inboxgen.runtime.worker.logs import forward_client_errors
 from tests.runtime.operations.specs import RABBITMQ
 from tests.support.generated import environment, generated
+from tests.support.warm_start import warm
 
 pytestmark = pytest.mark.usefixtures("full_shutdown")
 
@@ -90,7 +91,9 @@ def test_run_logs_the_errors_of_a_real_client():
     with socket.socket() as not_listening:
         not_listening.bind(("127.0.0.1", 0))
         command += ["--broker", f"amqp://user:hunter2@127.0.0.1:{not_listening.getsockname()[1]}/"]
-        result = subprocess.run(command, env=environment(), capture_output=True, text=True, check=False, timeout=60)
+        result = subprocess.run(
+            command, env=warm(environment()), capture_output=True, text=True, check=False, timeout=60
+        )
     assert result.returncode == 3
     assert any("ERROR pika." in line and "ConnectionRefusedError" in line for line in result.stderr.splitlines())
     assert "hunter2" not in result.stderr

@@ -8,6 +8,7 @@ import sys
 import pytest
 
 from tests.support import trees
+from tests.support.warm_start import warm
 
 HANDLER = """\
 from uuid import UUID
@@ -45,7 +46,7 @@ def test_only_its_own_rows_are_deleted(deploy, postgresql_url, tmp_path, example
 
     command = [sys.executable, "-m", "pytest", "-k", "applies_a_message_once and credit"]
     environment = {**os.environ, inbox.test_variable: url, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTEST_ADDOPTS": ""}
-    result = subprocess.run(command, cwd=tree, env=environment, capture_output=True, text=True, check=False)
+    result = subprocess.run(command, cwd=tree, env=warm(environment), capture_output=True, text=True, check=False)
     assert result.returncode == 0 and "1 passed" in result.stdout, result.stdout + result.stderr
     with outbox.engine.connect() as connection:
         assert sorted(row.aggregateid for row in connection.execute(outbox.table.select())) == ["earlier", "later"]

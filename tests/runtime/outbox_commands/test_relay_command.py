@@ -11,6 +11,7 @@ import pytest
 
 from tests.runtime.outbox_commands.harness import SECRET
 from tests.support.generated import environment, generated
+from tests.support.warm_start import warm
 
 pytestmark = pytest.mark.usefixtures("full_shutdown")
 
@@ -63,7 +64,7 @@ def start(outbox, api, log):
     with ExitStack() as stack, log.open("w") as output:
 
         def start_relay(*arguments):
-            process = subprocess.Popen([*command, *arguments], env=environment(), stdout=output, stderr=output)
+            process = subprocess.Popen([*command, *arguments], env=warm(environment()), stdout=output, stderr=output)
             stack.enter_context(process)
             stack.callback(process.kill)
             return process

@@ -9,6 +9,7 @@ from threading import Thread
 from typing import Any
 
 from tests.support.generated import ROOT, environment
+from tests.support.warm_start import warm
 
 TIMEOUT_SECONDS = 30
 
@@ -23,7 +24,7 @@ class Instance:
             stdout=subprocess.PIPE,
             text=True,
             cwd=ROOT,
-            env=environment(),
+            env=warm(environment()),
         )
         self._events: Queue[dict[str, Any]] = Queue()
         Thread(target=self._listen, daemon=True).start()

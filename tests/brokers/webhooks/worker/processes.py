@@ -6,6 +6,7 @@ import time
 from contextlib import contextmanager
 
 from tests.support.generated import environment
+from tests.support.warm_start import warm
 
 WAIT_SECONDS = 120
 
@@ -27,7 +28,7 @@ def running_worker(package, folder, *options, url=None):
     """Yield a worker for the consumer `credit`. It can import the modules in `folder`."""
     connection = ["--url", url.render_as_string(hide_password=False)] if url else []
     command = [sys.executable, "-m", package, "run", "credit", *connection, *options]
-    with Worker(command, cwd=folder, env=environment(folder)) as worker:
+    with Worker(command, cwd=folder, env=warm(environment(folder))) as worker:
         try:
             yield worker
         finally:
