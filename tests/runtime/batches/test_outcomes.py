@@ -11,7 +11,6 @@ WAYS: dict[str, Callable[[Handler], Handler]] = {"credit": lambda handler: handl
 BOTH = pytest.mark.parametrize("consumer", WAYS)
 
 
-@pytest.mark.reduced_matrix("sqlite*", "*-40-credit")
 @BOTH
 @pytest.mark.parametrize("count", [0, 1, 2, 40])
 def test_each_effect_happens_once(any_shop: Shop, consumer: str, count: int) -> None:
@@ -39,7 +38,6 @@ def check_mixed_batch(shop: Shop, consumer: str, count: int) -> None:
     assert shop.processed_exactly(messages)
 
 
-@pytest.mark.reduced_matrix("sqlite*")
 @BOTH
 def test_each_message_has_its_own_outcome(any_shop: Shop, consumer: str) -> None:
     check_mixed_batch(any_shop, consumer, 40)

@@ -29,7 +29,6 @@ def store_in_service(mode, session, name="effect"):
         writer.commit()
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("ending", ["close", "rollback", "raise"])
 @pytest.mark.parametrize("is_caught", [False, True])
 def test_undoing_a_nested_services_commit_fails_the_delivery(app, mode, ending, is_caught):
@@ -75,7 +74,6 @@ WRITES = {
 
 
 @on("postgresql")
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("write", WRITES)
 def test_undoing_an_enclosing_services_write_fails_the_delivery(app, mode, write):
     def handle(session):
@@ -90,7 +88,6 @@ def test_undoing_an_enclosing_services_write_fails_the_delivery(app, mode, write
 
 
 @on("postgresql", "mysql", "mariadb")
-@pytest.mark.reduced_matrix
 def test_a_service_may_undo_its_own_write_after_a_reader_has_committed(app, mode):
     def handle(session):
         with mode.service_session(session) as writer, mode.service_session(session) as reader:
@@ -106,7 +103,6 @@ def test_a_service_may_undo_its_own_write_after_a_reader_has_committed(app, mode
 
 
 @on("postgresql", "mysql", "mariadb")
-@pytest.mark.reduced_matrix
 def test_undoing_a_write_on_the_drivers_connection_fails_the_delivery(app, mode):
     def handle(session, overlaps=True):
         with mode.service_session(session) as reader:
@@ -132,7 +128,6 @@ READS = {
 }
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("query", READS)
 def test_nested_services_can_read_and_close(app, mode, query):
     def handle(session):
@@ -151,7 +146,6 @@ def test_nested_services_can_read_and_close(app, mode, query):
 
 
 @on("sqlite", "postgresql")
-@pytest.mark.reduced_matrix
 def test_services_can_undo_their_own_writes(app, mode):
     def handle(session):
         with mode.service_session(session) as first:
@@ -169,7 +163,6 @@ def test_services_can_undo_their_own_writes(app, mode):
 
 
 @on("postgresql")
-@pytest.mark.reduced_matrix
 def test_a_rollback_after_a_failed_flush_undoes_no_later_write(app, mode):
     def handle(session):
         with mode.service_session(session) as first:
@@ -246,7 +239,6 @@ def lose_a_write(mode, session):
 
 
 @on("postgresql")
-@pytest.mark.reduced_matrix
 def test_rolling_back_the_enclosing_savepoint_allows_a_retry(app, mode):
     def handle(session):
         with pytest.raises(mode.package.AtomicityError, match=UNDID), session.begin_nested():

@@ -91,7 +91,6 @@ def assert_redelivery_succeeds(app, session, owner):
 # SQLAlchemy warns when a connection has ended the savepoint that a session joined it with.
 @pytest.mark.filterwarnings("error::sqlalchemy.exc.SAWarning", "ignore:nested transaction already deassociated")
 @with_each_owner
-@pytest.mark.reduced_matrix("psycopg-*", "asyncpg-*", "sqlite3-*")
 def test_end_fails_after_a_block_ended_the_transaction(app, owner):
     with app.session() as session:
         for name, ending in ENDINGS.items():

@@ -14,12 +14,9 @@ from tests.runtime.dead_letters.letter_table import LetterTable
 from tests.support.command_line import Call, caller
 from tests.support.databases import database
 from tests.support.generated import generated
-from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import NoServer
 
 EVERY_SETUP = [f"{on} {api}" for on in ASYNC_DRIVERS for api in ("sync", "async")]
-# The sync code is derived from the async code, so MySQL and MariaDB take one API each.
-MAIN_SETUPS = [setup for setup in EVERY_SETUP if setup not in ("mysql async", "mariadb sync")]
 
 
 @pytest.fixture(scope="session")
@@ -54,7 +51,7 @@ def call(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) ->
     return caller(monkeypatch, capsys)
 
 
-@pytest.fixture(params=EVERY_SETUP if FULL_MATRIX else MAIN_SETUPS)
+@pytest.fixture(params=EVERY_SETUP)
 def harness(request: pytest.FixtureRequest, harness_on: Callable[..., Harness]) -> Harness:
     """Provide a new message on each database, sync and async."""
     return harness_on(*request.param.split())

@@ -17,7 +17,6 @@ from tests.support.databases import database
 from tests.support.generated import generated
 
 
-@pytest.mark.reduced_matrix("psycopg-*", "asyncpg-*", "pymysql-on-mysql-*", "*-batch")
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("driver", ALL_DRIVERS)
 def test_every_value_is_stored_and_the_first_stays(driver, way, engine_on, monkeypatch):

@@ -101,7 +101,6 @@ VALID_HANDLERS = [
 ]
 
 
-@pytest.mark.reduced_matrix("*sqlite*", "*-psycopg", "*-pymysql", "streamed_in_part-*")
 @pytest.mark.parametrize("driver", [name for name, (_, _, is_async) in DRIVERS.items() if not is_async])
 @pytest.mark.parametrize("work", VALID_HANDLERS)
 def test_valid_handler_is_accepted(

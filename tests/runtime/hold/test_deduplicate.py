@@ -12,7 +12,7 @@ from tests.runtime.hold.drivers import ALL_DRIVERS, REAL_DRIVERS, SAFE_TO_REFUSE
 from tests.runtime.hold.mistakes import commit_on_dbapi
 from tests.runtime.hold.tables import Part
 
-pytestmark = pytest.mark.filterwarnings("error::sqlalchemy.exc.SAWarning")
+pytestmark = [pytest.mark.tier("local"), pytest.mark.filterwarnings("error::sqlalchemy.exc.SAWarning")]
 each_rollback = pytest.mark.parametrize("roll_back", [Session.rollback, roll_back_by_method], ids=["session", "driver"])
 MYSQL_DRIVERS = drivers_of("mariadb", "mysql")
 NOTHING = ("", set())

@@ -12,6 +12,8 @@ from tests.runtime.hold.limits import REPEATS_WORK, listed_result
 from tests.runtime.hold.mistakes import COMMITS, commit_on_driver
 from tests.runtime.hold.tables import NOTHING
 
+pytestmark = pytest.mark.tier("local")
+
 STOPPED = [
     (name, driver)
     for name, mistake in COMMITS.items()

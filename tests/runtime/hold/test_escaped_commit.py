@@ -92,7 +92,6 @@ def test_every_marker_of_a_failed_batch_is_deleted(app):
 
 
 @on(*(driver for driver in DRIVERS if driver != "psycopg2"))  # It accepts no wrapper for a connection.
-@pytest.mark.reduced_matrix
 @each_form
 def test_marker_stays_after_its_own_commit_raised(app, form):
     """The server has committed, and an exception arrives before the driver returns."""

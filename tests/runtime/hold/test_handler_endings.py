@@ -25,7 +25,7 @@ from tests.runtime.hold.ending_sql import BY_SERVER, EVERYWHERE
 from tests.runtime.hold.mistakes import MISTAKES, after_a_write, caught, execute
 from tests.runtime.hold.tables import NOTHING
 
-pytestmark = pytest.mark.filterwarnings("ignore:transaction already deassociated")
+pytestmark = [pytest.mark.tier("local"), pytest.mark.filterwarnings("ignore:transaction already deassociated")]
 # The code of a standalone package depends on whether its spec has other dialects, and on `extras`.
 STANDALONE = [("none", "all extras"), ("none", "mixed"), ("none", "single")]
 each_package = pytest.mark.parametrize(("runtime", "variant"), [("copy", "runtime"), *STANDALONE])

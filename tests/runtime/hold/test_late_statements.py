@@ -7,7 +7,6 @@ from tests.runtime.hold.application import BLOCK, GUARDED_FORMS, sql, write
 from tests.runtime.hold.drivers import MAIN_DRIVERS, SQLITE, on
 from tests.runtime.hold.tables import NOTHING
 
-pytestmark = pytest.mark.reduced_matrix
 each_form = pytest.mark.parametrize("form", GUARDED_FORMS)
 LAST_ID = {"postgresql": "lastval()", "sqlite": "last_insert_rowid()"}
 ORDERS = sa.Table("late_order", sa.MetaData(), sa.Column("id", sa.Integer, primary_key=True))

@@ -11,6 +11,8 @@ from tests.runtime.hold.drivers import EVERY_DRIVER, MYSQL, REAL_DRIVERS, SQLITE
 from tests.runtime.hold.mistakes import after_a_write, caught, execute, roll_back_on_driver
 from tests.runtime.hold.tables import NOTHING
 
+pytestmark = pytest.mark.tier("local")
+
 # These cannot refuse a commit.
 MYSQL_DRIVERS = drivers_of("mariadb", "mysql")
 WRITE_B = "INSERT INTO work VALUES ('b')"

@@ -8,7 +8,7 @@ from tests.runtime.hold.drivers import EVERY_DRIVER, POSTGRESQL, on
 from tests.runtime.hold.limits import REJECTED, WITHOUT_A_BLOCK, guarded_result, listed_result
 from tests.runtime.hold.mistakes import MISTAKES, caught, execute, send_with_mistake
 
-pytestmark = pytest.mark.filterwarnings("ignore:transaction already deassociated")
+pytestmark = [pytest.mark.tier("local"), pytest.mark.filterwarnings("ignore:transaction already deassociated")]
 every_mistake = pytest.mark.parametrize(
     ("name", "driver"), [(name, driver) for name, mistake in MISTAKES.items() for driver in mistake.drivers]
 )

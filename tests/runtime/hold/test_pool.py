@@ -206,7 +206,6 @@ def test_timeout_during_the_work(app, form):
 
 
 @on_async(*EVERY_DRIVER)
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("form", GUARDED_FORMS)
 def test_canceled_at_each_await(app, driver, form):
     def is_canceled_at(count):
@@ -227,7 +226,6 @@ def test_canceled_at_each_await(app, driver, form):
 
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
 @on("psycopg", "asyncpg", "sqlite3", "aiosqlite", "pymysql")
-@pytest.mark.reduced_matrix
 @each_form
 @pytest.mark.parametrize("work", [write, lambda db: (write(db), fail())], ids=["succeeds", "fails"])
 def test_signal_handler_raises_at_each_call(app, form, work):

@@ -138,7 +138,6 @@ def with_inbox(route, work):
 @on(*MAIN_DRIVERS)
 @pytest.mark.parametrize("program", RESULTS)
 @pytest.mark.parametrize("expires", [True, False])
-@pytest.mark.reduced_matrix("*sqlite3")
 def test_a_program_has_the_same_result(app, program, expires):
     for run in (without_inbox, with_inbox):
         reset(app.tables)

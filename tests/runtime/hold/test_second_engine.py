@@ -180,7 +180,6 @@ FOR_STATEMENTS = [
 @on("psycopg", "psycopg2", "pymysql", "sqlite3")
 @EVERY_FORM
 @pytest.mark.parametrize("options", FOR_STATEMENTS, ids=lambda options: next(iter(options)))
-@pytest.mark.reduced_matrix
 def test_options_for_later_statements_apply_after_the_claim(app, form, options):
     def work(db):
         write(db)

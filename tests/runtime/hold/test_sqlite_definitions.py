@@ -12,8 +12,6 @@ from tests.runtime.hold.application import BLOCK, EXPLICIT, GUARDED_FORMS, await
 from tests.runtime.hold.drivers import SQLITE, on
 from tests.support.pages import snippets
 
-pytestmark = pytest.mark.reduced_matrix
-
 REMEDY = "in a listener for the engine's `connect` event. See `inboxgen explain docs/reference/databases.md`"
 EXTENSION = """
 #include <sqlite3ext.h>

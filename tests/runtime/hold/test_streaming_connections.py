@@ -42,7 +42,6 @@ def check_every_form(app):
 
 @on(*POSTGRESQL, "pymysql", "aiomysql")
 @streaming
-@pytest.mark.reduced_matrix
 def test_new_messages_and_duplicates(app, options):
     with streamed(app, options):
         check_every_form(app)
@@ -51,7 +50,6 @@ def test_new_messages_and_duplicates(app, options):
 @on("psycopg", "asyncpg")
 @streaming
 @without_cursor
-@pytest.mark.reduced_matrix
 def test_without_the_cursor(app, options):
     with streamed(app, options):
         check_every_form(app)

@@ -36,7 +36,6 @@ def tenant(tables):
 
 @on("psycopg", "psycopg2", "pg8000", "asyncpg")
 @without_cursor
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("selection", SELECTIONS)
 def test_work_can_set_its_role_or_path(app, tenant, selection):
     def work(db):

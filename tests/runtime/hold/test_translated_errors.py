@@ -8,7 +8,10 @@ from tests.runtime.hold.application import CONSUME, RETURNED, write
 from tests.runtime.hold.drivers import EVERY_DRIVER, REAL_DRIVERS, drivers_of, on
 
 FAILING_QUERY = "SELECT nothing FROM no_such_table"
-pytestmark = pytest.mark.parametrize("query", [None, "SELECT 1", FAILING_QUERY], ids=["returns", "continues", "fails"])
+pytestmark = [
+    pytest.mark.tier("local"),
+    pytest.mark.parametrize("query", [None, "SELECT 1", FAILING_QUERY], ids=["returns", "continues", "fails"]),
+]
 
 
 @pytest.fixture(autouse=True)

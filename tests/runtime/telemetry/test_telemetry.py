@@ -117,7 +117,6 @@ def ledger(engine: Engine, package: ModuleType) -> tuple[int, int]:
     return effects or 0, markers or 0
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("api", ["sync", "async"])
 def test_metrics_match_the_database(engine_url: URL, api: str, reader: Any) -> None:
     kind = engine_url.get_backend_name()
