@@ -8,6 +8,7 @@ from inboxgen.dialects import DATABASES
 from inboxgen.model import Dialect, Inbox
 from tests.support.repositories import Repository
 from tests.support.servers import autocommit_engine
+from tests.support.tree_copies import copy_generated
 
 ALL_DIALECTS = "postgresql, mssql, sqlite, mysql, mariadb"
 EVERY_KEY_TYPE = "key: {message_id: uuid, source: string(40), tenant: ascii(20), digest: bytes(32), serial: bigint}\n"
@@ -38,6 +39,12 @@ _POSTGRESQL = (
 def spec_for(dialects: str, options: str = "") -> str:
     """Return the spec of a standalone inbox."""
     return f"inbox: orders\ndialects: [{dialects}]\nruntime: none\nconsumers: [credit, email]\n{options}"
+
+
+def copy_first_tree(root: Path, dialects: str, options: str = "") -> Repository:
+    """Copy what `generate` writes in an empty folder."""
+    copy_generated(root, (spec_for(dialects, options), "--init-alembic"))
+    return Repository(root)
 
 
 def generate(root: Path, dialects: str, options: str = "") -> Repository:

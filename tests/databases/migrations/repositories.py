@@ -14,6 +14,7 @@ from inboxgen.repository.lock.file import parse_lock
 from tests.databases.migrations.cases import CASES, DEAD_LETTER_CASES, OUTBOX_CASES, Case
 from tests.support.schema_hook import add_schema_hook, printed_schema_hook
 from tests.support.shared_folders import shared_folder
+from tests.support.tree_copies import copy_generated
 
 SPEC = "orders.yaml"
 ENVIRONMENT = "migrations/env.py"
@@ -105,7 +106,8 @@ def _release_folders(case: Case, root: Path) -> list[Path]:
 def _write_releases(case: Case, root: Path) -> None:
     """Generate the releases, checking that earlier revisions do not change."""
     old, new, *settled = folders = _release_folders(case, root)
-    release(old, case.before)
+    copy_generated(old, (case.before, "--init-alembic"))
+    _fill_in(old)
     shutil.copytree(old, new)
     for handler, name in case.moves.items():
         (new / handler).rename(new / name)

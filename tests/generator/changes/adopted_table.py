@@ -7,6 +7,7 @@ from typing import Any
 from sqlalchemy import URL, create_engine, inspect
 
 from tests.support.repositories import Repository, execute
+from tests.support.tree_copies import copy_generated
 
 SPEC = """\
 inbox: orders
@@ -70,10 +71,9 @@ def insert(url: URL, *rows: tuple[str, str]) -> None:
 
 
 def generate(folder: Path, spec: str = SPEC) -> Repository:
-    repository = Repository(folder)
-    made = repository.new(spec, "--init-alembic")
-    assert made.code == 0, made.output
-    return repository
+    """Fill the empty folder with a copy of the spec's first tree."""
+    copy_generated(folder, (spec, "--init-alembic"))
+    return Repository(folder)
 
 
 def rejected(repository: Repository, url: URL, options: str = "") -> str:

@@ -1,20 +1,13 @@
 """Take a repository through the specs of a case."""
 
-import hashlib
-import shutil
-from functools import partial
-
 from tests.generator.changes.cases import Case
-from tests.support.repositories import SPEC, Answer, Repository
-from tests.support.shared_folders import shared_folder
-from tests.support.trees import generate
+from tests.support.repositories import Answer, Repository
+from tests.support.tree_copies import copy_generated
 
 
 def begin_case(repository: Repository, case: Case) -> None:
     """Fill the empty repository with the tree of a case's first spec, which is generated once per test run."""
-    spec = case.specs[0].encode()
-    first = shared_folder(f"first/{hashlib.sha256(spec).hexdigest()}", partial(generate, spec, SPEC))
-    shutil.copytree(first, repository.root, dirs_exist_ok=True)
+    copy_generated(repository.root, (case.specs[0], "--init-alembic"))
 
 
 def apply_case(repository: Repository, case: Case) -> Answer:
@@ -24,3 +17,10 @@ def apply_case(repository: Repository, case: Case) -> Answer:
     made = repository.new(case.specs[1])
     assert made.code == 0, made.output
     return made
+
+
+def copy_applied_case(repository: Repository, case: Case) -> Answer:
+    """Copy the result of `apply_case` over the unedited tree of `begin_case`, or run it if it has manual steps."""
+    if case.moves:
+        return apply_case(repository, case)
+    return Answer(0, copy_generated(repository.root, (case.specs[0], "--init-alembic"), (case.specs[1],)))

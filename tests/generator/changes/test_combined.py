@@ -30,6 +30,7 @@ from tests.databases.migrations.chains import (
 from tests.support.matrix import FULL_MATRIX
 from tests.support.repositories import SPEC, Repository
 from tests.support.servers import NoServer
+from tests.support.tree_copies import copy_generated
 
 EDITS = ("widen", "swap", "dead_letters", "dialect", "partition")
 
@@ -60,10 +61,8 @@ def postgresql() -> Iterator[Engine]:
 
 
 def started(folder: Path, text: str = FIRST) -> Repository:
-    folder.mkdir(exist_ok=True)
-    repository = Repository(folder)
-    generate(repository, text, "--init-alembic")
-    return repository
+    copy_generated(folder, (text, "--init-alembic"))
+    return Repository(folder)
 
 
 def generate(repository: Repository, text: str, *arguments: str) -> str:

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.generator.changes.case_steps import apply_case, begin_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import up
@@ -26,7 +26,7 @@ def test_table_is_kept_while_it_holds_a_dead_letter(
     begin_case(repository, CASE)
     up(repository, url, "upgrade head")
     execute(url, *(LETTER.format(state=state) for state in ("failing", "dead")))
-    apply_case(repository, CASE)
+    copy_applied_case(repository, CASE)
     assert repository.new(CASE.specs[1], "--settled").code == 0
     rejected = repository.alembic(url, "upgrade head")
     assert "Replay or drop them first" in rejected.error

@@ -13,6 +13,7 @@ from tests.generator.changes.databases import except_on
 from tests.generator.changes.replicas import Replicas, on_both_runtimes
 from tests.generator.changes.upgrading import ROUND, up
 from tests.support.repositories import Repository, execute
+from tests.support.tree_copies import copy_generated
 
 LONG = "Zürich 🚲 " * 7 + "end"
 KIND = "kind: string(8)"
@@ -34,8 +35,7 @@ def generate(repository, spec, *arguments):
 
 def begin(folder, spec):
     repository = Repository(folder / "repository")
-    repository.root.mkdir()
-    generate(repository, spec, "--init-alembic")
+    copy_generated(repository.root, (spec, "--init-alembic"))
     return repository
 
 

@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy import URL, create_engine, text
 from sqlalchemy.pool import NullPool
 
-from tests.generator.changes.case_steps import apply_case, begin_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import up
@@ -29,7 +29,7 @@ def prepared(url: URL, root: Path) -> Repository:
     begin_case(repository, CASES[CHANGE])
     up(repository, url, "upgrade head")
     fill(url, repository.inbox(), 20)
-    apply_case(repository, CASES[CHANGE])
+    copy_applied_case(repository, CASES[CHANGE])
     return repository
 
 

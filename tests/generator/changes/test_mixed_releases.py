@@ -5,7 +5,7 @@ from pathlib import Path
 
 from sqlalchemy import URL
 
-from tests.generator.changes.case_steps import apply_case, begin_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case
 from tests.generator.changes.cases import CASES, Case
 from tests.generator.changes.replicas import Replicas, on_both_runtimes
 from tests.generator.changes.upgrading import up
@@ -33,7 +33,7 @@ def expanded(case: Case, url: URL, folder: Path) -> tuple[Repository, Replicas, 
         begin_case(Repository(root), case)
     up(Repository(roots[0]), url, "upgrade head")
     new = Repository(roots[1])
-    apply_case(new, case)
+    copy_applied_case(new, case)
     up(new, url, "upgrade head")
     return new, Replicas(roots[0], url), Replicas(roots[1], url)
 

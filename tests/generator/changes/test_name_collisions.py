@@ -11,7 +11,7 @@ from sqlalchemy.exc import DBAPIError
 from inboxgen.dialects import DATABASES
 from inboxgen.model import MYSQL_DIALECTS, DedupKey, Dialect, Inbox
 from inboxgen.schema import create_statements
-from tests.generator.changes.case_steps import apply_case, begin_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case
 from tests.generator.changes.cases import CASES, ENGINES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.revision_steps import revision, run
@@ -39,7 +39,7 @@ def migrated(repository: Repository, engine: Engine, change: str) -> tuple[Inbox
     execute(engine, *create_statements(old, kind))
     fill(engine.url, old, 20)
     known = set(repository.root.glob("migrations/versions/*.py"))
-    apply_case(repository, CASES[change])
+    copy_applied_case(repository, CASES[change])
     (path,) = set(repository.root.glob("migrations/versions/*.py")) - known
     return old, path
 

@@ -11,6 +11,7 @@ from tests.generator.changes.moves import SPEC, in_schema, objects
 from tests.support.forks import call
 from tests.support.releases import Tree
 from tests.support.repositories import execute
+from tests.support.tree_copies import copy_generated
 
 OTHER_CASE = "table: {name: Inbox, was: inbox}\n"
 RENAMED_COLUMNS = "names: {consumer: Consumer, processed_at: done_at}\n"
@@ -29,8 +30,7 @@ def live_through(edit, url, folder, *, first="", can_rerun=True):
     """Apply and revert each revision of `edit` while two releases deliver. Return the objects after each revision."""
     spec = SPEC.format(url.get_backend_name())
     tree = Tree(folder / "tree")
-    tree.root.mkdir()
-    tree.generate("--init-alembic", spec=spec + first)
+    copy_generated(tree.root, (spec + first, "--init-alembic"))
     tree.migrate(url, "upgrade head")
     assert call(deliver, shutil.copytree(tree.root, folder / "0"), url, ["message_id=0"]) == ["PROCESSED"]
     parent = tree.lock.head

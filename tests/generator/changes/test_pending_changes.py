@@ -13,7 +13,7 @@ from inboxgen.model.upgrades import SCHEMA_UPGRADES
 from inboxgen.repository.lock.file import Features, Lock
 from inboxgen.spec import load, normal_form
 from inboxgen.targets.revision import render_revision
-from tests.generator.changes.case_steps import apply_case, begin_case
+from tests.generator.changes.case_steps import apply_case, begin_case, copy_applied_case
 from tests.generator.changes.cases import CASES
 from tests.support.printed import commit_all, printed_command, run_command, run_printed
 from tests.support.repositories import Repository, execute, fill
@@ -94,7 +94,7 @@ def test_every_pair_of_options_announces_exactly_what_is_pending(inbox_with):
 def changed(folder, name):
     repository = Repository(folder)
     begin_case(repository, CASES[name])
-    apply_case(repository, CASES[name])
+    copy_applied_case(repository, CASES[name])
     return repository
 
 

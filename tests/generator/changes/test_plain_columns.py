@@ -11,7 +11,9 @@ from tests.generator.changes.revision_steps import revision, run
 from tests.generator.changes.upgrading import up
 from tests.support.alembic_projects import AUTOGENERATE_CHECK_LINES
 from tests.support.repositories import ROWS, Repository, count, execute, fill, value
+from tests.support.tree_copies import copy_generated
 
+KEY_TYPE = "string(100)"
 EXTRA = "extra_columns: {event_type: string(100)}\n"
 DUPLICATE_COLUMN = re.compile(r'duplicate column name|column "event_type" of relation "inbox" already exists', re.I)
 on_mysql = pytest.mark.parametrize("url", ["mysql", "mariadb"], indirect=True)
@@ -21,15 +23,17 @@ on_sqlite = pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 class History:
     def __init__(self, folder, dialects, runtime="none", table=""):
         self.repository = Repository(folder / "repository")
-        self.repository.root.mkdir()
         self._spec = f"inbox: orders\nruntime: {runtime}\ndialects: [{dialects}]\nconsumers: [credit]\ntests: false\n"
         self._spec += table
-        self.edit("", "--init-alembic")
+        self.output = copy_generated(self.repository.root, (self._spec_with(""), "--init-alembic"))
 
-    def edit(self, settings, *options, key="string(100)"):
+    def _spec_with(self, settings, key=KEY_TYPE):
+        return f"{self._spec}key: {{message_id: {key}}}\n{settings}"
+
+    def edit(self, settings, *options, key=KEY_TYPE):
         """Generate, and return the path of the new revision if there is one."""
         known = set(self.repository.root.glob("migrations/versions/*.py"))
-        answer = self.repository.new(f"{self._spec}key: {{message_id: {key}}}\n{settings}", *options)
+        answer = self.repository.new(self._spec_with(settings, key), *options)
         assert answer.code == 0, answer.output
         self.output = answer.output
         return next(iter(set(self.repository.root.glob("migrations/versions/*.py")) - known), None)

@@ -3,7 +3,7 @@
 import pytest
 
 from inboxgen.repository.lock.file import parse_lock
-from tests.generator.changes.case_steps import apply_case, begin_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case
 from tests.generator.changes.cases import CASES
 from tests.support.printed import run_printed
 from tests.support.repositories import Repository
@@ -17,7 +17,7 @@ def rebased(tmp_path):
     repository = Repository(tmp_path)
     begin_case(repository, CASE)
     parent = head(repository)
-    apply_case(repository, CASE)
+    copy_applied_case(repository, CASE)
     (tmp_path / VERSIONS / "app.py").write_text(f"revision = 'app'\ndown_revision: str | None = '{parent}'\n")
     return repository
 

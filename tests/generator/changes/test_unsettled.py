@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.generator.changes.case_steps import apply_case, begin_case
+from tests.generator.changes.case_steps import apply_case, begin_case, copy_applied_case
 from tests.generator.changes.cases import CASES, Case
 from tests.support.printed import run_printed
 from tests.support.repositories import Repository
@@ -22,7 +22,7 @@ def changed(folder: Path, case: Case) -> Repository:
     folder.mkdir()
     repository = Repository(folder)
     begin_case(repository, case)
-    apply_case(repository, case)
+    copy_applied_case(repository, case)
     return repository
 
 

@@ -8,7 +8,7 @@ import pytest
 from inboxgen.model import Dialect
 from inboxgen.repository.lock.file import Lock, parse_lock
 from inboxgen.spec import from_normal_form
-from tests.generator.changes.case_steps import apply_case, begin_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import ROUND, SILENT, assert_fresh, prepare, up
@@ -45,7 +45,7 @@ def test_upgrade_downgrade_and_upgrade_again(
         fill(url, old)
 
     frozen = {path: text for path, text in repository.files().items() if is_frozen(path)}
-    if hook := printed_schema_hook(apply_case(repository, case).output):
+    if hook := printed_schema_hook(copy_applied_case(repository, case).output):
         add_schema_hook(root / "migrations/env.py", hook)
     assert repository.new(case.specs[1]).output == "orders.yaml: up to date\n"
     assert repository.inboxgen("check").code == 0

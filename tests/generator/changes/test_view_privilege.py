@@ -14,6 +14,7 @@ from tests.support.forks import call
 from tests.support.releases import COLUMN_RENAME, Tree, recorded
 from tests.support.repositories import execute
 from tests.support.servers import MYSQL_DIALECTS
+from tests.support.tree_copies import copy_generated
 
 __all__ = ["sample_upgrade"]
 
@@ -47,8 +48,7 @@ def deployed(url, folder, edit):
     """Return a tree with the edit's revision, which is not applied yet, and a copy of the running release."""
     spec = SPEC.format(url.get_backend_name())
     tree = Tree(folder / "tree")
-    tree.root.mkdir()
-    tree.generate("--init-alembic", spec=spec)
+    copy_generated(tree.root, (spec, "--init-alembic"))
     tree.migrate(url, "upgrade head")
     running = shutil.copytree(tree.root, folder / "running")
     assert call(deliver, running, url, ["message_id=first"]) == ["PROCESSED"]

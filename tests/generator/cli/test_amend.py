@@ -12,6 +12,7 @@ from inboxgen.repository.revisions.environment import find_environment
 from inboxgen.repository.revisions.graph import AlembicEnvironment
 from tests.support.printed import run_printed, step_before
 from tests.support.repositories import Repository
+from tests.support.tree_copies import copy_generated
 
 FIRST = (
     "inbox: orders\nruntime: copy\ndialects: [postgresql, sqlite]\n"
@@ -24,9 +25,8 @@ LONGER = FIRST.replace("}", ", tenant: {type: bigint, backfill: '0'}}")
 
 @pytest.fixture
 def repository(tmp_path: Path) -> Repository:
-    found = Repository(tmp_path)
-    assert found.new(FIRST, "--init-alembic").code == 0
-    return found
+    copy_generated(tmp_path, (FIRST, "--init-alembic"))
+    return Repository(tmp_path)
 
 
 def lock(repository: Repository) -> Lock:

@@ -6,6 +6,7 @@ from sqlalchemy import make_url
 from tests.support.printed import commit_all, printed_command, run_command, run_printed
 from tests.support.releases import Tree
 from tests.support.repositories import value
+from tests.support.tree_copies import copy_generated
 
 
 def spec(columns="event_type: string(50)", *, consumers="credit", dialect="sqlite"):
@@ -26,8 +27,7 @@ REMOVED = spec("")
 @pytest.fixture
 def tree(tmp_path):
     tree = Tree(tmp_path / "service")
-    tree.root.mkdir()
-    tree.generate("--init-alembic", spec=FIRST)
+    copy_generated(tree.root, (FIRST, "--init-alembic"))
     return tree
 
 

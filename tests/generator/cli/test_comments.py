@@ -8,6 +8,7 @@ import pytest
 
 from inboxgen import targets
 from tests.support.releases import COLUMN_RENAME, TABLE_RENAME, Tree
+from tests.support.tree_copies import copy_generated
 
 SPEC = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\n"
 CHANGED = SPEC + "api: async\n"
@@ -17,9 +18,8 @@ COMMENT = "# Reviewed for the audit."
 
 @pytest.fixture
 def tree(tmp_path):
-    tree = Tree(tmp_path)
-    tree.generate("--init-alembic", spec=SPEC)
-    return tree
+    copy_generated(tmp_path, (SPEC, "--init-alembic"))
+    return Tree(tmp_path)
 
 
 def append_comment(path):

@@ -13,6 +13,7 @@ from tests.generator.layouts.histories import revisions
 from tests.support.printed import commit_all, printed_command, run_command, run_printed
 from tests.support.releases import Tree
 from tests.support.repositories import count, drop_checksum
+from tests.support.tree_copies import copy_generated
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")
 
@@ -37,7 +38,7 @@ class Team(Tree):
 
     def start(self, text):
         (self.root / ".gitignore").write_text("__pycache__/\n")
-        self.generate("--init-alembic", spec=text)
+        copy_generated(self.root, (text, "--init-alembic"))
         commit_all(self.root)
         self.run("git branch -M main && git branch feature")
 

@@ -7,6 +7,7 @@ import pytest
 from tests.support.alembic_projects import write
 from tests.support.printed import run_printed
 from tests.support.releases import Tree
+from tests.support.tree_copies import copy_generated
 
 SPEC = """\
 inbox: orders
@@ -24,9 +25,8 @@ MODULES = ("handlers/credit.py", "decoder.py", "sender.py")
 
 @pytest.fixture
 def tree(tmp_path):
-    tree = Tree(tmp_path)
-    tree.generate(spec=SPEC)
-    return tree
+    copy_generated(tmp_path, (SPEC,))
+    return Tree(tmp_path)
 
 
 def append(tree, module, content):

@@ -9,6 +9,7 @@ from inboxgen.repository.lock.file import parse_lock
 from inboxgen.repository.plan import apply as writer
 from tests.support.printed import commit_all, run_command, run_printed, step_before
 from tests.support.repositories import Repository
+from tests.support.tree_copies import copy_generated
 
 SPEC = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\nkey: {message_id: string(100)}\n"
 WIDER = SPEC.replace("100", "200")
@@ -21,10 +22,8 @@ USER_REVISION = 'revision = "%s"\ndown_revision = %r\n'
 @pytest.fixture
 def repository(tmp_path: Path) -> Repository:
     """Create a repository with two inbox revisions."""
-    found = Repository(tmp_path)
-    assert found.new(SPEC, "--init-alembic").code == 0
-    assert found.new(WIDER).code == 0
-    return found
+    copy_generated(tmp_path, (SPEC, "--init-alembic"), (WIDER,))
+    return Repository(tmp_path)
 
 
 def head(repository: Repository) -> str:
