@@ -101,6 +101,8 @@ def edited(name, old, new):
 class Service:
     """The instances of one loop, and their database."""
 
+    starts_warm = True
+
     def __init__(self, script, broker: Broker, database, variables):
         self.broker = broker
         self.database = database
@@ -115,10 +117,10 @@ class Service:
         for _ in range(instances):
             self._starts += 1
             name = f"instance-{self._starts}"
-            variables = self._variables | settings | {"PGAPPNAME": name}
+            variables = (
+                (warm(self._variables) if self.starts_warm else self._variables) | settings | {"PGAPPNAME": name}
+            )
             command = [sys.executable, "-u", *(arguments or [self._script])]
-            if not arguments:  # Other programs are frameworks, whose start-up and forks are under test.
-                variables = warm(variables)
             with self._log.open("ab") as log:
                 self._instances[name] = subprocess.Popen(command, cwd=cwd, env=variables, stdout=log, stderr=log)
 
@@ -174,6 +176,12 @@ class Service:
         """Check that exactly these messages take effect, each once."""
         self.drain()
         assert self.payments() == Counter(amounts)
+
+
+class ForkingService(Service):
+    """A loop that has child processes. Their fate after a kill depends on their real parent."""
+
+    starts_warm = False
 
 
 def trial(service):

@@ -15,7 +15,7 @@ from uuid import uuid4
 
 import pytest
 
-from tests.brokers.own_loop.harness import AFTER_THE_FAILURE, KILLED_BEFORE_COMMIT, Service, event
+from tests.brokers.own_loop.harness import AFTER_THE_FAILURE, KILLED_BEFORE_COMMIT, ForkingService, event
 from tests.brokers.transport.servers import server_url
 from tests.support.pages import section
 
@@ -66,18 +66,22 @@ class Row:
 
 
 def stop_tree(pid):
-    """Stop a process and its descendants, so that none reacts to another's death. Return the ids of the latter."""
+    """Stop a process and its descendants, so that none reacts to another's death. Return the ids of the latter.
+
+    This spares multiprocessing's resource tracker. After the others have died, it deletes their semaphores in /dev/shm.
+    """
     with suppress(ProcessLookupError):
         os.kill(pid, signal.SIGSTOP)
     children = []
     for folder in Path("/proc").glob("[0-9]*/"):
         with suppress(OSError):  # The process has ended.
-            if f"\nPPid:\t{pid}\n".encode() in (folder / "status").read_bytes():
+            is_child = f"\nPPid:\t{pid}\n".encode() in (folder / "status").read_bytes()
+            if is_child and b"multiprocessing.resource_tracker" not in (folder / "cmdline").read_bytes():
                 children.append(int(folder.name))
     return [found for child in children for found in (child, *stop_tree(child))]
 
 
-class Workers(Service):
+class Workers(ForkingService):
     """The workers of `tasks.py`, which have child processes."""
 
     def start(self, instances=1, **options):

@@ -14,7 +14,7 @@ pytest.importorskip("pika")
 pytest.importorskip("redis")
 
 from tests.brokers.own_loop.amqp_proxy import amqp_proxy  # noqa: E402
-from tests.brokers.own_loop.harness import FAILS_ONCE, KILLED_BEFORE_COMMIT, event, trial  # noqa: E402
+from tests.brokers.own_loop.harness import FAILS_ONCE, KILLED_BEFORE_COMMIT, ForkingService, event, trial  # noqa: E402
 from tests.brokers.transport import rabbitmq  # noqa: E402
 from tests.brokers.transport.celery_worker import unreachable_backend  # noqa: E402
 from tests.brokers.transport.servers import server_url  # noqa: E402
@@ -82,7 +82,7 @@ def queue():
 
 @pytest.fixture
 def service(queue, own_loop):
-    return own_loop("worker", queue, files={"worker.py": WORKER})
+    return own_loop("worker", queue, files={"worker.py": WORKER}, service_class=ForkingService)
 
 
 def test_every_message_takes_effect_once(service):
@@ -92,7 +92,7 @@ def test_every_message_takes_effect_once(service):
 def test_tasks_are_applied_while_the_result_backend_is_down(queue, own_loop):
     with unreachable_backend() as settings:
         worker = WORKER.replace("app.worker_main", f"app.conf.update({settings})\napp.worker_main")
-        service = own_loop("worker", queue, files={"worker.py": worker})
+        service = own_loop("worker", queue, files={"worker.py": worker}, service_class=ForkingService)
         service.start()
         queue.publish(event(FAILS_ONCE))
         queue.publish(event(1))
@@ -101,7 +101,7 @@ def test_tasks_are_applied_while_the_result_backend_is_down(queue, own_loop):
 
 def test_a_soft_time_limit_during_the_pause_requeues_the_task(queue, own_loop):
     queue.settings["RETRY_SECONDS"] = "30"
-    service = own_loop("worker", queue, files={"worker.py": WORKER})
+    service = own_loop("worker", queue, files={"worker.py": WORKER}, service_class=ForkingService)
     service.start()
     queue.send(args=[json.loads(event(FAILS_ONCE))], soft_time_limit=2)
     service.expect_once([FAILS_ONCE])

@@ -14,7 +14,7 @@ import sqlalchemy as sa
 for library in ("celery", "gunicorn", "httpx", "pika"):
     pytest.importorskip(library)
 
-from tests.brokers.own_loop.harness import EXAMPLE, event  # noqa: E402
+from tests.brokers.own_loop.harness import EXAMPLE, ForkingService, event  # noqa: E402
 from tests.brokers.own_loop.senders import CELERY_TASK, CELERY_WORKER, request_sender, task_sender  # noqa: E402
 from tests.generator.changes.databases import url_of  # noqa: E402
 
@@ -144,7 +144,7 @@ def overlap(request, stack, own_loop, tmp_path):  # In this order, the server en
         files = {"application.py": script, "on_celery.py": CELERY_TASK, f"payments{suffix}.py": PAUSE + code}
         sender = stack.enter_context(task_sender() if server == "celery" else request_sender())
         spec = (EXAMPLE / f"orders{suffix}.yaml").read_text().replace("[postgresql]", DIALECTS)
-        service = own_loop("application", sender, spec=spec, files=files)
+        service = own_loop("application", sender, spec=spec, files=files, service_class=ForkingService)
         resume = tmp_path / "resume"
         url = url_of(request, database)
         engine = sa.create_engine(url, poolclass=sa.NullPool)
