@@ -49,13 +49,14 @@ def test_other_settings_of_the_interpreter_get_a_new_process():
     assert run("-c", IS_WARM, env=warm() | {"PYTHONHASHSEED": "1"}) == (0, "False\n", "")
 
 
-@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
-def test_a_signal_ends_the_program(number):
+@pytest.mark.parametrize("name", ["SIGTERM", "SIGKILL"])
+def test_a_signal_ends_the_program(name):
+    number = signal.Signals[name]
     command = [sys.executable, "-uc", f"{IS_WARM}; import time; time.sleep(30)"]
     with subprocess.Popen(command, env=warm(), stdout=subprocess.PIPE) as process:
         assert process.stdout.readline() == b"True\n"
         process.send_signal(number)
-        assert process.communicate(timeout=60)[0] == b""  # The fork has closed its stream too.
+        assert process.communicate(timeout=20)[0] == b""  # The fork has closed its stream too.
         assert process.returncode == -number
 
 

@@ -12,6 +12,8 @@ import pytest
 from tests.support.archives import CHECKSUMS, archive_of, list_checksums, pack, unpack
 from tests.support.pages import ROOT, read_page
 
+pytestmark = pytest.mark.tier("slow")
+
 PRODUCT_TESTS = Path(__file__).parents[1]
 
 

@@ -11,6 +11,8 @@ import pytest
 from tests.product.upgrades.programs import command, post, replay_all, run, stored_letters
 from tests.support.releases import Tree, oldest_and_latest, recorded, recorded_since, released_tree
 
+pytestmark = pytest.mark.tier("slow")
+
 # The last release without the worker. Its commands take a stored request for an interrupted one.
 EACH = recorded("0.22", "webhook_each")
 OWN_DECODER = recorded("0.22", "webhook_own_decoder")

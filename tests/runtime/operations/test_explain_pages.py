@@ -104,6 +104,7 @@ def test_the_systemd_command(run):
     assert run(shlex.split(re.search("ExecStart=(.*)", service)[1])) == 1
 
 
+@pytest.mark.tier("slow")
 def test_the_systemd_units_are_valid(tmp_path):
     units = [tmp_path / "purge-inbox.service", tmp_path / "purge-inbox.timer"]
     for unit, text in zip(units, snippets("purge", "ini"), strict=True):
@@ -123,6 +124,7 @@ def test_the_documented_metrics_exist():
     assert documented == set(re.findall(r'"(inbox_\w+)"', source))
 
 
+@pytest.mark.tier("slow")
 def test_the_prometheus_queries(tmp_path):
     duplicate_rate, duration = snippets("telemetry", "promql")
     per_minute = {
