@@ -11,10 +11,6 @@ from typing import Any
 class Undecodable(ValueError):
     """The message is malformed. Retrying cannot help, so dead-letter it."""
 
-    # Dead letters store the qualified name of their error's class: the public one.
-    # In an installed runtime, it is this package, so pickle finds the class there too.
-    __module__ = __name__.replace("._core.", ".")
-
     path = ""  # The path that failed, if the error is about one value.
     found: object = None  # That value. The error's text omits it, because it is logged.
 

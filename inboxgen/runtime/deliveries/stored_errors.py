@@ -9,14 +9,10 @@ from ..support.claim_notes import claim_token
 from ..support.text import error_text
 from .locations import error_location
 from .related_errors import describe_related
+from .stored_names import stored_name
 
 _MAX_ERROR_LENGTH = 2000  # SQL Server counts some characters twice
 _MAX_ERROR_CLASS_LENGTH = 200
-# Dead letters have these names for the core's exceptions, in every release.
-_STORED_NAMES = {
-    ".core.errors.AtomicityError": ".guards.AtomicityError",
-    ".core.errors.RefusedWithoutMarker": ".errors.RefusedWithoutMarker",
-}
 _LOCATION_PREFIX = "\nRaised at "  # starts the last line of the column `error`
 # The line before it ties the error to one attempt at an external effect.
 _TOKEN_PREFIX = "\nClaim token "
@@ -38,9 +34,7 @@ def stored_error(error: BaseException) -> StoredError:
     if isinstance(error, StatementError) and error.orig:
         # Use the driver's error: SQLAlchemy's text includes the parameters.
         error = error.orig
-    class_name = f"{type(error).__module__}.{type(error).__qualname__}"
-    for own, stored in _STORED_NAMES.items():
-        class_name = class_name.replace(own, stored)
+    class_name = stored_name(type(error))
     # Text columns reject lone surrogates, and on PostgreSQL also NUL.
     text = error_text(error).encode(errors="backslashreplace").decode()
     text = text.replace("\0", "\\0")

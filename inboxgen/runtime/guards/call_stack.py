@@ -3,7 +3,6 @@
 That inbox can have another copy of the runtime, or none, so the two share no state.
 """
 
-import re
 import sys
 from collections.abc import Iterator
 from inspect import currentframe
@@ -12,28 +11,39 @@ from typing import Any
 
 from ..support.own_modules import name_in_core
 
-# The modules of an inbox that write, or that run a handler or a callback.
-_WRITING_MODULE = re.compile(r"""(?x)
-    (?: (?:aio|sync) \. )?
-    (?: consume | delivery | transactions | caller | callbacks | maintenance | letters
-      | features\.external | outbox\.relay
-      | core\.(?: \w*claim | \w*batches | consume | begin_block | request_session
-                | route_block | savepoint_block | simulated_commit ) ) \b""")
+# The runtime's functions and classes through which an inbox writes, or runs a handler
+# or a callback. `publish` is not among them, because its row is the handler's write.
+WRITERS = frozenset(
+    {
+        "Block",
+        "Callback",
+        "Marking",
+        "Relay",
+        "Sweeper",
+        "claim",
+        "claim_and_work",
+        "claim_batch",
+        "consume",
+        "in_transaction",
+    }
+)
 
 
 def is_in_called_inbox(watch: object) -> bool:
     """Return whether an inbox is running inside the handler that `watch` surrounds."""
     for frame in _frames():
-        if _is_writing_module(str(frame.f_globals.get("__name__"))):
+        if _is_writer(frame):
             # The function that has called the handler holds the watch in a variable.
             return not any(value is watch for value in frame.f_locals.values())
     return False
 
 
-def _is_writing_module(module: str) -> bool:
-    if module.endswith("._purge"):  # A standalone package has that beside its core.
+def _is_writer(frame: FrameType) -> bool:
+    module = str(frame.f_globals.get("__name__"))
+    if module.endswith("._purge"):  # A standalone package generates this module.
         return True
-    return _WRITING_MODULE.match(name_in_core(module) or "") is not None
+    top_level_name, _, _ = frame.f_code.co_qualname.partition(".")
+    return top_level_name in WRITERS and name_in_core(module) is not None
 
 
 def _frames() -> Iterator[FrameType]:

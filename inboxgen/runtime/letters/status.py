@@ -22,7 +22,7 @@ PERMANENT = "permanent"  # the handler raised PermanentFailure
 WAITING = "waiting"  # it was stored with its batch, and no attempt has started
 TOO_LARGE = "too large"  # the row has no body, so the broker keeps the message
 
-# The ends of a stored `error_class`.
+# The ends of a stored `error_class`. stored_names.py keeps them the same.
 UNDECODABLE_ERROR = ".decoding.Undecodable"
 OLD_RECORD_ERROR = ".old_records.OlderThanRetention"
 # After these errors, a marker may have been committed without its effect.

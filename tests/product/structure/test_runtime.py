@@ -1,12 +1,16 @@
 """The rules that let the runtime's modules be copied unchanged."""
 
 import ast
+import builtins
 import re
 import zlib
 from graphlib import TopologicalSorter
+from inspect import isclass
 
 from inboxgen.runtime.core import shared_state
 from inboxgen.runtime.core.hold import Hold
+from inboxgen.runtime.deliveries.stored_names import STORED_MODULES
+from inboxgen.runtime.guards.call_stack import WRITERS
 from tests.product.structure.runtime_modules import MODULES
 from tests.support import derive_sync
 from tests.support.pages import ROOT
@@ -67,6 +71,28 @@ def test_the_manual_lists_every_folder_above_those_that_it_imports():
         if found[0] == "." and folders.index(found.split(".")[1]) < folders.index(name.split("/")[0])
     ]
     assert upward == []
+
+
+def top_level_definitions(*kinds):
+    """Return the definitions of the runtime, without those of the sync twins."""
+    sources = (tree for name, tree in MODULES.items() if not name.startswith("sync/"))
+    return [node for tree in sources for node in tree.body if isinstance(node, kinds)]
+
+
+def test_every_exception_has_a_stored_name():
+    """A private exception is caught by the module that raises it, and so is never stored."""
+    bases = [(node.name, {*map(ast.unparse, node.bases)}) for node in top_level_definitions(ast.ClassDef)]
+    known = {name for name, value in vars(builtins).items() if isclass(value) and issubclass(value, BaseException)}
+    exceptions = []
+    while subclasses := [name for name, own_bases in bases if name not in known and own_bases & known]:
+        exceptions += subclasses
+        known.update(subclasses)
+    assert sorted(name for name in exceptions if not name.startswith("_")) == sorted(STORED_MODULES)
+
+
+def test_the_writers_that_the_call_stack_is_searched_for_exist():
+    definitions = top_level_definitions(ast.ClassDef, ast.FunctionDef, ast.AsyncFunctionDef)
+    assert WRITERS - {node.name for node in definitions} == set()
 
 
 def test_only_a_hold_assigns_to_its_fields():

@@ -191,8 +191,3 @@ def test_each_way_to_read_a_field_has_its_own_version_and_survives_the_lock_file
 def test_rejected_spec(tmp_path, message, options, code):
     consumers = {"ledger": {"handles": "Paid", **options}}
     assert codes(tmp_path, messages={"Paid": message, "Own": "shop:Own"}, consumers=consumers) == [code]
-
-
-def test_undecodable_has_the_name_that_dead_letters_store():
-    package = Package(TYPES)
-    assert package.decoding.Undecodable.__module__ == f"{package.name}.decoding"

@@ -8,9 +8,7 @@ from threading import Lock
 
 import pytest
 
-from inboxgen.names import RUNTIME_PACKAGE
 from inboxgen.runtime.decoding import Undecodable
-from inboxgen.runtime.deliveries.stored_errors import stored_error
 from tests.support.generated import environment, generated
 from tests.support.library import LIBRARY, runtime_module
 
@@ -36,22 +34,15 @@ def package(request):
     return generated(SPEC + request.param)
 
 
-def decoding_errors(package):
-    """Return the errors whose stored name is not that of the module which defines them."""
-    return [
-        import_module(f"{package.__name__}.decoding").Undecodable("malformed"),
-        runtime_module(package, "decoding.errors").TooLarge("too many items"),
-        runtime_module(package, "sync.deliveries.old_records").OlderThanRetention("too old"),
-    ]
-
-
 def described(error):
     return type(error), error.args, {name: value for name, value in vars(error).items() if value is not None}
 
 
 def test_errors_survive_a_trip_through_another_process(package):
     errors = [
-        *decoding_errors(package),
+        import_module(f"{package.__name__}.decoding").Undecodable("malformed"),
+        runtime_module(package, "decoding.errors").TooLarge("too many items"),
+        runtime_module(package, "sync.deliveries.old_records").OlderThanRetention("too old"),
         package.AtomicityError("autocommit", misconfigured=True),
         package.RefusedWithoutMarker("no marker"),
         package.PermanentFailure("no such account"),
@@ -64,15 +55,6 @@ def test_errors_survive_a_trip_through_another_process(package):
         error.add_note("while crediting")
     echoed = subprocess.check_output([sys.executable, "-c", ECHO], input=pickle.dumps(errors), env=environment())
     assert list(map(described, pickle.loads(echoed))) == list(map(described, errors))
-
-
-def test_stored_names_keep_their_endings(package):
-    prefix = RUNTIME_PACKAGE if hasattr(package, "_requires") else package.__name__
-    assert [stored_error(error).error_class for error in decoding_errors(package)] == [
-        f"{prefix}.decoding.Undecodable",
-        f"{prefix}.decoding.errors.TooLarge",
-        f"{prefix}.old_records.OlderThanRetention",
-    ]
 
 
 def test_a_subclass_keeps_its_path_but_not_the_rejected_value():

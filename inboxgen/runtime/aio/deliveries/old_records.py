@@ -6,7 +6,7 @@ Without a marker, it is unknown whether such a record has already been processed
 from collections.abc import Mapping
 from dataclasses import dataclass
 from time import time
-from typing import Any, TypeVar
+from typing import TypeVar
 
 from ...decoding.errors import Undecodable
 from ...decoding.items import Item
@@ -20,18 +20,6 @@ _K = TypeVar("_K", bound=Key)
 
 class OlderThanRetention(Undecodable):
     """The record may be a duplicate whose marker was purged."""
-
-    # Dead letters store this name, so it must not depend on the spec's `api`.
-    __module__ = f"{Undecodable.__module__.removesuffix('.decoding')}.old_records"
-
-    def __reduce__(self) -> tuple[Any, ...]:
-        # pickle would look for the class in `__module__`, which does not exist.
-        _, arguments, state = super().__reduce__()
-        return _unpickle_error, arguments, state
-
-
-def _unpickle_error(*arguments: object) -> OlderThanRetention:
-    return OlderThanRetention(*arguments)
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""The results of a batch. Dead letters store the name `.batches.MarkersCommitted`."""
+"""The results of a batch."""
 
 from collections.abc import Callable, Sequence
 from typing import Any, NamedTuple, Never, TypeVar
