@@ -8,10 +8,10 @@ from inboxgen.dialects.database import Database
 from inboxgen.dialects.purge import package_command, purge_probes
 from inboxgen.model import ENTITY_TYPE, LETTER_TYPES, REQUIRED_IN_OUTBOX, Inbox, Kind, OnUnknown, Uniqueness
 from inboxgen.model.table import IDS_PER_NODE
-from inboxgen.runtime.commands.probe.builder import CheckBuilder
-from inboxgen.runtime.commands.probe.checks import Check
-from inboxgen.runtime.commands.probe.tables import FormerKey, Table, Tables, TextKey
-from inboxgen.runtime.commands.probe.texts import TENANT
+from inboxgen.runtime.operations.probe.builder import CheckBuilder
+from inboxgen.runtime.operations.probe.checks import Check
+from inboxgen.runtime.operations.probe.tables import FormerKey, Table, Tables, TextKey
+from inboxgen.runtime.operations.probe.texts import TENANT
 
 # How long an expired lease may remain before it is reported.
 _SWEEP_GRACE_SECONDS = 3600

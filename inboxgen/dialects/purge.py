@@ -10,9 +10,9 @@ from inboxgen.dialects.database import Database
 from inboxgen.dialects.literals import text
 from inboxgen.model import MYSQL_DIALECTS, Dialect, Inbox, KeyColumn, Kind
 from inboxgen.names import shorten
-from inboxgen.runtime.commands.probe.checks import Check
-from inboxgen.runtime.commands.probe.texts import TENANT
-from inboxgen.runtime.commands.purge import ACCEPTED_PREFIX_LENGTH, ACCEPTED_SUFFIX_PATTERN
+from inboxgen.runtime.operations.probe.checks import Check
+from inboxgen.runtime.operations.probe.texts import TENANT
+from inboxgen.runtime.operations.purge import ACCEPTED_PREFIX_LENGTH, ACCEPTED_SUFFIX_PATTERN
 
 # How long expired rows may remain before they are reported. A purge may run as rarely as once a week.
 _GRACE_SECONDS = 7 * 86400

@@ -14,7 +14,7 @@ class KeyKind:
         width: The size of a stored value in bytes, or None if the spec gives a length, as in `string(200)`.
         check: The method of `KeyChecks`.
         decoder: The function in `runtime/decoding/keys.py` that reads the value from a message.
-        seed_converter: The function in `runtime/commands/seed/values.py` that reads it from a user's table.
+        seed_converter: The function in `runtime/operations/seed/values.py` that reads it from a user's table.
         sample: An expression that derives a value from a random UUID in the variable `message`.
         placeholder: The default of a column that is being removed from the key, written like a `backfill`.
         to_json: The expression that converts the value `{}` for a dead letter.

@@ -4,7 +4,7 @@ import hashlib
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-# Increment this when runtime/features/fingerprints.py or the generated results.py changes how it serializes a value.
+# Increment this when runtime/inbox/fingerprints.py or the generated results.py changes how it serializes a value.
 _SERIALIZATION_VERSION = 1
 # Never add a word: in an existing spec, it is the name of a field. A new root needs a spelling that `from` rejects
 # today, such as a leading dot.

@@ -10,7 +10,7 @@ from inboxgen.dialects.checks import all_probes
 from inboxgen.dialects.database import Database
 from inboxgen.model import Inbox
 from inboxgen.model.deployed import Deployed
-from inboxgen.runtime.commands.probe.texts import CONSEQUENCES, ESSENTIAL, WARNINGS
+from inboxgen.runtime.operations.probe.texts import CONSEQUENCES, ESSENTIAL, WARNINGS
 from inboxgen.runtime.support.shell import quote
 from inboxgen.verification.drift import Difference, Drift, find_drift
 from inboxgen.verification.probing import run_probes

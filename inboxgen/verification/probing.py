@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from inboxgen.runtime.commands.probe.checks import Check
-from inboxgen.runtime.commands.probe.execution import find_problems
+from inboxgen.runtime.operations.probe.checks import Check
+from inboxgen.runtime.operations.probe.execution import find_problems
 
 
 @dataclass(frozen=True, slots=True)

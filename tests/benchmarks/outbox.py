@@ -50,7 +50,7 @@ def send_by_relay(rig, publisher, *, count, keys, held=0):
     """Return the messages per second at which a relay empties a backlog."""
     rig.reset(held)
     rig.fill(count, keys)
-    relay = rig.module("_core.sync.outbox.relay").Relay(rig.module("outbox").OUTBOX, publisher)
+    relay = rig.module("_core.outbox.relay_sync").Relay(rig.module("outbox").OUTBOX, publisher)
     with rig.engine.execution_options(isolation_level="AUTOCOMMIT").connect() as connection:
         started = perf_counter()
         return rate(relay.drain(connection), count, started)

@@ -1,8 +1,9 @@
-"""Format `inboxgen/runtime/`, and derive its `sync/` folder from `aio/`.
+"""Format `inboxgen/runtime/`, and derive each `_sync` module from the `_async` one next to it.
 
 Run: python -m tests.support.derive_sync
 """
 
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -11,31 +12,31 @@ from inboxgen.targets.package.core import RUNTIME
 from inboxgen.targets.rendering.formatting import LINE_LENGTH, format_python
 from inboxgen.targets.rendering.sync_variant import to_sync
 
-ASYNC = RUNTIME / "aio"
-SYNC = RUNTIME / "sync"
-HEADER = "# Derived from the module of the same name in inboxgen's runtime/aio/. Do not edit."
-HAND_WRITTEN = ("api.py", "flavor.py")
+HEADER = "# Derived from the `_async` module of the same name in inboxgen. Do not edit."
+HAND_WRITTEN = ("api", "flavor")
+_IMPORTED_TWIN = re.compile(r"_async(?= import | as )")
 
 
 def derived() -> dict[Path, str]:
     """Return the text that each derived module must have."""
     texts = {}
-    for source in _modules(ASYNC):
-        name = source.relative_to(ASYNC).as_posix()
+    for source in _modules("_async"):
         # `asyncio.sleep` becomes `time.sleep`. Formatting removes the import that is unused.
         text = source.read_text(encoding="utf-8").replace("import asyncio\n", "import asyncio\nimport time\n")
-        code = format_python(to_sync(text), (3, 11), "inboxgen")
-        texts[SYNC / name] = f"{HEADER}\n{code}"
+        code = format_python(to_sync(_IMPORTED_TWIN.sub("_sync", text)), (3, 11), "inboxgen")
+        texts[source.with_name(source.name.replace("_async.py", "_sync.py"))] = f"{HEADER}\n{code}"
     return texts
 
 
 def committed() -> dict[Path, str]:
     """Return the text that each derived module has."""
-    return {path: path.read_text(encoding="utf-8") for path in _modules(SYNC)}
+    return {path: path.read_text(encoding="utf-8") for path in _modules("_sync")}
 
 
-def _modules(folder: Path) -> list[Path]:
-    return [path for path in sorted(folder.rglob("*.py")) if path.name not in HAND_WRITTEN]
+def _modules(suffix: str) -> list[Path]:
+    return [
+        path for path in sorted(RUNTIME.rglob(f"*{suffix}.py")) if path.stem.removesuffix(suffix) not in HAND_WRITTEN
+    ]
 
 
 def main() -> None:

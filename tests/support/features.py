@@ -14,20 +14,20 @@ Handler = Callable[..., Any]
 
 
 def core_module(package: ModuleType, name: str) -> ModuleType:
-    """Import a module from `aio/` or `sync/` of the package's runtime."""
-    return runtime_module(package, f"{'aio' if _is_async(package) else 'sync'}.{name}")
+    """Import the `_async` or `_sync` twin that the package's runtime has."""
+    return runtime_module(package, f"{name}_{'async' if _is_async(package) else 'sync'}")
 
 
 def find_marker(package: ModuleType, sessions: Any, consumer: str, key: Any) -> Any:
     """Look up a marker as `fast_path` does. Return the runtime's report, or None."""
-    marking = core_module(package, "consume").Marking(package.runtime.INBOX, sessions, consumer, key)
+    marking = core_module(package, "consume.marking").Marking(package.runtime.INBOX, sessions, consumer, key)
     return marking.find(before_claim=True)
 
 
 def claim_and_work(package: ModuleType, sessions: Any, consumer: str, key: Any, message: Any, handler: Handler) -> Any:
     """Deliver a message to an external consumer, and return its `Handled`."""
     claim = package.Claim(sessions, consumer, key)
-    report = core_module(package, "features.external.work").claim_and_work(claim, message, handler)
+    report = core_module(package, "external_effects.work").claim_and_work(claim, message, handler)
 
     async def converted() -> Any:
         return package.runtime.as_handled(await report)
@@ -38,7 +38,7 @@ def claim_and_work(package: ModuleType, sessions: Any, consumer: str, key: Any, 
 def if_newer(package: ModuleType, consumer: str, entity: object, version: object, handler: Handler) -> Any:
     """Wrap a handler for `ignore_older`."""
     new_version = package.versions.RULES.new_version(consumer, entity, version)
-    return core_module(package, "features.ignore_older").IfNewer(handler, package.versions.VERSIONS, new_version)
+    return core_module(package, "ignore_older.handling").IfNewer(handler, package.versions.VERSIONS, new_version)
 
 
 def outcome_after(package: ModuleType, newer: Any, outcome: Any) -> Any:
@@ -50,11 +50,11 @@ def run_batch(
     package: ModuleType, sessions: Any, consumer: str, deliveries: Sequence[Any], handler: Handler, whole: bool = False
 ) -> Any:
     """Deliver a batch to a package with `api: sync`, and return a `Handled` or a `Failed` for each message."""
-    ways = core_module(package, "features.batches.handling")
+    ways = core_module(package, "batches.handling")
     handling = ways.WholeBatch(handler) if whole else ways.EachMessage(handler)
     batches = package.batches
     outcomes = batches.Batch(batches.STATEMENTS, sessions, consumer, deliveries, handling).run()
-    return runtime_module(package, "features.batches").convert(outcomes, package.runtime.as_handled, package.Failed)
+    return runtime_module(package, "batches").convert(outcomes, package.runtime.as_handled, package.Failed)
 
 
 def _is_async(package: ModuleType) -> bool:

@@ -28,8 +28,8 @@ MODULES = (
 )
 # Every copy of the runtime then finds its patterns in the cache of `re`. These modules register no listener.
 WITH_LARGE_PATTERNS = (
-    "inboxgen.runtime.core.classifier",
-    "inboxgen.runtime.core.postgresql",
+    "inboxgen.runtime.claims.classifier",
+    "inboxgen.runtime.claims.postgresql",
     "inboxgen.runtime.services.write_log",
 )
 

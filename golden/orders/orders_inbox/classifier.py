@@ -3,10 +3,10 @@
 
 # ruff: noqa: PLC0414, RUF100
 
-from ._core.core.classifier import Classifier
-from ._core.core.classifier import Verdict as Verdict
-from ._core.core.postgresql import PostgreSQLErrors
-from ._core.core.sqlite import SQLiteErrors
+from ._core.claims.classifier import Classifier
+from ._core.claims.classifier import Verdict as Verdict
+from ._core.claims.postgresql import PostgreSQLErrors
+from ._core.claims.sqlite import SQLiteErrors
 
 POSTGRESQL = PostgreSQLErrors(
     unique_violation="23505",

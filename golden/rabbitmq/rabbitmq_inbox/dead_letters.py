@@ -6,9 +6,9 @@
 from typing import Any
 from uuid import UUID
 
-from ._core.letters.failure import Failure as Failure
-from ._core.letters.keys import StoredKeys
-from ._core.letters.store import DeadLetters
+from ._core.dead_letters.failure import Failure as Failure
+from ._core.dead_letters.keys import StoredKeys
+from ._core.dead_letters.store import DeadLetters
 from .decoding import FORMAT
 from .key import MessageKey
 from .models import DeadLetter

@@ -8,8 +8,8 @@ the attempt does not fail.
 
 from collections.abc import Mapping
 
+from ._core.dead_letters.attempts.failures_sync import Failures
 from ._core.deliveries.causes import Causes
-from ._core.sync.deliveries.failures import Failures
 from .classifier import CLASSIFIER
 from .dead_letters import LETTERS, Failure
 from .decoding import DECODER

@@ -4,7 +4,7 @@
 from dataclasses import dataclass
 from uuid import UUID
 
-from ._core.core.keys import KeyChecks
+from ._core.claims.keys import KeyChecks
 
 _check = KeyChecks()
 

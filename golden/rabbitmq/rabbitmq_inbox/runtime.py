@@ -10,19 +10,19 @@ from typing import NamedTuple, TypeVar
 
 from sqlalchemy.orm import Session, sessionmaker
 
-from ._core.core.errors import AtomicityError as AtomicityError
-from ._core.core.errors import RefusedWithoutMarker as RefusedWithoutMarker
-from ._core.core.pg8000_internals import watch_pg8000
-from ._core.core.postgresql import PostgreSQL
-from ._core.core.postgresql_hold import CursorHold
-from ._core.core.psycopg_internals import PsycopgHold
-from ._core.core.sqlite import SQLite, SQLiteHold
+from ._core.callbacks.commits_sync import open_service_session, register_callback
+from ._core.claims.errors import AtomicityError as AtomicityError
+from ._core.claims.errors import RefusedWithoutMarker as RefusedWithoutMarker
+from ._core.claims.pg8000_internals import watch_pg8000
+from ._core.claims.postgresql import PostgreSQL
+from ._core.claims.postgresql_hold import CursorHold
+from ._core.claims.psycopg_internals import PsycopgHold
+from ._core.claims.sqlite import SQLite, SQLiteHold
+from ._core.consume.marking_sync import Marking
 from ._core.guards.guard import watch_deliveries
 from ._core.inbox.definition import InboxDefinition
 from ._core.inbox.outcomes import Report
-from ._core.sync.commits import open_service_session, register_callback
-from ._core.sync.consume import Marking
-from ._core.sync.sessions import AnySession, Factory
+from ._core.sessions.factories_sync import AnySession, Factory
 from .classifier import CLASSIFIER
 from .key import MessageKey
 from .models import Marker

@@ -7,7 +7,7 @@ from typing import Any, cast
 from sqlalchemy import Connection
 from sqlalchemy.orm import Session, scoped_session
 
-from ._core.sync.testing import delivering_in, savepoints_in
+from ._core.testing.fixture_sync import delivering_in, savepoints_in
 from .models import include_in_create_all
 from .runtime import INBOX, Sessions
 

@@ -4,9 +4,9 @@
 import logging
 from functools import partial
 
+from ._core.brokers.rabbitmq.receiver_sync import RabbitReceiver
 from ._core.brokers.rabbitmq.settings import RabbitSettings
-from ._core.sync.brokers.rabbitmq.receiver import RabbitReceiver
-from ._core.sync.worker.supervisor import supervise
+from ._core.worker.supervisor_sync import supervise
 from .worker import WORKER
 
 SETTINGS = RabbitSettings(

@@ -27,13 +27,9 @@ if find_spec("rabbitmq_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
 from rabbitmq_inbox import MessageKey, Outcome, consumers
-from rabbitmq_inbox._core.sync.self_test import deliveries
-from rabbitmq_inbox._core.sync.self_test.trial import (
-    Trial,
-    connection_error,
-    new_engine,
-)
-from rabbitmq_inbox._core.sync.sessions import sessions_for
+from rabbitmq_inbox._core.sessions.factories_sync import sessions_for
+from rabbitmq_inbox._core.testing import deliveries_sync as deliveries
+from rabbitmq_inbox._core.testing.trial_sync import Trial, connection_error, new_engine
 from rabbitmq_inbox.runtime import INBOX, Sessions
 
 CONSUMERS = ["credit", "email"]

@@ -6,7 +6,7 @@ from enum import Enum
 from typing import NamedTuple
 from uuid import UUID
 
-from ._core.core.keys import KeyChecks
+from ._core.claims.keys import KeyChecks
 
 _check = KeyChecks(sql_server=True, pymssql=True, ignores_trailing_spaces="SQL Server")
 

@@ -6,7 +6,7 @@ from inboxgen.dialects.fragments import fragment
 from inboxgen.dialects.layout import exists, indented
 from inboxgen.dialects.literals import text
 from inboxgen.model import DedupKey, Inbox, Kind, Uniqueness
-from inboxgen.runtime.commands.probe.mssql.checks import PARTIAL_KEYS
+from inboxgen.runtime.operations.probe.mssql.checks import PARTIAL_KEYS
 
 # https://learn.microsoft.com/sql/relational-databases/collations/collation-and-unicode-support
 COLLATION = "Latin1_General_100_BIN2"

@@ -8,7 +8,7 @@ from inboxgen.dialects.fragments import fragment
 from inboxgen.dialects.layout import indented
 from inboxgen.dialects.literals import text
 from inboxgen.model import DedupKey, Inbox, KeyType
-from inboxgen.runtime.commands.probe.mysql.checks import PARTIAL_KEYS
+from inboxgen.runtime.operations.probe.mysql.checks import PARTIAL_KEYS
 
 QUERIES = Queries(
     columns=(

@@ -6,7 +6,7 @@ from inboxgen.dialects.layout import exists, indented
 from inboxgen.dialects.literals import text
 from inboxgen.model import DedupKey, Inbox, KeyType, Uniqueness
 from inboxgen.model.indexes import TableIndex
-from inboxgen.runtime.commands.probe.postgresql.catalog import PARTIAL_KEYS, with_spec
+from inboxgen.runtime.operations.probe.postgresql.catalog import PARTIAL_KEYS, with_spec
 
 # These queries refer to the spec through the names that `with_spec` defines.
 QUERIES = Queries(

@@ -12,7 +12,7 @@ from inboxgen.dialects.literals import text
 from inboxgen.dialects.postgresql.blocks import block, refuse_if
 from inboxgen.dialects.steps import Check
 from inboxgen.model import Inbox, SideTable, VersionTable
-from inboxgen.runtime.commands.probe.postgresql.citus import IS_INSTALLED, add_to_metadata, is_registered
+from inboxgen.runtime.operations.probe.postgresql.citus import IS_INSTALLED, add_to_metadata, is_registered
 
 WHY_REGISTER = "-- Citus commits atomically only with the tables that it manages."
 

@@ -15,7 +15,7 @@ from inboxgen.model.indexes import added_indexes
 from inboxgen.model.partitions import partition_names, partition_prefix, table_prefix
 from inboxgen.model.table import IDS_PER_NODE
 from inboxgen.names import shorten
-from inboxgen.runtime.commands.probe.postgresql.citus import add_to_metadata, is_registered
+from inboxgen.runtime.operations.probe.postgresql.citus import add_to_metadata, is_registered
 
 # A setting that lasts until the transaction ends: whether Citus managed the old table.
 _IN_CITUS = "inbox.in_citus"

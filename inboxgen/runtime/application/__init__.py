@@ -1,1 +1,1 @@
-"""Finds the application's objects that the spec names."""
+"""Uses the application's own sessions and context."""

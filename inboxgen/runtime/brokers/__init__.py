@@ -1,1 +1,1 @@
-"""One folder per broker. Code that has a sync and an async form is in aio/brokers/."""
+"""One folder per broker, with its receiver, and in relay/ the outbox's publisher."""

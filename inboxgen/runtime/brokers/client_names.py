@@ -1,6 +1,6 @@
 """Stops a worker or relay at startup if its broker client lacks a private name."""
 
-from ..core.sqlalchemy_internals import UnsupportedLibrary, require_names
+from ..claims.sqlalchemy_internals import UnsupportedLibrary, require_names
 from ..deliveries.decisions import Unusable
 
 

@@ -10,7 +10,7 @@ from typing import cast
 
 from sqlalchemy.orm import Session
 
-from ..core.sqlalchemy_internals import wait_for
+from ..claims.sqlalchemy_internals import wait_for
 from ..support.cancellation import is_being_cancelled
 from ..support.repeats import filter_tracebacks
 from ..support.text import describe

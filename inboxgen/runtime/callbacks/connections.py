@@ -2,7 +2,7 @@
 
 from sqlalchemy import Connection, event
 
-from ..core.sql_text import parse_savepoint
+from ..claims.sql_text import parse_savepoint
 from ..support.dialects import dialect_name
 from .callback import Callback
 from .savepoints import Savepoints

@@ -3,7 +3,7 @@
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from ..core.sql_text import SavepointStatement
+from ..claims.sql_text import SavepointStatement
 
 if TYPE_CHECKING:  # the generator imports this module, and does not need the ORM
     from .callback import Callback

@@ -6,7 +6,7 @@ from contextvars import ContextVar
 
 from sqlalchemy.orm import Session
 
-from ..core.caller_claim import OPEN_BLOCKS, reject_foreign_block
+from ..claims.caller_claim import OPEN_BLOCKS, reject_foreign_block
 
 
 @contextmanager

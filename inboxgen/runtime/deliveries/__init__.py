@@ -1,1 +1,1 @@
-"""What becomes of a delivery: the decisions, and the rules that choose them."""
+"""Runs a consumer on a delivery, and decides what becomes of it."""

@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
-from ..core.classifier import Classifier, Fault, Verdict
-from ..core.errors import AtomicityError, RefusedWithoutMarker
+from ..claims.classifier import Classifier, Fault, Verdict
+from ..claims.errors import AtomicityError, RefusedWithoutMarker
 from ..decoding.errors import Undecodable
 from ..support.error_causes import is_timeout_or_conflict
 from .origins import is_own_error

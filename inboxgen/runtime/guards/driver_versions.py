@@ -4,13 +4,13 @@ from collections.abc import Mapping
 
 import sqlalchemy as sa
 
-from ..core.database import (
+from ..claims.database import (
     SQLALCHEMY_FOR_ALL_DRIVERS,
     SQLALCHEMY_VERSION,
     Driver,
     dotted,
 )
-from ..core.errors import AtomicityError
+from ..claims.errors import AtomicityError
 
 
 def check_driver(drivers: Mapping[str, Driver], dialect: sa.Dialect) -> None:

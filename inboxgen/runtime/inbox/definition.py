@@ -5,12 +5,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Never, Protocol, TypeVar
 
 import sqlalchemy as sa
 
-from ..core.database import Database
-from ..core.errors import RefusedWithoutMarker
-from ..core.inbox import Inbox
-from ..core.inbox import Key as Key
-from ..core.inbox import Model as Model
-from ..core.inbox import table_of as table_of
+from ..claims.database import Database
+from ..claims.errors import RefusedWithoutMarker
+from ..claims.inbox import Inbox
+from ..claims.inbox import Key as Key
+from ..claims.inbox import Model as Model
+from ..claims.inbox import table_of as table_of
 from .outcomes import Report
 
 if TYPE_CHECKING:  # The generator imports this module, and the ORM is slow to load.

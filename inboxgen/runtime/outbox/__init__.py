@@ -1,1 +1,1 @@
-"""The transactional outbox: messages that are sent if their transaction commits."""
+"""The transactional outbox: `publish`, the relay, and their commands."""

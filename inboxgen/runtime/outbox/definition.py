@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 import sqlalchemy as sa
 
-from ..core.database import Database
+from ..claims.database import Database
 from ..inbox.definition import InboxDefinition
 
 DEFAULT_MAX_SIZE = 256 * 1024

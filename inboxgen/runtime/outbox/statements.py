@@ -8,7 +8,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from ..core.database import Database
+from ..claims.database import Database
 from ..support.dialects import dialect_name
 
 _SMALL_BODY_BYTES = 8192  # Larger bodies are read once their total size is known.

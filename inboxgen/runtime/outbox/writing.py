@@ -8,7 +8,7 @@ from sqlalchemy.exc import UnboundExecutionError
 from sqlalchemy.orm import Session
 
 from ..callbacks.follow_ups import note_follow_up
-from ..core.caller_claim import mark_changed_for_zope
+from ..claims.caller_claim import mark_changed_for_zope
 from ..decoding.json_text import write_json
 from .definition import MAX_KEY_LENGTH, Outbox, Route
 from .encoders import attribute_of, from_key, from_uuid

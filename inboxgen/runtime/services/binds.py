@@ -13,8 +13,8 @@ import sqlalchemy as sa
 from sqlalchemy.orm import Session
 from sqlalchemy.sql import visitors
 
-from ..core.errors import AtomicityError
-from ..core.sqlalchemy_internals import binds_of
+from ..claims.errors import AtomicityError
+from ..claims.sqlalchemy_internals import binds_of
 
 _OTHER_DATABASE = (
     "a service uses {what}, which its session binds to another database than the "

@@ -4,7 +4,7 @@ from typing import TypeVar
 
 from sqlalchemy import exc
 
-from ..core.classifier import Classifier, Fault, causes
+from ..claims.classifier import Classifier, Fault, causes
 
 _E = TypeVar("_E", bound=BaseException)
 

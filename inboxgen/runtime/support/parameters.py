@@ -5,7 +5,7 @@ from collections.abc import Mapping
 import sqlalchemy as sa
 from sqlalchemy.sql import operators
 
-from ..core.database import KeyParameter
+from ..claims.database import KeyParameter
 
 # A column's parameter has the column's name, and a spec cannot use this prefix in one.
 OWN_PREFIX = "inbox__"

@@ -3,7 +3,7 @@
 from collections.abc import Generator
 from contextlib import contextmanager
 
-from ..core.keys import ACCEPTED
+from ..claims.keys import ACCEPTED
 
 
 @contextmanager

@@ -1,1 +1,1 @@
-"""The parts of the worker that neither wait nor call a broker."""
+"""The command `run`: the loop that is the same for every broker."""

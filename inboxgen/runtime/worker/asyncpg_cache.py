@@ -12,7 +12,7 @@ from uuid import uuid4
 
 from sqlalchemy import Engine, event
 
-from ..core.database import cached_by_sql
+from ..claims.database import cached_by_sql
 from ..engines.pooling import announced_pid
 from ..guards.asyncpg_recovery import has_lost_statements
 

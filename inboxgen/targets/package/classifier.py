@@ -7,9 +7,9 @@ from typing import Any
 from inboxgen.dialects import databases_of
 from inboxgen.model import Dialect, Inbox
 from inboxgen.model.partitions import partition_prefix
-from inboxgen.runtime.core import mssql, mysql, postgresql, sqlite
+from inboxgen.runtime.claims import mssql, mysql, postgresql, sqlite
 
-# By module of `runtime/core/`: the codes of a duplicate, each with its name.
+# By module of `runtime/claims/`: the codes of a duplicate, each with its name.
 UNIQUE_VIOLATIONS: Mapping[str, Mapping[Any, str]] = {
     "postgresql": postgresql.UNIQUE_VIOLATIONS,
     "sqlite": sqlite.UNIQUE_VIOLATIONS,
@@ -17,7 +17,7 @@ UNIQUE_VIOLATIONS: Mapping[str, Mapping[Any, str]] = {
     "mssql": mssql.UNIQUE_VIOLATIONS,
 }
 
-# By module of `runtime/core/`: the packages that define exceptions, each with the drivers that raise them.
+# By module of `runtime/claims/`: the packages that define exceptions, each with the drivers that raise them.
 _DRIVER_PACKAGES = {
     "postgresql": {name: {name} for name in ("psycopg", "psycopg2", "pg8000", "asyncpg")},
     "sqlite": {"sqlite3": {"sqlite3", "aiosqlite"}},

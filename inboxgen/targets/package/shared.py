@@ -20,8 +20,8 @@ class SharedContext:
 
     @property
     def io(self) -> str:
-        """The folder of `_core` with the code that does I/O in the spec's style."""
-        return "aio" if self.is_async else "sync"
+        """The suffix of the modules in `_core` that do I/O in the spec's style."""
+        return "async" if self.is_async else "sync"
 
     @property
     def golden(self) -> str:
@@ -71,7 +71,7 @@ class SharedContext:
 
     @property
     def fault_modules(self) -> list[str]:
-        """The modules in `runtime/core/` that classify the dialects' errors."""
+        """The modules in `runtime/claims/` that classify the dialects' errors."""
         return sorted({DATABASES[dialect].fault_module for dialect in self.inbox.dialects})
 
     @property

@@ -7,17 +7,17 @@ from typing import Any
 from sqlalchemy import Column, Table
 
 from inboxgen.model import LETTER_TYPES, Dialect, Inbox, LetterTable, VersionTable
-from inboxgen.runtime.core.classifier import Classifier
-from inboxgen.runtime.core.database import Database
-from inboxgen.runtime.core.extra_columns import ExtraColumn, ExtraColumns
-from inboxgen.runtime.core.mssql import SQLServer
-from inboxgen.runtime.core.mysql import MySQL
-from inboxgen.runtime.core.postgresql import PostgreSQL
-from inboxgen.runtime.core.sqlite import SQLite
-from inboxgen.runtime.features.external.leases import Leases
-from inboxgen.runtime.features.ignore_older import table as version_table
+from inboxgen.runtime.claims.classifier import Classifier
+from inboxgen.runtime.claims.database import Database
+from inboxgen.runtime.claims.extra_columns import ExtraColumn, ExtraColumns
+from inboxgen.runtime.claims.mssql import SQLServer
+from inboxgen.runtime.claims.mysql import MySQL
+from inboxgen.runtime.claims.postgresql import PostgreSQL
+from inboxgen.runtime.claims.sqlite import SQLite
+from inboxgen.runtime.dead_letters import table as letter_table
+from inboxgen.runtime.external_effects.leases import Leases
+from inboxgen.runtime.ignore_older import table as version_table
 from inboxgen.runtime.inbox import definition
-from inboxgen.runtime.letters import table as letter_table
 from inboxgen.schema import build_letter_table, build_table, build_version_table
 
 

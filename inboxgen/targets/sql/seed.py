@@ -7,7 +7,7 @@ from inboxgen.dialects.database import Database
 from inboxgen.dialects.seed import seed_queries
 from inboxgen.model import Dialect, FileKind, Inbox, RenderedFile
 from inboxgen.model.seed import Seed
-from inboxgen.runtime.commands.seed import REQUIRE_ALL_ROWS
+from inboxgen.runtime.operations.seed import REQUIRE_ALL_ROWS
 from inboxgen.schema import build_table
 from inboxgen.targets.sql.compiler import readable_sql
 

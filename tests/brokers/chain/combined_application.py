@@ -25,8 +25,8 @@ from pathlib import Path
 from sqlalchemy import event, pool
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from ._core.aio.outbox.rabbitmq.publisher import RabbitPublisher
-from ._core.aio.worker.flavor import sleep
+from ._core.brokers.rabbitmq.relay.publisher_async import RabbitPublisher
+from ._core.worker.flavor_async import sleep
 from ._core.deliveries.decisions import Unusable
 from ._core.outbox.connections import UnsupportedDatabase
 from .transport import serve as real_serve

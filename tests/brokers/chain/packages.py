@@ -29,10 +29,10 @@ def handle(session, message):
 """
 CONSTANTS = {
     "_core/outbox/message.CONFIRM_SECONDS": 3,
-    "_core/{io}/outbox/relay.CLAIM_SECONDS": 1,  # so that others soon take over from a killed or frozen relay
-    "_core/{io}/outbox/relay._MAX_IDLE_SECONDS": 0.2,
-    "_core/{io}/outbox/relay._MAX_RECONNECT_SECONDS": 0.5,
-    "_core/{io}/outbox/relay._PAUSE_SECONDS": 0.5,
+    "_core/outbox/relay_{io}.CLAIM_SECONDS": 1,  # so that others soon take over from a killed or frozen relay
+    "_core/outbox/relay_{io}._MAX_IDLE_SECONDS": 0.2,
+    "_core/outbox/relay_{io}._MAX_RECONNECT_SECONDS": 0.5,
+    "_core/outbox/relay_{io}._PAUSE_SECONDS": 0.5,
 }
 
 
@@ -65,8 +65,7 @@ def audit_package(broker):
 
 
 def _set_constants(sources, api, constants):
-    io = "aio" if api == "async" else "sync"
-    return [set_constant(sources, path.format(io=io), value) for path, value in constants.items()]
+    return [set_constant(sources, path.format(io=api), value) for path, value in constants.items()]
 
 
 def _orders_spec(broker, api, **keys):

@@ -62,7 +62,7 @@ def package(api, broker):
         replace_module(sources, "publisher", for_api(PUBLISHER, api)),
         ("operations/run", "from ..transport import serve", "from ..publisher import serve"),
         set_constant(sources, "_core/worker/health.STALL_SECONDS", 1),
-        set_constant(sources, f"_core/{'aio' if api == 'async' else 'sync'}/commands/run._RECONNECT_SECONDS", 0.1),
+        set_constant(sources, f"_core/worker/command_{api}._RECONNECT_SECONDS", 0.1),
     )
     return generated(spec, changes=changes)
 

@@ -183,7 +183,7 @@ class Adapter(ABC):
         spec: Top-level keys to add to the spec, or to replace in it.
         unsupported: For each feature that the broker cannot express, the reason.
         constants: New values for the generated constants that hold delays, as `{"module.NAME": value}`.
-            In a module's path, `{io}` stands for `aio` or `sync`.
+            In a module's path, `{io}` stands for `async` or `sync`.
         changes: Other replacements in the generated code. Their paths can also contain `{io}`.
         preload: Slow imports that the worker would otherwise repeat in each process.
         environment: The worker's additional environment variables.

@@ -21,7 +21,7 @@ def main(folder, topic, url, count):
         return import_module(f"{package.name}.{name}")
 
     subscription = module("_core.worker.protocol").Subscription(module("worker").WORKER, "credit", topic, url)
-    receiver_class = module("_core.sync.brokers.kafka.receiver").KafkaReceiver
+    receiver_class = module("_core.brokers.kafka.receiver_sync").KafkaReceiver
     for _ in range(int(count)):
         with closing(receiver_class(module("transport").SETTINGS, subscription)) as receiver:
             receiver.open()

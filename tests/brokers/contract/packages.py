@@ -13,14 +13,14 @@ CONSTANTS = {
     "_core/support/repeats._REPEAT_SECONDS": 0,  # cases count attempts in the log
 }
 RUN_CONSTANTS = {
-    "_core/{io}/worker/channel._BROKER_CHECK_SECONDS": 1,
-    "_core/{io}/worker/channel._REJECTED_SECONDS": 0.2,
-    "_core/{io}/worker/channel._RELEASE_SECONDS": 1,
-    "_core/{io}/worker/loop.POLL_SECONDS": 0.1,
-    "_core/{io}/worker/loop._MIN_RECONNECT_SECONDS": 0.1,
-    "_core/{io}/worker/loop._MAX_PAUSE_SECONDS": 0.5,
-    "_core/{io}/worker/startup._MAX_PAUSE_SECONDS": 0.2,
-    "_core/{io}/worker/supervisor._REPORT_SECONDS": 0.05,
+    "_core/worker/channel_{io}._BROKER_CHECK_SECONDS": 1,
+    "_core/worker/channel_{io}._REJECTED_SECONDS": 0.2,
+    "_core/worker/channel_{io}._RELEASE_SECONDS": 1,
+    "_core/worker/loop_{io}.POLL_SECONDS": 0.1,
+    "_core/worker/loop_{io}._MIN_RECONNECT_SECONDS": 0.1,
+    "_core/worker/loop_{io}._MAX_PAUSE_SECONDS": 0.5,
+    "_core/worker/startup_{io}._MAX_PAUSE_SECONDS": 0.2,
+    "_core/worker/supervisor_{io}._REPORT_SECONDS": 0.05,
 }
 
 
@@ -46,7 +46,7 @@ def package_for(adapter, variant):
     if adapter.supports(Feature.RUN_COMMAND):
         constants.update(RUN_CONSTANTS)
     constants.update(adapter.constants)
-    io = "aio" if adapter.api == "async" else "sync"
+    io = adapter.api
     changes = [set_constant(sources, path.format(io=io), value) for path, value in constants.items()]
     for consumer in (variant.consumer, "email"):
         prefix = "handle_external" if variant.external and consumer == variant.consumer else "handle"

@@ -57,11 +57,12 @@ class BlockingPublisher:
 @contextmanager
 def open_publisher(adapter, url):
     """Yield a connected publisher for the adapter's RabbitMQ or Kafka client."""
-    folder = f"inboxgen.runtime.{'aio' if adapter.api == 'async' else 'sync'}.outbox"
-    if adapter.broker["kind"] == "kafka":
-        publisher = import_module(f"{folder}.kafka").KafkaPublisher(url)
+    kind = adapter.broker["kind"]
+    module = import_module(f"inboxgen.runtime.brokers.{kind}.relay.publisher_{adapter.api}")
+    if kind == "kafka":
+        publisher = module.KafkaPublisher(url)
     else:
-        publisher = import_module(f"{folder}.rabbitmq.publisher").RabbitPublisher(url, logging.getLogger(__name__))
+        publisher = module.RabbitPublisher(url, logging.getLogger(__name__))
     with closing(BlockingPublisher(publisher)) as blocking:
         blocking.open()
         yield blocking

@@ -9,7 +9,7 @@ from importlib import import_module
 
 from sqlalchemy import text
 
-from inboxgen.runtime.letters.headers import stored_headers
+from inboxgen.runtime.dead_letters.headers import stored_headers
 from tests.brokers.contract.adapter import DeadLetter, Launch, Message
 from tests.brokers.contract.handlers import FOLDER_VARIABLE, Controls
 from tests.brokers.contract.packages import package_for

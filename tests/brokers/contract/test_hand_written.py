@@ -12,7 +12,7 @@ from uuid import uuid4
 
 import pytest
 
-from inboxgen.runtime.outbox.brokers.reasons import UNROUTABLE
+from inboxgen.runtime.outbox.reasons import UNROUTABLE
 from tests.brokers.contract import hand_written
 from tests.brokers.contract.publishing import Sender
 from tests.brokers.contract.service import TIMEOUT, message

@@ -278,7 +278,7 @@ def receiver(adapter, source):
     subscription = import_module(f"{package}._core.worker.protocol").Subscription(
         worker, "credit", source.name, f"{source.url}&session.timeout.ms=45000"
     )
-    receiver_class = import_module(f"{package}._core.sync.brokers.kafka.receiver").KafkaReceiver
+    receiver_class = import_module(f"{package}._core.brokers.kafka.receiver_sync").KafkaReceiver
     with closing(receiver_class(import_module(f"{package}.transport").SETTINGS, subscription)) as opened:
         opened.open()
         yield opened

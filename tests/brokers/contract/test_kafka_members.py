@@ -94,7 +94,7 @@ def connect(module, source, faults):
             subscription = module("_core.worker.protocol").Subscription(
                 module("worker").WORKER, consumer, source.name, url, prefetch=prefetch
             )
-            receiver = module("_core.sync.brokers.kafka.receiver").KafkaReceiver(settings, subscription)
+            receiver = module("_core.brokers.kafka.receiver_sync").KafkaReceiver(settings, subscription)
             stack.enter_context(closing(receiver)).open()
             return receiver
 

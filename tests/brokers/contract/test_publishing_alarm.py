@@ -12,12 +12,12 @@ import pytest
 from celery.exceptions import Retry
 from sqlalchemy import create_engine
 
-from inboxgen.runtime.adapters import celery_tasks
-from inboxgen.runtime.aio.outbox.rabbitmq.publisher import RabbitPublisher as AsyncPublisher
 from inboxgen.runtime.brokers.celery import retry_connection
-from inboxgen.runtime.outbox.brokers import celery
-from inboxgen.runtime.outbox.brokers.celery_app import default_app
-from inboxgen.runtime.sync.outbox.rabbitmq.publisher import RabbitPublisher
+from inboxgen.runtime.brokers.celery import tasks as celery_tasks
+from inboxgen.runtime.brokers.celery.relay import publisher as celery
+from inboxgen.runtime.brokers.celery.relay.app import default_app
+from inboxgen.runtime.brokers.rabbitmq.relay.publisher_async import RabbitPublisher as AsyncPublisher
+from inboxgen.runtime.brokers.rabbitmq.relay.publisher_sync import RabbitPublisher
 from tests.brokers.contract.publishing import CELERY, BlockingPublisher, Sender, outgoing
 from tests.brokers.transport.fault_proxy import fault_proxy
 from tests.brokers.transport.rabbitmq_node import MAX_BODY_SIZE
@@ -68,7 +68,7 @@ class Connection(BlockingPublisher):
 def short_timeouts(monkeypatch):
     for module in ("pika_client", "aio_pika_client", "celery"):
         monkeypatch.setattr(f"inboxgen.runtime.outbox.brokers.{module}.CONFIRM_SECONDS", CONFIRM_SECONDS)
-    monkeypatch.setattr("inboxgen.runtime.outbox.brokers.alarm.HEARTBEAT_SECONDS", HEARTBEAT_SECONDS)
+    monkeypatch.setattr("inboxgen.runtime.brokers.rabbitmq.relay.alarm.HEARTBEAT_SECONDS", HEARTBEAT_SECONDS)
     for option in ("read_timeout", "write_timeout"):
         monkeypatch.setitem(celery._TRANSPORT_OPTIONS, option, CONFIRM_SECONDS)
     monkeypatch.setitem(celery._TRANSPORT_OPTIONS, "heartbeat", HEARTBEAT_SECONDS)

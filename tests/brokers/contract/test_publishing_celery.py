@@ -8,11 +8,11 @@ import pytest
 from celery import Celery
 from kombu import Exchange, Queue
 
-from inboxgen.runtime.core.errors import AtomicityError
+from inboxgen.runtime.brokers.celery.relay import publisher as celery_publisher
+from inboxgen.runtime.brokers.celery.relay.app import default_app, load_app
+from inboxgen.runtime.claims.errors import AtomicityError
 from inboxgen.runtime.deliveries.decisions import Unreachable, Unusable
-from inboxgen.runtime.outbox.brokers import celery as celery_publisher
-from inboxgen.runtime.outbox.brokers.celery_app import default_app, load_app
-from inboxgen.runtime.outbox.brokers.reasons import REJECTED
+from inboxgen.runtime.outbox.reasons import REJECTED
 from tests.brokers.contract.publishing import CELERY, CELERY_APP, SECRET, BlockingPublisher, outgoing
 from tests.brokers.contract.service import Worker
 from tests.brokers.transport.celery_worker import messages

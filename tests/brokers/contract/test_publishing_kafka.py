@@ -6,7 +6,7 @@ from contextlib import closing
 import pytest
 
 from inboxgen.runtime.deliveries.decisions import Unreachable, Unusable
-from inboxgen.runtime.outbox.brokers.reasons import UNCONFIRMED
+from inboxgen.runtime.outbox.reasons import UNCONFIRMED
 from tests.brokers.contract.publishing import open_publisher, outgoing
 from tests.brokers.transport.servers import kafka_settings, kafka_user
 from tests.brokers.transport.workers import TIMEOUT_SECONDS, wait_until
@@ -15,7 +15,7 @@ kafka = pytest.importorskip("confluent_kafka")
 url_of = pytest.importorskip("tests.brokers.contract.adapters.kafka").url_of
 CLIENT_LOG = pytest.importorskip("inboxgen.runtime.brokers.kafka.configuration").CLIENT_LOG
 pytestmark = pytest.mark.adapters("kafka")
-MODULE = "inboxgen.runtime.outbox.brokers.kafka"
+MODULE = "inboxgen.runtime.brokers.kafka.relay.producer"
 
 
 def read(topic, count):

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 import pytest
 
 from inboxgen.runtime.deliveries.decisions import Unreachable
-from inboxgen.runtime.outbox.brokers.reasons import REJECTED, UNCONFIRMED, UNROUTABLE
+from inboxgen.runtime.outbox.reasons import REJECTED, UNCONFIRMED, UNROUTABLE
 from tests.brokers.contract.publishing import open_publisher, outgoing
 from tests.brokers.transport.fault_proxy import fault_proxy
 from tests.brokers.transport.rabbitmq_node import MAX_BODY_SIZE

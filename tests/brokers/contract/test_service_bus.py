@@ -48,7 +48,7 @@ def test_entity_whose_metadata_names_another_consumer_is_rejected(service):
 def test_old_sdk_gets_one_warning(service):
     version = "from azure.servicebus import __version__ as sdk_version"
     service.adapter = copy(service.adapter)
-    service.adapter.changes += (Change("_core/sync/brokers/service_bus/client", version, 'sdk_version = "7.12.0b1"'),)
+    service.adapter.changes += (Change("_core/brokers/service_bus/client_sync", version, 'sdk_version = "7.12.0b1"'),)
     worker = service.start(concurrency=2)
     service.wait_until_healthy(worker)
     assert worker.log().count("Upgrade it to 7.15") == 1
@@ -116,8 +116,8 @@ def cramped(service):
     """A service with room for one session, and for no message in its dead-letter table."""
     service.adapter = copy(service.adapter)
     service.adapter.constants = service.adapter.constants | {
-        "_core/letters/writing._MAX_STATEMENT_SIZE": 0,
-        "_core/{io}/brokers/service_bus/sessions._MAX_SESSIONS": 1,
+        "_core/dead_letters/writing._MAX_STATEMENT_SIZE": 0,
+        "_core/brokers/service_bus/sessions_{io}._MAX_SESSIONS": 1,
     }
     service.source.entity.lock_seconds = 60
     return service
@@ -159,7 +159,7 @@ def test_session_continues_after_a_missing_id_and_an_amqp_map(service):
 
 def test_credential_needs_a_host_name():
     pytest.importorskip("azure.servicebus")
-    connect = import_module("inboxgen.runtime.sync.brokers.service_bus.client").connect
+    connect = import_module("inboxgen.runtime.brokers.service_bus.client_sync").connect
     with pytest.raises(Unusable, match="must be a host name") as raised:
         connect("Endpoint=sb://127.0.0.1;SharedAccessKey=secret", {"credential": object()})
     assert "secret" not in str(raised.value)

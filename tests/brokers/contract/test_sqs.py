@@ -143,7 +143,7 @@ def test_long_polls_do_not_starve_deletes(service):
     queue = service.source.queue
     service.adapter = copy(service.adapter)
     service.adapter.constants = {
-        "_core/{io}/worker/loop.POLL_SECONDS": 1,
+        "_core/worker/loop_{io}.POLL_SECONDS": 1,
         "_core/brokers/sqs/client.LONG_POLL_SECONDS": 20,
     }
     service.publish(message("m", "block"))
@@ -187,7 +187,7 @@ def test_visibility_timeout_outlasts_the_lease():
 @pytest.mark.parametrize("host", ["sqs", "sqs-fips", "vpce-1.sqs"])
 def test_region_comes_from_the_endpoint(service, host):
     with patch("boto3.client") as create:
-        import_module(f"{service.package}._core.sync.brokers.sqs.flavor").connect(
+        import_module(f"{service.package}._core.brokers.sqs.flavor_sync").connect(
             f"https://{host}.us-east-2.example", {}
         )
     assert create.call_args.kwargs["region_name"] == "us-east-2"

@@ -10,10 +10,10 @@ pytestmark = pytest.mark.adapters("webhook-worker*")
 
 # The worker takes every request at once, and keeps those behind a slow handler, however busy the machine is.
 KEEPS_ALL = (
-    Change("_core/{io}/worker/loop", "wanted = max(1, ", "wanted = max(3, "),
-    Change("_core/{io}/worker/channel", "waiting_since + _RELEASE_SECONDS", "waiting_since + 600"),
+    Change("_core/worker/loop_{io}", "wanted = max(1, ", "wanted = max(3, "),
+    Change("_core/worker/channel_{io}", "waiting_since + _RELEASE_SECONDS", "waiting_since + 600"),
 )
-RECEIVER = "_core/{io}/webhook/receiver"
+RECEIVER = "_core/webhooks/queue/receiver_{io}"
 RENEW = "self._postpone(_leases(messages), LEASE_SECONDS, IN_FLIGHT)"
 RENEW_COPIES = RENEW.replace("_leases(messages)", "[Lease(one.before, one.current) for one in _leases(messages)]")
 
@@ -39,7 +39,7 @@ def test_prefetched_requests_are_put_back_without_an_attempt(deploy):
 @pytest.mark.tier("matrix")
 @pytest.mark.adapters("webhook-worker")
 def test_a_release_that_keeps_the_lease_is_found(deploy):
-    fault = Change("_core/worker/request_queue", "(lease.current, lease.before)", "(lease.current, lease.current)")
+    fault = Change("_core/webhooks/queue/table", "(lease.current, lease.before)", "(lease.current, lease.current)")
     with pytest.raises(AssertionError, match="a lease was left in place"):
         check_release_at_shutdown(deploy(changes=(*KEEPS_ALL, fault)))
 

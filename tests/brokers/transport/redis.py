@@ -24,8 +24,8 @@ broker: {kind: redis, client: faststream}
 """
 # Shorten the waits for messages and for shutdown.
 QUICK = (
-    Change("_core/aio/worker/loop", "POLL_SECONDS = 1.0", "POLL_SECONDS = 0.1"),
-    Change("_core/adapters/redis_receiver", "IDLE = 60_000", "IDLE = 500"),
+    Change("_core/worker/loop_async", "POLL_SECONDS = 1.0", "POLL_SECONDS = 0.1"),
+    Change("_core/brokers/redis/receiver", "IDLE = 60_000", "IDLE = 500"),
 )
 Letter = tuple[dict[str, str], bytes]
 

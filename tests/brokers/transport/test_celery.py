@@ -88,7 +88,7 @@ def test_task_is_redelivered_when_its_process_dies(
 ) -> None:
     """Only the pool process dies; its parent keeps the broker connection."""
     happens, option, broken = RULES[rule]
-    made = package(*(() if is_kept else (Change("_core/adapters/celery_tasks", option, broken),)), spec=SPEC).__name__
+    made = package(*(() if is_kept else (Change("_core/brokers/celery/tasks", option, broken),)), spec=SPEC).__name__
     redis.send({"id": "m", **happens})
     worker = FrameworkWorker(
         launcher, engine, redis.name, REDIS, tmp_path / "log", "--package", made, "--time-limit", "1"

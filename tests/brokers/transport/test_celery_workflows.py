@@ -11,7 +11,7 @@ from celery import canvas
 from redis import Redis, RedisError
 
 from inboxgen.runtime.brokers.celery import canvas_internals
-from inboxgen.runtime.core.sqlalchemy_internals import UnsupportedLibrary
+from inboxgen.runtime.claims.sqlalchemy_internals import UnsupportedLibrary
 from tests.brokers.transport import celery_workflows
 from tests.brokers.transport.celery_worker import SPEC
 from tests.brokers.transport.celery_workflows import APPLIED_EACH_TIME, APPLIED_ONCE, SENDS

@@ -68,7 +68,7 @@ class Without:
     ("factory", "name"), [("pika.Connection", "_connection"), ("pika.Connection.channel", "_channel")]
 )
 def test_pika_without_its_wrapped_object_is_rejected(monkeypatch, factory, name):
-    client = runtime_module("outbox.brokers.pika_client", "pika").WaveClient(LOG)
+    client = runtime_module("brokers.rabbitmq.relay.pika_client", "pika").WaveClient(LOG)
     create = resolve_name(factory)
     monkeypatch.setattr(factory, lambda *arguments, **options: Without(create(*arguments, **options), name))
     with closing(client):
@@ -89,7 +89,7 @@ def test_pika_has_the_names_that_close_its_sockets():
 
 @pytest.mark.parametrize("name", ["blocking_read", "frame_writer"])
 def test_py_amqp_without_a_replaced_method_is_rejected(monkeypatch, name):
-    module = runtime_module("outbox.brokers.celery", "celery")
+    module = runtime_module("brokers.celery.relay.publisher", "celery")
     watch = module.AlarmWatcher
     app = import_module("celery").Celery(set_as_current=False)
     with app, closing(module.CeleryPublisher(server_url("rabbitmq4"), app)) as publisher:

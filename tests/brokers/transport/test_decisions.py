@@ -101,7 +101,7 @@ def test_each_error_has_its_documented_action(package, deliveries, monkeypatch):
         "`RefusedWithoutMarker`": [package.RefusedWithoutMarker()],
         "`Undecodable`": [package.decoding.Undecodable("amount is missing")],
         "`PermanentFailure`": [package.PermanentFailure("no such mailbox")],
-        "`PoisonMessage`": [package._core.sync.deliveries.header_attempts.PoisonMessage()],
+        "`PoisonMessage`": [package._core.deliveries.header_attempts_sync.PoisonMessage()],
         "Any other error": [ValueError("no such account"), TimeoutError()],
     }
     assert list(rows) == [end.name for end in DELIVERY_RESULTS if not end.is_outcome]
@@ -136,7 +136,7 @@ def test_a_message_that_crashes_workers_is_reported_as_poison(package, deliverie
     decision = deliveries.handle(None, "credit", delivery)
     assert decision.action.name == "DEAD_LETTER"
     assert decision.headers["x-inbox-reason"].startswith("PoisonMessage: 4 ")
-    assert issubclass(package._core.sync.deliveries.header_attempts.PoisonMessage, package.decoding.Undecodable)
+    assert issubclass(package._core.deliveries.header_attempts_sync.PoisonMessage, package.decoding.Undecodable)
 
 
 def test_the_log_has_a_line_for_each_delivery(package, deliveries, monkeypatch, caplog):

@@ -8,7 +8,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from inboxgen.runtime.aio.brokers.kafka.flavor import ClientCalls
+from inboxgen.runtime.brokers.kafka.flavor_async import ClientCalls
 from inboxgen.runtime.deliveries.decisions import Unusable
 from tests.support.generated import generated
 

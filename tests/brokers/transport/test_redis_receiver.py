@@ -42,7 +42,7 @@ def connect(stream, run):
             log=worker.log, deliveries=worker.deliveries, key_fields=key_fields
         )
         subscription = module("_core.worker.protocol").Subscription(worker, "credit", stream.name, url)
-        receiver = module("_core.adapters.redis_receiver").RedisReceiver(settings, subscription)
+        receiver = module("_core.brokers.redis.receiver").RedisReceiver(settings, subscription)
         receivers.append(receiver)
         await receiver.open()
         return receiver

@@ -39,7 +39,7 @@ class Wired:
 
 def rabbitmq_delivery(package):
     amqp = package.module("_core.brokers.rabbitmq.amqp")
-    converter = package.module("_core.aio.brokers.rabbitmq.flavor").Converter("credit", package.settings)
+    converter = package.module("_core.brokers.rabbitmq.flavor_async").Converter("credit", package.settings)
     incoming = amqp.Incoming(amqp.Content(EVENT, {}, {"content_type": STRUCTURED}), 1, "", "credit", False)
     return converter.read(incoming, is_counted=True).delivery
 

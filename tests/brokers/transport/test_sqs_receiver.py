@@ -35,7 +35,7 @@ def queue(server):
 @pytest.fixture
 def open_receiver(server):
     pytest.importorskip("boto3")
-    receiver_class = import_module("inboxgen.runtime.sync.brokers.sqs.receiver").SqsReceiver
+    receiver_class = import_module("inboxgen.runtime.brokers.sqs.receiver_sync").SqsReceiver
 
     def create(source, has_table=False, **limits):
         deliveries = DeliverySettings(consumers=("credit",), max_failures=3, has_table=has_table)
@@ -112,7 +112,7 @@ def test_quota_of_messages_in_flight_is_noticed_between_long_polls(open_receiver
     queue.others_in_flight = sqs.QUOTA
     receiver = open_receiver(queue.name)
     assert receiver.find_reached_limit(0) is None
-    with patch("inboxgen.runtime.sync.brokers.sqs.receiver.LONG_POLL_SECONDS", 1):
+    with patch("inboxgen.runtime.brokers.sqs.receiver_sync.LONG_POLL_SECONDS", 1):
         assert receiver.receive(1, 1) == []
     assert "quota of messages in flight" in receiver.find_reached_limit(0)
     queue.others_in_flight = 0
@@ -122,7 +122,7 @@ def test_quota_of_messages_in_flight_is_noticed_between_long_polls(open_receiver
 
 def test_user_config_is_merged_with_the_timeouts(server):
     pytest.importorskip("aioboto3")
-    connect = import_module("inboxgen.runtime.aio.brokers.sqs.flavor").connect
+    connect = import_module("inboxgen.runtime.brokers.sqs.flavor_async").connect
     config = import_module("aiobotocore.config").AioConfig({"keepalive_timeout": 3}, connect_timeout=42)
 
     async def read_config():

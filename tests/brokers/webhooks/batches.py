@@ -56,7 +56,7 @@ class Server:
 
     def post(self, content, **headers):
         """Send a request, and return the status."""
-        request = self.package.core("webhook.requests").Request.of(
+        request = self.package.core("webhooks.requests").Request.of(
             "credit", "POST", headers.items(), json.dumps(content).encode()
         )
 

@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 import pytest
 
-from inboxgen.runtime.letters.headers import stored_headers
+from inboxgen.runtime.dead_letters.headers import stored_headers
 from tests.brokers.webhooks.verification import import_verify
 from tests.runtime.decoding.support import KAFKA, Package
 from tests.support.command_line import caller
@@ -116,7 +116,7 @@ def test_copies_of_any_authorization_value_are_masked_in_raw_and_nested_headers(
 def test_token_in_an_existing_row_is_not_printed(site, tmp_path, monkeypatch, capsys, has_raw_headers):
     assert site.post(UNKNOWN_EVENT, path=URL) == 204
     headers = site.package.delivery(b"", REPEATED | KEPT).headers
-    raw_headers = site.package.core("letters.headers").write_headers(headers) if has_raw_headers else None
+    raw_headers = site.package.core("dead_letters.headers").write_headers(headers) if has_raw_headers else None
     with closing(sqlite3.connect(tmp_path / "inbox.db")) as connection, connection:
         update = "UPDATE orders_dead_letters SET headers = ?, raw_headers = ?, body_size = NULL"
         connection.execute(update, (json.dumps(headers), raw_headers))

@@ -116,7 +116,7 @@ def test_key_is_recovered_after_the_spec_is_fixed(deploy):
     site.post({"event_id": "b"})
     fixed = deploy(REQUESTS_SPEC.replace("message_id", "event_id")).package
     stored = [
-        fixed.decoding.Delivery(row["body"], fixed.core("letters.headers").stored_headers(row))
+        fixed.decoding.Delivery(row["body"], fixed.core("dead_letters.headers").stored_headers(row))
         for row in site.letters()
     ]
     assert [fixed.decoding.key_of_request(fixed.decoding.DECODER.item_of(item)).event_id for item in stored] == [

@@ -109,7 +109,10 @@ def test_a_resend_of_an_event_that_another_body_has_applied_is_a_duplicate(serve
 
 @pytest.mark.parametrize(
     ("module", "owner", "method"),
-    [("webhook.resends", "Resends", "admit"), ("sync.deliveries.table_attempts", "TableAttempt", "consume")],
+    [
+        ("webhooks.resends", "Resends", "admit"),
+        ("dead_letters.attempts.table_attempts_sync", "TableAttempt", "consume"),
+    ],
 )
 @pytest.mark.parametrize("on", ["postgresql"])
 def test_overlapping_resends_run_the_handler_once(server, monkeypatch, module, owner, method):
@@ -142,7 +145,7 @@ def test_a_resend_does_not_repeat_an_effect_with_an_unknown_result(start, caplog
 
 def test_an_event_that_is_too_large_to_store_keeps_being_retried(start, monkeypatch):
     server = start(SPECS["each"])
-    monkeypatch.setattr(server.package.core("letters.writing"), "_MAX_STATEMENT_SIZE", 0)
+    monkeypatch.setattr(server.package.core("dead_letters.writing"), "_MAX_STATEMENT_SIZE", 0)
     server.errors["a"] = LookupError()
     assert [server.post_batch("a") for _ in range(5)] == [503] * 5
     server.errors.clear()
@@ -151,7 +154,7 @@ def test_an_event_that_is_too_large_to_store_keeps_being_retried(start, monkeypa
 
 def test_a_resend_of_a_permanent_failure_that_is_too_large_to_store_is_counted(start, monkeypatch):
     server = start(SPECS["each"])
-    monkeypatch.setattr(server.package.core("letters.writing"), "_MAX_STATEMENT_SIZE", 0)
+    monkeypatch.setattr(server.package.core("dead_letters.writing"), "_MAX_STATEMENT_SIZE", 0)
     server.errors["a"] = server.package.runtime.PermanentFailure()
     assert [server.post_batch("a") for _ in range(2)] == [503, 503]
     assert server.calls == ["a", "a"]

@@ -72,7 +72,7 @@ class Application:
         """Send new events, and return the status."""
         self._ids = [uuid4().hex for _ in range(items)]
         body = json.dumps([{"id": id} for id in self._ids]).encode()
-        reply = self._endpoint.receive(self._package.core("webhook.requests").Request.of(consumer, "POST", [], body))
+        reply = self._endpoint.receive(self._package.core("webhooks.requests").Request.of(consumer, "POST", [], body))
         return (self._run(reply) if self._is_async else reply).status
 
     def effects(self):

@@ -52,8 +52,8 @@ def test_refused_connection_is_logged(deploy, framework, caplog):
 
 def test_silent_database_does_not_hang_the_startup(deploy, framework, monkeypatch, caplog):
     site = deploy(WIRING_SPEC, framework)
-    flavor = "aio" if framework == "fastapi-async" else "sync"
-    monkeypatch.setattr(site.package.core(f"{flavor}.webhook.tables"), "_TIMEOUT_SECONDS", 0.1)
+    api = "async" if framework == "fastapi-async" else "sync"
+    monkeypatch.setattr(site.package.core(f"webhooks.tables_{api}"), "_TIMEOUT_SECONDS", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as silent:
         connect_to(site, silent.getsockname()[1])
         site.mount().start()

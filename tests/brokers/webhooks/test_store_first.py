@@ -223,9 +223,9 @@ def alarms(caplog):
 @pytest.mark.parametrize("kind", ["each"])
 def test_copies_beyond_the_limit_are_no_failure_while_others_are_running(server, monkeypatch, caplog):
     outcomes = []
-    unobserved = server.package.core("sync.deliveries.pipeline")._UNOBSERVED
+    unobserved = server.package.core("deliveries.pipeline_sync")._UNOBSERVED
     monkeypatch.setattr(unobserved, "record", lambda _key, _started, outcome: outcomes.append(outcome))
-    attempt_class = server.package.core("sync.deliveries.table_attempts").TableAttempt
+    attempt_class = server.package.core("dead_letters.attempts.table_attempts_sync").TableAttempt
     consume = attempt_class.consume
     statuses = []
 
@@ -374,8 +374,8 @@ def test_a_body_is_not_deleted_while_an_item_is_being_stored(start):
 
     def clean_up():
         letters = server.package.dead_letters.LETTERS
-        release = partial(server.package.core("letters.shared_bodies").release_bodies, letters=letters)
-        server.package.core("sync.maintenance").in_transaction(letters.inbox, sessionmaker(server.engine), release)
+        release = partial(server.package.core("dead_letters.shared_bodies").release_bodies, letters=letters)
+        server.package.core("consume.own_work_sync").in_transaction(letters.inbox, sessionmaker(server.engine), release)
 
     def interleave(_connection, number):
         if number == 2:

@@ -7,7 +7,7 @@ import pytest
 
 from inboxgen.runtime.decoding.delivery import Delivery
 from inboxgen.runtime.deliveries.decisions import Action, Decision
-from inboxgen.runtime.webhook.outages import OutageMemory
+from inboxgen.runtime.webhooks.outages import OutageMemory
 
 PLAIN = "key: {message_id: string(100)}\ndead_letters: true\nlimits: {body: 1KiB}"
 LIMITS = "dead_letters: true\nlimits: {items: 3, decompressed: 1KiB}\n"

@@ -26,7 +26,7 @@ def test_event_waits_for_an_unwritten_handler(deploy, framework, monkeypatch, ca
 @pytest.mark.parametrize("framework", ["fastapi-async", "fastapi-sync"])
 def test_mistake_stops_fastapi_but_an_outage_does_not(deploy, framework, monkeypatch, caplog):
     site = deploy(WIRING_SPEC, framework).mount()
-    with pytest.raises(site.package.core("core.errors").AtomicityError, match="skeleton"):
+    with pytest.raises(site.package.core("claims.errors").AtomicityError, match="skeleton"):
         site.start()
     implement_email(site, monkeypatch)
     site.start()
@@ -42,5 +42,5 @@ def test_mistake_stops_fastapi_but_an_outage_does_not(deploy, framework, monkeyp
     assert "skipping the startup checks" in caplog.text
 
     site.sessions.configure(twophase=True)
-    with pytest.raises(site.package.core("core.errors").AtomicityError, match="twophase"):
+    with pytest.raises(site.package.core("claims.errors").AtomicityError, match="twophase"):
         site.start()

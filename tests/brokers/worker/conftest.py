@@ -39,7 +39,7 @@ def worker(package, engine):
 @pytest.fixture
 def run(package, engine, worker, monkeypatch, capsys):
     """Provide a function that calls `run`, without changing this process's signal handlers or logging."""
-    module = worker.module("_core.sync.commands.run")
+    module = worker.module("_core.worker.command_sync")
     monkeypatch.setattr(module.tasks, "stop_on_signal", lambda: worker.stop)
     monkeypatch.setattr(module, "configure_logging", lambda *_: None)
     monkeypatch.setattr(module, "forward_client_errors", lambda *_: None)
@@ -47,7 +47,7 @@ def run(package, engine, worker, monkeypatch, capsys):
     monkeypatch.delenv("BROKER_URL", raising=False)
 
     def import_list_serve():
-        supervise = worker.module("_core.sync.worker.supervisor").supervise
+        supervise = worker.module("_core.worker.supervisor_sync").supervise
         return partial(supervise, worker.definition, worker.receiver_class(holds=False))
 
     def run(*arguments, import_serve=import_list_serve):

@@ -17,8 +17,8 @@ from tests.support.generated import Change
 BROKER = ("--broker", "http://127.0.0.1")  # The receivers read a list, and never connect.
 QUICK = (
     Change("_core/deliveries/rules", "MAX_DELAY_SECONDS = 60", "MAX_DELAY_SECONDS = 0.05"),
-    Change("_core/sync/worker/channel", "_REJECTED_SECONDS = 2", "_REJECTED_SECONDS = 0.05"),
-    Change("_core/sync/worker/loop", "POLL_SECONDS = 1.0", "POLL_SECONDS = 0.01"),
+    Change("_core/worker/channel_sync", "_REJECTED_SECONDS = 2", "_REJECTED_SECONDS = 0.05"),
+    Change("_core/worker/loop_sync", "POLL_SECONDS = 1.0", "POLL_SECONDS = 0.01"),
 )
 
 
@@ -57,7 +57,7 @@ class Harness:
         harness = self
         protocol = self.module("_core.worker.protocol")
 
-        class ListReceiver(self.module("_core.sync.worker.receiver").Receiver):
+        class ListReceiver(self.module("_core.worker.receiver_sync").Receiver):
             held_actions = (self.decisions.Action.RETRY,) if holds else ()
             redelivers_groups = True
 
@@ -89,7 +89,7 @@ class Harness:
 
     def serve(self, consumers, holds=False):
         places = [(consumer, "orders") for consumer in consumers]
-        supervise = self.module("_core.sync.worker.supervisor").supervise
+        supervise = self.module("_core.worker.supervisor_sync").supervise
         return supervise(self.definition, self.receiver_class(holds), "", places, self.handle_all, self.stop, 30)
 
     def override(self, **attributes):
@@ -101,7 +101,7 @@ class Harness:
         subscription = self.module("_core.worker.protocol").Subscription(self.definition, "credit", "orders", "")
         receiver = self.receiver_class(holds=False)(subscription)
         history = self.module("_core.worker.history").History(self.definition.deliveries.counter_headers)
-        return self.module("_core.sync.worker.channel").Channel(receiver, history)
+        return self.module("_core.worker.channel_sync").Channel(receiver, history)
 
     @contextmanager
     def running(self, consumer, holds=False):

@@ -14,7 +14,7 @@ from unittest.mock import patch
 
 from sqlalchemy.util import await_only, greenlet_spawn
 
-from inboxgen.runtime.aio.worker import flavor as async_tasks
+from inboxgen.runtime.worker import flavor_async as async_tasks
 from tests.support.generated import generated
 
 SPEC = """
@@ -115,7 +115,7 @@ class Simulation:
         return self.event_loop.now - START
 
     def worker_module(self, name):
-        return self.module(f"_core.{'sync' if self.is_sync else 'aio'}.worker.{name}")
+        return self.module(f"_core.worker.{name}_{'sync' if self.is_sync else 'async'}")
 
     def run(self, seconds):
         """Run until the time is up, or all messages are acknowledged."""

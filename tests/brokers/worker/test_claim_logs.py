@@ -137,7 +137,7 @@ def test_another_consumers_claim_does_not_change_the_line(inbox):
 
 
 def test_an_error_that_rejects_attributes_gets_its_note(inbox):
-    notes = import_module(f"{inbox.package.__name__}._core.support.claim_notes")
+    notes = import_module(f"{inbox.package.__name__}._core.external_effects.claim_notes")
     error, log = FrozenError(), logging.getLogger(__name__)
     notes.set_claim_note(error, log, "card", "parked")
     assert notes.claim_note(error, log, "card") == "parked"

@@ -47,7 +47,7 @@ def test_replay_sees_the_same_delivery_without_credentials(engine, body):
     sent = envelope._replace(headers=(*pairs, ("Authorization", "confidential")))
     module("deliveries").handle(sessionmaker(engine), "credit", module("decoding").Delivery.of(sent, headers))
     (letter,) = letters(engine)
-    replayed = module("_core.commands.letters.replay_steps").delivery_of(letter)
+    replayed = module("_core.dead_letters.commands.replay_steps").delivery_of(letter)
     assert replayed == (body or b"", headers, 0)
     assert replayed.envelope == envelope
 

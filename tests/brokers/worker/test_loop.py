@@ -10,7 +10,7 @@ from unittest.mock import Mock, patch
 
 import pytest
 
-from inboxgen.runtime.sync.worker import flavor as tasks
+from inboxgen.runtime.worker import flavor_sync as tasks
 from tests.brokers.transport.workers import wait_until
 from tests.brokers.worker.harness import QUICK, Harness
 from tests.brokers.worker.specs import LOOP_SPEC
@@ -101,7 +101,7 @@ def test_a_suspect_is_released_with_its_group_while_another_loop_runs_one(worker
     worker.send("suspect", group="a", lost=1)
     worker.send("follower", group="a")
     worker.override(receive=receive)
-    loop = worker.module("_core.sync.worker.loop").Loop(worker.channel, worker.handle_all, isolation, worker.stop, 60)
+    loop = worker.module("_core.worker.loop_sync").Loop(worker.channel, worker.handle_all, isolation, worker.stop, 60)
     thread = Thread(target=loop.run)
     thread.start()
     try:
@@ -127,7 +127,7 @@ def test_a_suspect_is_kept_and_renewed_where_a_release_would_count(worker):
 
     worker.send("suspect", lost=1)
     worker.override(receive=receive, renew=renew, renew_seconds=0.02, counts_releases=True)
-    loop = worker.module("_core.sync.worker.loop").Loop(worker.channel, worker.handle_all, isolation, worker.stop, 60)
+    loop = worker.module("_core.worker.loop_sync").Loop(worker.channel, worker.handle_all, isolation, worker.stop, 60)
     loop.channel.open()
     thread = Thread(target=loop.run)
     thread.start()
@@ -143,7 +143,7 @@ def test_a_suspect_is_kept_and_renewed_where_a_release_would_count(worker):
 
 
 def test_a_slow_handler_passes_on_only_first_deliveries_where_a_release_counts(worker, monkeypatch):
-    monkeypatch.setattr(worker.module("_core.sync.worker.channel"), "_RELEASE_SECONDS", 0)
+    monkeypatch.setattr(worker.module("_core.worker.channel_sync"), "_RELEASE_SECONDS", 0)
     for name, lost in (("slow", 0), ("again", 1), ("new", 0)):
         worker.send(name, lost=lost)
     worker.override(counts_releases=True)
@@ -156,7 +156,7 @@ def test_a_slow_handler_passes_on_only_first_deliveries_where_a_release_counts(w
 
 @pytest.mark.parametrize(("is_exclusive", "released"), [(False, ["next"]), (True, [])])
 def test_an_exclusive_reader_keeps_the_messages_behind_a_slow_handler(worker, monkeypatch, is_exclusive, released):
-    monkeypatch.setattr(worker.module("_core.sync.worker.channel"), "_RELEASE_SECONDS", -1)
+    monkeypatch.setattr(worker.module("_core.worker.channel_sync"), "_RELEASE_SECONDS", -1)
     worker.send("slow")
     worker.send("next")
     renew = Mock()
@@ -243,7 +243,7 @@ def test_only_a_suspect_is_looked_up_in_the_table(worker):
     worker.send("suspect", lost=1)
     worker.on_message = lambda name: name == "suspect" and worker.stop.set()
     isolation = worker.module("_core.worker.isolation").Isolation(1)
-    loop_class = worker.module("_core.sync.worker.loop").Loop
+    loop_class = worker.module("_core.worker.loop_sync").Loop
     loop_class(worker.channel, worker.handle_all, isolation, worker.stop, 60, lookup).run()
     assert worker.attempts == ["new", "suspect"]
     assert [call.args[1].headers["event_id"] for call in lookup.call_args_list] == ["suspect"]
@@ -305,7 +305,7 @@ def test_a_failure_to_disconnect_is_only_logged(worker, caplog):
 
 
 def test_receiving_pauses_while_too_many_messages_are_held(worker, monkeypatch, caplog):
-    monkeypatch.setattr(worker.module("_core.sync.worker.loop"), "_MAX_HELD", 1)
+    monkeypatch.setattr(worker.module("_core.worker.loop_sync"), "_MAX_HELD", 1)
     worker.send("held")
     worker.send("next")
     worker.fail("held", worker.module("runtime").PermanentFailure())
@@ -373,7 +373,7 @@ def test_messages_behind_a_poison_message_do_not_inherit_its_crashes(worker, rec
 
 
 def test_a_long_blocked_group_does_not_stop_receiving(worker, monkeypatch):
-    monkeypatch.setattr(worker.module("_core.sync.worker.loop"), "_MAX_HELD", 3)
+    monkeypatch.setattr(worker.module("_core.worker.loop_sync"), "_MAX_HELD", 3)
     for name in ("a1", "a2", "a3"):
         worker.send(name, group="a")
     worker.fail("a1", worker.module("runtime").PermanentFailure())
@@ -403,14 +403,14 @@ def test_a_message_that_arrives_during_shutdown(worker, counts_releases, settlem
     worker.send("late")
     worker.override(receive=receive, counts_releases=counts_releases)
     isolation = worker.module("_core.worker.isolation").Isolation(1)
-    worker.module("_core.sync.worker.loop").Loop(worker.channel, worker.handle_all, isolation, worker.stop, 60).run()
+    worker.module("_core.worker.loop_sync").Loop(worker.channel, worker.handle_all, isolation, worker.stop, 60).run()
     assert worker.calls == [(settlement, "late"), ("close", "credit")]
 
 
 def test_a_partly_unreadable_source_is_unhealthy(worker):
     with closing(worker.serve(["credit"])) as reports:
         wait_until(lambda: next(reports), "a healthy report")
-        with patch.object(worker.module("_core.sync.worker.receiver").Receiver, "is_fetching", False):
+        with patch.object(worker.module("_core.worker.receiver_sync").Receiver, "is_fetching", False):
             wait_until(lambda: not next(reports), "an unhealthy report")
         wait_until(lambda: next(reports), "the recovery")
 

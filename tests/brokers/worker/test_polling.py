@@ -27,7 +27,7 @@ def test_a_poll_between_handlers_drops_revoked_messages(worker):
 
 @pytest.mark.parametrize(("seconds", "code", "attempts"), [(600, 0, 3), (0, 3, 1)])
 def test_startup_is_repeated_for_a_limited_time(run, worker, monkeypatch, seconds, code, attempts):
-    monkeypatch.setattr(worker.module("_core.sync.commands.run"), "_STARTUP_SECONDS", seconds)
+    monkeypatch.setattr(worker.module("_core.worker.command_sync"), "_STARTUP_SECONDS", seconds)
     opened = []
 
     def fail_to_open(receiver):

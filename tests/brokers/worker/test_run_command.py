@@ -155,7 +155,7 @@ def test_the_worker_restarts_after_a_handler_ends_its_thread(run, worker, tmp_pa
     ],
 )
 def test_startup_waits_only_for_a_possible_outage(run, worker, monkeypatch, error, wait, code, attempts):
-    monkeypatch.setattr(worker.module("_core.sync.commands.run"), "_STARTUP_SECONDS", 0)
+    monkeypatch.setattr(worker.module("_core.worker.command_sync"), "_STARTUP_SECONDS", 0)
     errors = {
         "client": RuntimeError("the server is loading"),
         "coordinator": worker.decisions.Unavailable("no coordinator"),

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterator
 import pytest
 from sqlalchemy import URL
 
-from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.claims.classifier import Classifier
 from tests.conftest import missing
 from tests.databases.classifier.connections import Connection, connect
 from tests.databases.classifier.rendered import classifier_of, make_inbox

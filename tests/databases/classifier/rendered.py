@@ -23,7 +23,7 @@ from inboxgen.model import (
     Table,
     Uniqueness,
 )
-from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.claims.classifier import Classifier
 from inboxgen.targets.package import shared_context
 from inboxgen.targets.package.classifier import ClassifierContext
 from inboxgen.targets.package.core import core_files

@@ -4,7 +4,7 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from inboxgen.runtime.core import mssql, mysql, postgresql, sqlite
+from inboxgen.runtime.claims import mssql, mysql, postgresql, sqlite
 from tests.databases.classifier import shapes
 from tests.support.generated import generated, package_sources
 
@@ -62,7 +62,7 @@ def test_both_packages_have_the_same_source():
     def classifier_files(runtime):
         sources = package_sources(f"{SPEC}runtime: {runtime}\n")
         names = ("classifier.py", "postgresql.py", "mssql.py", "mysql.py")
-        paths = ["classifier.py", *(f"_core/core/{name}" for name in names)]
+        paths = ["classifier.py", *(f"_core/claims/{name}" for name in names)]
         return {path: sources[path] for path in paths}
 
     assert classifier_files("none") == classifier_files("copy")

@@ -10,7 +10,7 @@ import pytest
 from sqlalchemy import create_engine, exc
 from sqlalchemy.pool import QueuePool
 
-from inboxgen.runtime.core.classifier import Classifier, Verdict
+from inboxgen.runtime.claims.classifier import Classifier, Verdict
 from tests.databases.classifier import shapes
 
 OURS = "UNIQUE constraint failed: inbox.message_id, inbox.consumer"

@@ -5,7 +5,7 @@ from collections.abc import Callable
 import pytest
 from sqlalchemy import exc
 
-from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.claims.classifier import Classifier
 from inboxgen.runtime.support.error_causes import is_read_only
 from tests.databases.classifier import shapes
 from tests.databases.classifier.shapes import KEY, NUMBERED

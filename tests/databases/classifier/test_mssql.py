@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import exc
 from sqlalchemy.dialects import mssql
 
-from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.claims.classifier import Classifier
 from inboxgen.runtime.support.error_causes import is_timeout_or_conflict
 from tests.databases.classifier import shapes
 from tests.databases.classifier.shapes import DUPLICATE_KEY_ERRORS, KEY, NUMBERED, SQL_SERVER, duplicate_key_error

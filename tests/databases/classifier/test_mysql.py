@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy import URL
 from sqlalchemy.exc import IntegrityError
 
-from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.claims.classifier import Classifier
 from inboxgen.runtime.support.error_causes import is_read_only
 from tests.databases.classifier.connections import MYSQL, Connection, connect
 from tests.databases.classifier.servers import NO_CONNECTION, deadlock, lock_wait, no_connection
@@ -241,7 +241,7 @@ def test_missing_object_is_undeployed_only_for_inbox_statements(
 def test_a_duplicate_is_classified_without_reading_a_traceback(classifier: Classifier, monkeypatch) -> None:
     """That would be a fifth of a duplicate's cost."""
     pymysql = pytest.importorskip("pymysql")
-    monkeypatch.setattr("inboxgen.runtime.core.classifier.walk_tb", lambda _: pytest.fail("a traceback was read"))
+    monkeypatch.setattr("inboxgen.runtime.claims.classifier.walk_tb", lambda _: pytest.fail("a traceback was read"))
     error = IntegrityError("INSERT", (), pymysql.IntegrityError(1062, f"Duplicate entry 'm-c' for key '{KEY}'"))
     assert classifier.diagnose(error).name == "UNIQUE_OURS"
 

@@ -53,7 +53,7 @@ def test_basedpyright(folder: Path) -> None:
 @pytest.mark.parametrize("dialect", DRIVERS)
 def test_classifier_has_no_code_for_other_dialects(dialect: str) -> None:
     files = sources(make_inbox((dialect,)))
-    assert f"_core/core/{MODULES[dialect]}.py" in files
+    assert f"_core/claims/{MODULES[dialect]}.py" in files
     others = set(MODULES.values()) - {MODULES[dialect]}
     assert not [other for other in others if other in " ".join([*files, files["classifier.py"]])]
 

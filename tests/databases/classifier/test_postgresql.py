@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 from sqlalchemy import URL
 
-from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.claims.classifier import Classifier
 from tests.databases.classifier.connections import POSTGRESQL, Connection, connect
 from tests.databases.classifier.servers import NO_CONNECTION, deadlock, lock_wait, no_connection
 

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from sqlalchemy import URL
 
-from inboxgen.runtime.core.classifier import Classifier
+from inboxgen.runtime.claims.classifier import Classifier
 from tests.databases.classifier.connections import SQLITE, Connection, connect
 
 pytestmark = pytest.mark.tier("fast")

@@ -7,7 +7,7 @@ import pytest
 from inboxgen.dialects import DATABASES
 from inboxgen.dialects.checks import all_probes
 from inboxgen.model import Api, Dialect
-from inboxgen.runtime.commands.probe.texts import CONSEQUENCES
+from inboxgen.runtime.operations.probe.texts import CONSEQUENCES
 from tests.databases.probe.conftest import is_healthy, probed
 from tests.runtime.content.shop import ASYNC_DRIVERS
 from tests.support.command_line import Call

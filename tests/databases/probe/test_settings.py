@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from sqlalchemy import Engine, create_engine, event
 
-from inboxgen.runtime.commands.probe.texts import UNLESS_NEWER
+from inboxgen.runtime.operations.probe.texts import UNLESS_NEWER
 from tests.databases.probe.conftest import Probed, sql_of
 from tests.databases.probe.damage import FAMILY, insert
 from tests.runtime.guards.roles import grants, run_printed_grants

@@ -81,7 +81,7 @@ def done_twice(bench: Bench, faulty: Handler) -> bool:
 
 
 COUNTED = Change(
-    "_core/features/batches/statements",
+    "_core/batches/statements",
     "IF @@ROWCOUNT <> {} THROW 50002, 'not every marker was inserted', 1",
     "PRINT 'x'",
 )
@@ -92,7 +92,7 @@ MUTATIONS = {
         apply,
     ),
     "the transaction is looked at": (
-        Change("_core/sync/features/batches/chunk", "if not is_open:", "if False:"),
+        Change("_core/batches/chunk_sync", "if not is_open:", "if False:"),
         raw("ROLLBACK"),
     ),
 }

@@ -13,22 +13,22 @@ pytestmark = pytest.mark.tier("matrix")
 
 Scenario = Callable[[Bench], None]
 
-MSSQL = "_core/core/mssql"
+MSSQL = "_core/claims/mssql"
 NO_QUESTION = Change(MSSQL, "super().release()", "self.check()")
 NO_DEPTH = Change(MSSQL, "if depth != 1:", "if False:")
-NO_IDENTITY = Change("_core/core/inbox", "self.table.c[id] == sa.bindparam(id)", "sa.true()")
+NO_IDENTITY = Change("_core/claims/inbox", "self.table.c[id] == sa.bindparam(id)", "sa.true()")
 NO_NEW_TRANSACTION = Change(MSSQL, "self.connection.exec_driver_sql(_BEGIN_IF_ENDED)", "pass")
 NO_OUTER_COMMIT = Change(MSSQL, "connection.exec_driver_sql(_LEAVE_NESTED)", "pass")
 NO_ROLLBACK = Change(MSSQL, "self.rollback()", "pass")
 NO_COUNTS = Change(
-    "_core/core/mssql_internals", "cursor.description is None and _next_result(", "False and _next_result("
+    "_core/claims/mssql_internals", "cursor.description is None and _next_result(", "False and _next_result("
 )
 NO_ROW_COUNT = Change(MSSQL, "@@ROWCOUNT = 1 AND ", "")
 NO_NEWNESS = Change(MSSQL, " AND SCOPE_IDENTITY() <> COALESCE(@last, 0)", "")
-NO_WAIT = Change("_core/sync/transactions", "session.invalidate()\n", "raise\n")
+NO_WAIT = Change("_core/consume/transactions_sync", "session.invalidate()\n", "raise\n")
 NO_INVALIDATION = (
     Change(MSSQL, "self.connection.invalidate()", "pass"),
-    Change("_core/sync/transactions", "connection.invalidate()", "pass"),
+    Change("_core/consume/transactions_sync", "connection.invalidate()", "pass"),
 )
 NO_PRECONDITION = Change(MSSQL, "THROW 50001", "PRINT '50001' --")
 

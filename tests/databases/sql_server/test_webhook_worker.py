@@ -27,7 +27,7 @@ def test_a_request_is_stored_leased_retried_and_deleted(bench, monkeypatch):
     receiver = worker._new_receiver(subscription)
     receiver.sessions = sessions
     body = json.dumps({"message_id": message}).encode()
-    request = module("_core.webhook.requests").Request.of("credit", "POST", (), body)
+    request = module("_core.webhooks.requests").Request.of("credit", "POST", (), body)
     assert module("transport")._new_endpoint(sessions).receive(request).status == 204
 
     def attempt(handler):

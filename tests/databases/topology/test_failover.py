@@ -112,7 +112,7 @@ class Application:
         return self._runner.get_loop().run_until_complete(result) if inspect.isawaitable(result) else result
 
     def module(self, name):
-        return import_module(f"{self.package.__name__}.{name.format(flavor='aio' if self.is_async else 'sync')}")
+        return import_module(f"{self.package.__name__}.{name.format(flavor='async' if self.is_async else 'sync')}")
 
     def apply(self, session, _message=None):
         def insert(session):
@@ -234,7 +234,7 @@ def test_the_pool_is_replaced_without_sqlalchemys_private_method(app, monkeypatc
 
 def test_a_transaction_without_a_handler_follows_the_address(app):
     """Dead letters and attempts are stored through this function."""
-    in_transaction = app.module("_core.{flavor}.maintenance").in_transaction
+    in_transaction = app.module("_core.consume.own_work_{flavor}").in_transaction
     write = methodcaller("exec_driver_sql", f"INSERT INTO effects (name) VALUES ('{app.message}')")
     app.fail_over()
     with raises_read_only():
@@ -324,8 +324,8 @@ class RunningRelay:
         self.sent = []
         outbox = app.module("outbox").OUTBOX
         self.health = app.module("_core.worker.health").Health("relay", TIMEOUT, outbox.inbox.log)
-        publisher = app.module("_core.{flavor}.outbox.own").FunctionPublisher(app.sender(self.sent))
-        self._relay = app.module("_core.{flavor}.outbox.relay").Relay(outbox, publisher, stop=self._stop)
+        publisher = app.module("_core.outbox.own_{flavor}").FunctionPublisher(app.sender(self.sent))
+        self._relay = app.module("_core.outbox.relay_{flavor}").Relay(outbox, publisher, stop=self._stop)
 
     async def __aenter__(self):
         run = self._relay.run
@@ -348,7 +348,7 @@ async def until(condition):
 @pytest.fixture
 def relay(app, monkeypatch):
     for name in ("_WRITABLE_CHECK_SECONDS", "_MIN_RECONNECT_SECONDS"):
-        monkeypatch.setattr(app.module("_core.{flavor}.outbox.relay"), name, 0.05)
+        monkeypatch.setattr(app.module("_core.outbox.relay_{flavor}"), name, 0.05)
     return RunningRelay(app)
 
 

@@ -163,7 +163,7 @@ def test_a_canceled_wait_for_the_standby_is_transient(primary, workload):
                 cancel(deliver_async, primary.url(driver, "consumer"), name, package=generated(ASYNC))
 
         # Dead letters are stored through this function.
-        maintenance = import_module(f"{workload.package.__name__}._core.sync.maintenance")
+        maintenance = import_module(f"{workload.package.__name__}._core.consume.own_work_sync")
         in_transaction = partial(maintenance.in_transaction, workload.package.runtime.INBOX)
         for driver in ("psycopg", "psycopg2", "pg8000"):
             sessions = workload.sessions(primary.url(driver, "consumer"))

@@ -5,9 +5,9 @@ import sys
 import pytest
 from sqlalchemy import text
 
-from inboxgen.runtime.commands.seed import report
-from inboxgen.runtime.commands.seed.seeder import Seeded
-from inboxgen.runtime.commands.seed.values import to_bytes, to_string, to_uuid
+from inboxgen.runtime.operations.seed import report
+from inboxgen.runtime.operations.seed.seeder import Seeded
+from inboxgen.runtime.operations.seed.values import to_bytes, to_string, to_uuid
 from tests.generator.adoption.inboxes import install, is_new, sessions_for
 from tests.generator.adoption.seed_table import CREATE, INSERT, SPEC, row, uuid
 from tests.generator.changes.databases import url_of

@@ -30,7 +30,7 @@ def lines_about_core(output):
 
 def test_modules_are_copied_unchanged():
     modules = {path: text for path, text in text_files(CORE).items() if path.endswith(".py")}
-    assert "core/classifier.py" in modules
+    assert "claims/classifier.py" in modules
     assert modules == {path: (RUNTIME / path).read_text(encoding="utf-8") for path in modules}
 
 
@@ -41,16 +41,17 @@ def test_it_carries_the_whole_license():
 
 
 def test_only_needed_modules_are_copied():
-    assert {"mssql", "mysql", "postgresql", "sqlite"} & {path.stem for path in (CORE / "core").iterdir()} == {
+    assert {"mssql", "mysql", "postgresql", "sqlite"} & {path.stem for path in (CORE / "claims").iterdir()} == {
         "postgresql"
     }
-    assert not {"aio", "brokers", "letters", "worker", "caller"} & {path.name for path in CORE.iterdir()}
+    assert not {"brokers", "dead_letters", "worker", "caller"} & {path.name for path in CORE.iterdir()}
+    assert not list(CORE.rglob("*_async.py"))
 
 
 def test_imports_of_submodules_and_inside_functions_are_followed():
-    copies = core_files({"a/b.py": "def load():\n    from .._core.core import keys\n"})
+    copies = core_files({"a/b.py": "def load():\n    from .._core.claims import keys\n"})
     modules = [path for path in copies if path.endswith(".py")]
-    assert modules == ["_core/__init__.py", "_core/core/__init__.py", "_core/core/keys.py"]
+    assert modules == ["_core/__init__.py", "_core/claims.py", "_core/claims/keys.py"]
 
 
 @pytest.mark.parametrize(
@@ -81,14 +82,14 @@ def test_git_knows_that_it_is_generated():
 def test_ruff_leaves_it_alone(command):
     """pre-commit passes each file by name, with --force-exclude."""
     ruff = [sys.executable, "-m", "ruff", *command, "--no-cache", "--force-exclude"]
-    assert subprocess.run([*ruff, CORE / "core/classifier.py"], capture_output=True, check=False).returncode == 0
+    assert subprocess.run([*ruff, CORE / "claims/classifier.py"], capture_output=True, check=False).returncode == 0
     assert subprocess.run([*ruff, "orders_inbox/models.py"], capture_output=True, check=False).returncode == 1
 
 
 def test_new_reports_it_in_one_line(first_run, inboxgen):
     assert lines_about_core(first_run.out) == [f"create {CORE.as_posix()}/ ({len(text_files(CORE))} files)"]
 
-    (CORE / "core/classifier.py").unlink()
+    (CORE / "claims/classifier.py").unlink()
     assert lines_about_core(inboxgen("new", "orders.yaml").out) == [f"update {CORE.as_posix()}/ (1 file)"]
 
 
@@ -107,9 +108,9 @@ def test_moving_the_package_moves_it(inboxgen):
 
 def test_diff_shows_it_on_request(inboxgen):
     before = text_files(CORE)
-    lines = before["core/classifier.py"].count("\n") + before["core/postgresql.py"].count("\n")
-    (CORE / "core/classifier.py").unlink()
-    (CORE / "core/postgresql.py").unlink()
+    lines = before["claims/classifier.py"].count("\n") + before["claims/postgresql.py"].count("\n")
+    (CORE / "claims/classifier.py").unlink()
+    (CORE / "claims/postgresql.py").unlink()
 
     answer = inboxgen("diff", "orders.yaml")
     summary = f"{CORE.as_posix()}/: 2 files would change. Pass --core to show the changes.\n"
@@ -123,13 +124,13 @@ def test_diff_shows_it_on_request(inboxgen):
 
 def test_git_apply_skips_the_summary(inboxgen):
     Path("orders_inbox/key.py").unlink()
-    (CORE / "core/classifier.py").unlink()
+    (CORE / "claims/classifier.py").unlink()
     git("apply", "-", stdin=inboxgen("diff", "orders.yaml").out)
     assert Path("orders_inbox/key.py").exists()
 
 
 def test_an_edit_is_detected(inboxgen):
-    module = CORE / "core/classifier.py"
+    module = CORE / "claims/classifier.py"
     module.write_text(module.read_text() + "EDITED = True\n")
     answer = inboxgen("check")
     assert answer.code == 3
@@ -138,14 +139,14 @@ def test_an_edit_is_detected(inboxgen):
 
 
 def test_check_reports_it_once(inboxgen):
-    (CORE / "core/classifier.py").unlink()
-    (CORE / "core/hold.py").unlink()
+    (CORE / "claims/classifier.py").unlink()
+    (CORE / "claims/hold.py").unlink()
     answer = inboxgen("check")
     assert (answer.code, answer.out.splitlines()[-1]) == (1, "1 problem")
     assert answer.out.startswith(f"{CORE.as_posix()}: stale[S304]: this folder is out of date")
 
 
-@pytest.mark.parametrize("path", ["mine.py", "core/hold/__init__.py"])
+@pytest.mark.parametrize("path", ["mine.py", "claims/hold/__init__.py"])
 @pytest.mark.parametrize("command", [("check",), ("new", "orders.yaml", "--force")])
 def test_a_foreign_module_is_rejected(path, command, inboxgen):
     (CORE / path).parent.mkdir(exist_ok=True)

@@ -58,7 +58,7 @@ def test_package_has_only_the_listed_parts(extras, mode):
     sources = package_sources(spec)
     has_services = "service_session" in extras
     assert ("service_session" in generated(spec).__all__) is has_services
-    assert ("_core/sync/services.py" in sources) is has_services
+    assert ("_core/services/sessions_sync.py" in sources) is has_services
     assert any("scope" in path for path in sources) is ("scoped_session" in extras and (has_services or not mode))
     assert ("testing.py" in sources) is ("simulate_commits" in extras and not mode)
     assert "classifier.py" in sources
@@ -87,7 +87,7 @@ def test_changing_the_key_changes_only_the_package(tmp_path):
     before = full.files()
     assert "extras" not in full.generate(spec=STANDALONE + "extras: []\n")
     assert full.files().keys() == lean.files().keys()
-    assert "orders_inbox/_core/sync/services.py" in before.keys() - full.files().keys()
+    assert "orders_inbox/_core/services/sessions_sync.py" in before.keys() - full.files().keys()
     full.generate(spec=STANDALONE + ALL_EXTRAS)
     assert full.files() == before
 

@@ -17,7 +17,7 @@ def test_a_change_replaces_the_hold_and_adds_no_revision(runtime, tmp_path):
     tree.generate(spec=f"{spec}hold_cursor: false\n")
     after = tree.files()
     assert "hold_cursor=false" in (tmp_path / "orders.lock").read_text()
-    core = "orders_inbox/_core/core"
+    core = "orders_inbox/_core/claims"
     assert before.keys() - after.keys() >= {f"{core}/postgresql_hold.py"}
     assert after.keys() - before.keys() == {f"{core}/checked_hold.py", f"{core}/postgresql_cursorless_hold.py"}
     assert "CURSOR" not in (tmp_path / "golden/orders/postgresql/statements.sql").read_text()

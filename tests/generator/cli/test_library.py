@@ -38,7 +38,7 @@ def test_users_imports_and_sql_are_not_rewritten():
     assert "from shop._core.db import Session" in sources["runtime.py"]
     seed = sources["operations/seed.py"]
     assert "'from ._core import text'" in seed
-    assert "\nfrom inboxgen_runtime.sync.maintenance.seed import" in seed
+    assert "\nfrom inboxgen_runtime.operations.seed.transactions_sync import" in seed
 
 
 @pytest.mark.parametrize("options", ["", "transaction: caller\npackage: shop/inbox\nimport_name: shop.inbox\n"])
@@ -48,7 +48,7 @@ def test_switching_back_restores_every_file(options, tree):
     copied = tree.files()
     stored = sql_and_revisions(tree)
     core = tree.root / tree.inbox().package / "_core"
-    py_compile.compile(core / "core/sqlite.py", doraise=True)  # as running the application does
+    py_compile.compile(core / "claims/sqlite.py", doraise=True)  # as running the application does
 
     tree.generate(spec=spec + LIBRARY)
     assert not core.exists()
@@ -81,7 +81,7 @@ def test_released_tree_switches_during_a_pending_change(tmp_path):
 
 def test_edited_copy_is_not_deleted(tree):
     tree.generate("--init-alembic", spec=SPEC + COPY)
-    (tree.root / "orders_inbox/_core/core/classifier.py").write_text("EDITED = True\n")
+    (tree.root / "orders_inbox/_core/claims/classifier.py").write_text("EDITED = True\n")
     before = tree.files()
     answer = tree.new(SPEC + LIBRARY)
     assert answer.code == 3

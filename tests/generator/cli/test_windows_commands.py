@@ -6,8 +6,8 @@ from inboxgen.cli.steps import runtime as runtime_steps
 from inboxgen.diagnostics.fixes import change_commands
 from inboxgen.repository.diagnostics import rejection
 from inboxgen.repository.revisions.command import command_for_file
-from inboxgen.runtime.commands.probe.checks import Check
-from inboxgen.runtime.commands.probe.texts import TENANT
+from inboxgen.runtime.operations.probe.checks import Check
+from inboxgen.runtime.operations.probe.texts import TENANT
 from inboxgen.runtime.support import shell
 
 

@@ -2,7 +2,7 @@
 
 import re
 
-from inboxgen.runtime.core import sqlite
+from inboxgen.runtime.claims import sqlite
 from inboxgen.targets.package.classifier import UNIQUE_VIOLATIONS
 
 HEADER = "| Database | Codes | How the error names the key | Notes |\n|---|---|---|---|\n"

@@ -40,7 +40,7 @@ def unguarded(self, message, handler):
 
 Marking.consume = unguarded
 """
-CONSUME = f"{PACKAGE}/_core/sync/consume.py"
+CONSUME = f"{PACKAGE}/_core/consume/marking_sync.py"
 WAITS = "test_the_second_process_waits_for_the_first"
 EACH_CONSUMER = "each_consumer_applies_the_message"
 HAS_KEY = "the_database_has_the_unique_key"

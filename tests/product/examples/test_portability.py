@@ -7,7 +7,7 @@ import signal
 
 import pytest
 
-from inboxgen.runtime.aio.worker.flavor import stop_on_signal
+from inboxgen.runtime.worker.flavor_async import stop_on_signal
 from tests.product.examples.selection import covering_modules
 from tests.support.trees import EXAMPLES, tree
 

@@ -94,8 +94,8 @@ class OperatedShop(Shop):
             self.current.actor, self.current.error = actor, error
             sessions = sessionmaker(actor.engine)
             with self._giving_up_on_faults():
-                if isinstance(command, self.module("_core.commands.command").TransactionCommand):
-                    in_transaction = self.module("_core.sync.maintenance").in_transaction
+                if isinstance(command, self.module("_core.cli.command").TransactionCommand):
+                    in_transaction = self.module("_core.consume.own_work_sync").in_transaction
                     in_transaction(command_line.connector.inbox, sessions, lambda link: command.run(link, options))
                 else:
                     command.run(sessions, options)

@@ -69,7 +69,7 @@ class QueuedSite:
         # Few kinds of fault at once let a schedule get further.
         self._faults = [fault for fault in faults if self._random.random() < 0.7]
         self._letters = package.models.DeadLetter.__table__
-        self._identities = self._module("_core.letters.request_identities")
+        self._identities = self._module("_core.dead_letters.request_identities")
         self._has_items = self._module("decoding").DECODER.format.has_items
         self._acknowledged = set()
         self._dropped = set()
@@ -203,7 +203,7 @@ class QueuedSite:
     def _post(self, engine, ids):
         events = [{"id": id} for id in ids]
         body = json.dumps(events if self._has_items else events[0]).encode()
-        request = self._module("_core.webhook.requests").Request.of("credit", "POST", (), body)
+        request = self._module("_core.webhooks.requests").Request.of("credit", "POST", (), body)
         drops = {id: self._drops[id] for id in ids if id not in self._dropping}
         status = self._module("transport")._new_endpoint(sessionmaker(engine)).receive(request).status
         assert status in (204, 503)
@@ -224,7 +224,7 @@ class QueuedSite:
         history = self._module("_core.worker.history").History(dispatcher.settings.counter_headers)
         stop = threading.Event()
 
-        class Channel(self._module("_core.sync.worker.channel").Channel):
+        class Channel(self._module("_core.worker.channel_sync").Channel):
             def open(self):
                 pass
 
@@ -234,7 +234,7 @@ class QueuedSite:
                     site._record_lease(message)
                 return messages
 
-        class Loop(self._module("_core.sync.worker.loop").Loop):
+        class Loop(self._module("_core.worker.loop_sync").Loop):
             def _step(self):
                 if next(steps, None) is None:
                     stop.set()

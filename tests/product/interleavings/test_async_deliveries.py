@@ -31,7 +31,7 @@ def test_async_deliveries(explore, name, first_fails):
 @pytest.mark.tier("matrix")
 def test_a_claim_that_inserts_no_row_but_proceeds_is_found(open_database):
     pytest.importorskip("asyncpg")
-    proceeds = Change("_core/core/hold", "return count == 1", "return True")
+    proceeds = Change("_core/claims/hold", "return count == 1", "return True")
     database = open_database("postgresql", "READ COMMITTED", async_driver="asyncpg")
     with pytest.raises(Violation, match="applied twice"):
         search.explore(database, deliveries("copies", False, lambda database: AsyncShop(database, (proceeds,))))

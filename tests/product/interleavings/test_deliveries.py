@@ -47,7 +47,7 @@ def test_expiring_lease(explore, consumer, second_fails):
 @pytest.mark.tier("matrix")
 def test_completion_without_the_fencing_token_is_found(open_database):
     unfenced = Change(
-        "_core/features/external/statements",
+        "_core/external_effects/statements",
         "self.complete[database] = own_claim",
         "self.complete[database] = update_marker(inbox).where(leases.is_in_progress)",
     )

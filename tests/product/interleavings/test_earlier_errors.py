@@ -197,8 +197,8 @@ def test_no_earlier_error_is_shown(explore, race):
 
 
 NO_ERASING = Change("consumers", "before_work=past.forget_error", "before_work=None")
-NO_HIDING = Change("_core/commands/letters/views", "if is_unconfirmed(row, status.marker):", "if False:")
-NO_FILTERING = Change("_core/commands/letters/selection", 'if row["id"] in unconfirmed:', "if False:")
+NO_HIDING = Change("_core/dead_letters/commands/views", "if is_unconfirmed(row, status.marker):", "if False:")
+NO_FILTERING = Change("_core/dead_letters/commands/selection", 'if row["id"] in unconfirmed:', "if False:")
 
 
 @pytest.mark.tier("matrix")

@@ -169,12 +169,12 @@ def test_sample_with_a_sent_mail(sample, prepare_actors):
 @pytest.mark.tier("matrix")
 def test_finds_a_replay_that_releases_the_attempt_of_another(open_database):
     release_later_attempts = Change(
-        "_core/sync/commands/replay",
+        "_core/dead_letters/commands/replay_sync",
         "started_at=self._options.not_done_at",
         "started_at=self._in_transaction(read_clock)",
     )
     import_clock = Change(
-        "_core/sync/commands/replay",
+        "_core/dead_letters/commands/replay_sync",
         "from ...support.text import",
         "from ...support.queries import read_clock\nfrom ...support.text import",
     )

@@ -35,7 +35,7 @@ LEVELS = [("postgresql", "READ COMMITTED"), ("mysql", "READ COMMITTED"), ("sqlit
 BROKER = frozenset({Access(Mode.PUBLISH, "broker")})
 WITHOUT_CLOCKS = (
     Change("_core/outbox/store", "_MAX_RETRY_SECONDS = 30", "_MAX_RETRY_SECONDS = 0"),
-    Change("_core/sync/outbox/relay", "monotonic()", "0"),
+    Change("_core/outbox/relay_sync", "monotonic()", "0"),
 )
 CURSOR = (
     Change(
@@ -95,7 +95,7 @@ class Service:
                 raise ConnectionError
             self.received.append(amount)
 
-        relays = import_module(f"{self.package.__name__}._core.sync.outbox.relay")
+        relays = import_module(f"{self.package.__name__}._core.outbox.relay_sync")
         relay = relays.Relay(self.outbox.OUTBOX, relays.FunctionPublisher(send), **self.options)
         try:
             with engine.connect() as connection:

@@ -91,6 +91,6 @@ def test_standalone_deliveries(explore, name, first_fails):
 
 @pytest.mark.tier("matrix")
 def test_a_duplicate_that_reaches_the_handler_is_found(open_database):
-    package = generated(MANAGED, changes=(Change("_core/sync/delivery", "if is_new:", "if True:"),))
+    package = generated(MANAGED, changes=(Change("_core/claims/delivery_sync", "if is_new:", "if True:"),))
     with pytest.raises(Violation, match="not applied exactly once"):
         search.explore(open_database("sqlite", "wal"), copies(package, package, False), search.WITHOUT_FAULTS)

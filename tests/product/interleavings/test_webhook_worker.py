@@ -37,8 +37,8 @@ def test_no_event_is_lost_or_repeated(open_database, on, shape):
     assert happened["applied"] and happened["dead"]
 
 
-RECEIVER, QUEUE = "_core/sync/webhook/receiver", "_core/worker/request_queue"
-COMMAND = "_core/sync/commands/dead_letters"
+RECEIVER, QUEUE = "_core/webhooks/queue/receiver_sync", "_core/webhooks/queue/table"
+COMMAND = "_core/dead_letters/commands/command_sync"
 RETRY = "self._postpone([message.raw], decision.delay, RETRYING)"
 
 
@@ -52,7 +52,7 @@ class Mutation(NamedTuple):
 
 MUTATIONS = {
     "the route answers without a commit": Mutation(
-        Change("_core/sync/webhook/intake", "return False", "return True"), "lost", 3, "postgresql"
+        Change("_core/webhooks/queue/intake_sync", "return False", "return True"), "lost", 3, "postgresql"
     ),
     "a retry deletes the request": Mutation(Change(RECEIVER, RETRY, "self.acknowledge([message])"), "lost"),
     "a release deletes the request": Mutation(
@@ -62,20 +62,22 @@ MUTATIONS = {
         Change(QUEUE, ".where(is_due)", ".where(is_due, column.reason != IN_FLIGHT)"), "never finished", 3
     ),
     "purge ignores a waiting resend": Mutation(
-        Change("_core/commands/purge/needed_markers", "math.ceil(waited.total_seconds())", "0"), "applied twice"
+        Change("_core/dead_letters/commands/needed_markers", "math.ceil(waited.total_seconds())", "0"), "applied twice"
     ),
     "copies share their attempts": Mutation(
-        Change("_core/sync/webhook/attempts", "max_failures=maxsize", "max_failures=self._limit"), "dead before", 1
+        Change("_core/webhooks/attempts_sync", "max_failures=maxsize", "max_failures=self._limit"), "dead before", 1
     ),
     "a replay leaves the requests": Mutation(
         Change(COMMAND, "if result.succeeded and", "if False and"), "replay left", 6
     ),
     "a failed replay deletes the requests": Mutation(Change(COMMAND, "if result.succeeded and", "if"), "lost", 24),
     "drop ignores a running request": Mutation(
-        Change("_core/commands/letters/dropping", "return status.marker is None or", "return"), "will come back", 21
+        Change("_core/dead_letters/commands/dropping", "return status.marker is None or", "return"),
+        "will come back",
+        21,
     ),
     "a command deletes other events": Mutation(
-        Change("_core/commands/status/holding_requests", "len(items) == 1", "True"), "lost", 25, shape="items"
+        Change("_core/webhooks/queue/holding_requests", "len(items) == 1", "True"), "lost", 25, shape="items"
     ),
 }
 

@@ -68,7 +68,7 @@ class Provider:
 
     def _post(self, engine, ids):
         body = json.dumps([{"id": id} for id in ids]).encode()
-        request = self._module("_core.webhook.requests").Request.of("credit", "POST", (), body)
+        request = self._module("_core.webhooks.requests").Request.of("credit", "POST", (), body)
         status = self._module("transport")._new_endpoint(sessionmaker(engine)).receive(request).status
         assert status in (204, 503)
         if status == 204:

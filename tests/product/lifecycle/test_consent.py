@@ -70,7 +70,7 @@ def test_former_markers_survive_a_purge_that_needs_several_queries(machine, monk
         machine.deliver(ENTRY)
         machine.deliver(OTHER_ENTRY)
         machine.deploy()
-    former_keys = import_module(machine.system.release, "_core.commands.status.former_keys")
+    former_keys = import_module(machine.system.release, "_core.dead_letters.commands.former_keys")
     monkeypatch.setattr(former_keys, "ROWS_PER_QUERY", 1)
     machine.purge(days=8)
     assert ["former key" in result for result in machine.replay_all("--yes")] == [True, True]

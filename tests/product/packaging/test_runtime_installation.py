@@ -116,7 +116,7 @@ def test_installation_and_upgrade_in_a_uv_workspace(shell, checkout, tmp_path):
     (previous_wheel,) = root.glob("vendor/*")
 
     # Any change to the runtime gives it another version.
-    with (tool / "inboxgen/runtime/core/errors.py").open("a") as module:
+    with (tool / "inboxgen/runtime/claims/errors.py").open("a") as module:
         module.write("# The next release\n")
     for member in members:
         follow_printed_step(member, "regenerate")

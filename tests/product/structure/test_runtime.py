@@ -7,9 +7,9 @@ import zlib
 from graphlib import TopologicalSorter
 from inspect import isclass
 
-from inboxgen.runtime.core import shared_state
-from inboxgen.runtime.core.hold import Hold
-from inboxgen.runtime.deliveries.stored_names import STORED_MODULES
+from inboxgen.runtime.claims import shared_state
+from inboxgen.runtime.claims.hold import Hold
+from inboxgen.runtime.dead_letters.attempts.stored_names import STORED_MODULES
 from inboxgen.runtime.guards.call_stack import WRITERS
 from tests.product.structure.runtime_modules import MODULES
 from tests.support import derive_sync
@@ -28,7 +28,7 @@ def imports(name):
             yield from (".".join([*origin, alias.name]) for alias in node.names)
 
 
-def test_sync_folder_is_up_to_date():
+def test_sync_twins_are_up_to_date():
     assert derive_sync.committed() == derive_sync.derived(), "run python -m tests.support.derive_sync"
 
 
@@ -51,11 +51,11 @@ def test_the_core_imports_only_itself_and_has_no_cycle():
             found[1:].rpartition(".")[0] for found in imports(name) if found[0] == "."
         }
         for name in MODULES
-        if name.startswith("core/")
+        if name.startswith("claims/")
     }
     assert {*imported for imported in graph.values()} <= graph.keys()
     order = list(TopologicalSorter(graph).static_order())  # raises CycleError
-    assert order.index("core.inbox") < order.index("core.hold") < order.index("core.claim")
+    assert order.index("claims.inbox") < order.index("claims.hold") < order.index("claims.claim")
 
 
 def test_the_manual_lists_every_folder_above_those_that_it_imports():
@@ -75,7 +75,7 @@ def test_the_manual_lists_every_folder_above_those_that_it_imports():
 
 def top_level_definitions(*kinds):
     """Return the definitions of the runtime, without those of the sync twins."""
-    sources = (tree for name, tree in MODULES.items() if not name.startswith("sync/"))
+    sources = (tree for name, tree in MODULES.items() if not name.endswith("_sync.py"))
     return [node for tree in sources for node in tree.body if isinstance(node, kinds)]
 
 

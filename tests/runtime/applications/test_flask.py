@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy.orm import sessionmaker
 
 from inboxgen.runtime.application.flask_context import FlaskApplication
-from inboxgen.runtime.core.errors import AtomicityError
+from inboxgen.runtime.claims.errors import AtomicityError
 from inboxgen.runtime.worker.logs import configure_logging
 from tests.generator.layouts.applications import repository
 from tests.runtime.applications import flask_shop

@@ -16,8 +16,8 @@ from flask_sqlalchemy import SQLAlchemy
 
 from inboxgen.repository.configure.env_metadata import missing_metadata
 from inboxgen.repository.tree import Repository as Tree
-from inboxgen.runtime.sync.webhook.tables import _log_missing_table
 from inboxgen.runtime.tables.adopted import keep_existing_objects
+from inboxgen.runtime.webhooks.tables_sync import _log_missing_table
 from tests.support.alembic_projects import run_python, write, write_stock_environment
 from tests.support.generated import package_sources
 from tests.support.repositories import Repository

@@ -63,10 +63,10 @@ def with_an_uncommitted_marker(shop: Shop) -> str:
     return outcome
 
 
-BATCH = "_core/sync/features/batches/batch"
-CHUNK = "_core/sync/features/batches/chunk"
-STATEMENTS = "_core/features/batches/statements"
-UNSORTED = (Change("_core/features/batches/progress", "sorted(chunk, key=self.key_values.__getitem__)", "chunk"),)
+BATCH = "_core/batches/batch_sync"
+CHUNK = "_core/batches/chunk_sync"
+STATEMENTS = "_core/batches/statements"
+UNSORTED = (Change("_core/batches/progress", "sorted(chunk, key=self.key_values.__getitem__)", "chunk"),)
 NO_COUNTS = (
     Change(STATEMENTS, "parameters) != len(block)", "parameters) < 0"),
     Change(STATEMENTS, ".all()) == len(rows)", ".all()) >= 0"),
@@ -132,7 +132,7 @@ def test_mutation_is_detected(rule: str, isolated_on: Callable[..., Shop]) -> No
 def test_missing_transaction_check_processes_messages_twice(shop_on: Callable[..., Shop]) -> None:
     """asyncpg continues without a transaction, so later raw statements take effect at once and again on retry."""
     no_look = Change(
-        "_core/aio/features/batches/chunk", "is_open = not self._has_left_transaction(connection)", "is_open = True"
+        "_core/batches/chunk_async", "is_open = not self._has_left_transaction(connection)", "is_open = True"
     )
     for changes, is_twice in (((), False), ((no_look,), True)):
         shop = shop_on("postgresql", "async", changes=changes)

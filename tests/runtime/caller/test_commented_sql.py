@@ -4,7 +4,7 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy import exc
 
-from inboxgen.runtime.core.sql_text import is_savepoint_rollback, parse_savepoint
+from inboxgen.runtime.claims.sql_text import is_savepoint_rollback, parse_savepoint
 from tests.runtime.caller.application import SPEC, Application, Rejected
 from tests.runtime.caller.conftest import on
 

@@ -85,8 +85,8 @@ def test_package_defines_nothing_that_it_does_not_use(spec):
 def test_nothing_of_the_managed_mode_is_copied(tmp_path):
     seed = "seed: {table: old, page_by: [id], key: {message_id: id}, consumer: name, processed: 1 = 1}"
     generate((CALLER + seed).encode(), "orders.yaml", tmp_path)
-    managed = r"guards/|core/(other_sessions|consume)"
-    managed += r"|sync/(consume|transactions|testing)|letters/|deliveries|decoding/|worker/"
+    managed = r"guards/|claims/(other_sessions|consume)"
+    managed += r"|consume/(marking|transactions)|testing/fixture|dead_letters/|deliveries|decoding/|worker/"
     assert [path for path in files(tmp_path / "orders_inbox/_core") if re.search(managed, path)] == []
 
 

@@ -7,7 +7,7 @@ import sqlalchemy as sa
 from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
-from inboxgen.runtime.core.sql_text import may_write
+from inboxgen.runtime.claims.sql_text import may_write
 from tests.runtime.caller.application import Entry, Rejected, Setting
 from tests.runtime.caller.conftest import on
 from tests.runtime.caller.modes import Managed

@@ -227,15 +227,16 @@ def test_a_package_without_scoped_sessions_runs_services(app):
     assert app.committed() == {"credit", "effect"}
 
 
-SERVICES = {"sync/services", "sync/rebinding", "services/__init__", "services/write_log"}
-SERVICES |= {"sync/service_turns", "services/detached", "services/follow_ups", "services/function_writes"}
+SERVICES = {"services/sessions_sync", "sessions/rebinding_sync", "services/__init__", "services/write_log"}
+SERVICES |= {"services/turns_sync", "services/detached", "services/follow_ups", "services/function_writes"}
 SERVICES |= {"services/listeners", "support/__init__", "support/optional_internals", "support/own_modules"}
 SERVICES |= {"services/binds", "services/request_info", "services/request_state", "support/dialects"}
-MANAGED_SERVICES = SERVICES | {"sync/current_session", "core/block_internals"}  # `claim_*` needs these anyway.
-SCOPES = {"support/__init__", "support/scopes", "sync/scopes", "sync/scoped_delivery"}
+SERVICES |= {"sessions/__init__"}
+MANAGED_SERVICES = SERVICES | {"claims/current_session_sync", "claims/block_internals"}  # `claim_*` needs these anyway.
+SCOPES = {"sessions/__init__", "sessions/scopes", "sessions/redirection_sync", "sessions/scoped_delivery_sync"}
 SCOPED_SERVICES = {
-    "support/scopes",
-    "sync/scoped_services",
+    "sessions/scopes",
+    "services/scoped_sessions_sync",
     "services/scopes",
     "services/savepoints",
     "services/child_commits",

@@ -37,7 +37,7 @@ def test_only_the_intended_tests_differ(setup, tmp_path):
 @pytest.mark.tier("matrix")
 def test_hold_that_breaks_sequences_is_found(tmp_path):
     """While SQLAlchemy reads a sequence, its execution context has no parameters."""
-    fault = Change("_core/core/hold_statements", 'getattr(context, "parameters", ())', "context.parameters")
+    fault = Change("_core/claims/hold_statements", 'getattr(context, "parameters", ())', "context.parameters")
 
     comparison = compare(Setup("psycopg", "none"), tmp_path, keyword="SequenceTest", changes=(fault,))
 

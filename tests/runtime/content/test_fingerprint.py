@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from inboxgen.runtime.features.fingerprints import fingerprint_of
+from inboxgen.runtime.inbox.fingerprints import fingerprint_of
 from tests.runtime.content.shop import SPEC
 from tests.support.generated import Change, generated
 
@@ -74,7 +74,7 @@ def test_unsupported_types_are_rejected() -> None:
         fingerprint_of("f", {1})
 
 
-MODULE = "_core/features/fingerprints"
+MODULE = "_core/inbox/fingerprints"
 MUTANTS = {
     "repr": Change(MODULE, "_canonical_json(fields).encode()", "repr(fields).encode()"),
     "keys as they come": Change(MODULE, "sorted(pairs)", "pairs"),

@@ -50,8 +50,8 @@ KEPT_LATER = """\
             later.execute(store_result(self.inbox, self._values, text))
 """
 KEPT_APART = (
-    Change("_core/sync/consume", "connection.execute(update, execution_options=UNSTREAMED)", "pass"),
-    Change("_core/sync/consume", COMMITTED, KEPT_LATER + COMMITTED),
+    Change("_core/consume/marking_sync", "connection.execute(update, execution_options=UNSTREAMED)", "pass"),
+    Change("_core/consume/marking_sync", COMMITTED, KEPT_LATER + COMMITTED),
 )
 RULES: dict[str, tuple[tuple[Change, ...], Callable[[Shop], str], str, str]] = {
     "the result is kept in the effect's transaction": (

@@ -9,7 +9,7 @@ from types import ModuleType
 
 import pytest
 
-from inboxgen.runtime.features.fingerprints import fingerprint_of
+from inboxgen.runtime.inbox.fingerprints import fingerprint_of
 from tests.support.generated import generated
 
 SPEC = """

@@ -19,7 +19,7 @@ def kill(harness: Harness, consumer: str = "credit") -> str:
 
 def overtake_replay(monkeypatch, package, action):
     """Run `action` once, after a replay has read the state of its dead letter and before it changes anything."""
-    module = import_module(f"{package.__name__}._core.sync.commands.replay")
+    module = import_module(f"{package.__name__}._core.dead_letters.commands.replay_sync")
     check = module.check_replayable
 
     def check_and_act(*arguments):

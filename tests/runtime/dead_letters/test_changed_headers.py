@@ -4,7 +4,7 @@ from importlib import import_module
 
 import pytest
 
-from inboxgen.runtime.letters.headers import stored_headers
+from inboxgen.runtime.dead_letters.headers import stored_headers
 from tests.runtime.dead_letters.harness import SPEC, Harness, fail
 from tests.support.databases import database
 from tests.support.generated import Change, generated

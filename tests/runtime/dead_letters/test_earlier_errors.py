@@ -68,7 +68,7 @@ def test_a_failure_to_erase_neither_runs_the_handler_nor_parks(harness, monkeypa
 
     refuse(harness)
     with monkeypatch.context() as patch:
-        module = import_module(f"{harness.package.__name__}._core.sync.letters.past_failures")
+        module = import_module(f"{harness.package.__name__}._core.dead_letters.past_failures_sync")
         patch.setattr(module, "write_with_retries", time_out)
         assert harness.deliver("mail", crash, redelivered=True) == "again"
     assert harness.deliver("mail", redelivered=True) == "PROCESSED"

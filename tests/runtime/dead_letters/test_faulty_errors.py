@@ -4,10 +4,10 @@ from importlib import import_module
 
 import pytest
 
-from inboxgen.runtime.aio.application.named_sessions import session_error
-from inboxgen.runtime.application.imports import import_setting
-from inboxgen.runtime.core.errors import AtomicityError
+from inboxgen.runtime.application.named_sessions_async import session_error
+from inboxgen.runtime.claims.errors import AtomicityError
 from inboxgen.runtime.decoding.delivery import describe_error
+from inboxgen.runtime.support.imports import import_setting
 from tests.runtime.dead_letters.item_service import ITEMS_SPEC, NO_TABLE
 from tests.support.faulty_error import FaultyError
 

@@ -193,7 +193,7 @@ def test_not_done_is_advised_for_one_message_and_not_for_all(release):
 
 def test_a_message_that_was_too_large_is_sent_back_to_its_consumer_alone(release, monkeypatch):
     app = release(SPEC)
-    monkeypatch.setattr(app.module("_core.letters.writing"), "_MAX_STATEMENT_SIZE", 1)
+    monkeypatch.setattr(app.module("_core.dead_letters.writing"), "_MAX_STATEMENT_SIZE", 1)
     app.send(BODY, "credit")
     with app.engine.begin() as connection:
         connection.execute(delete(app.package.Marker))  # Only the failed consumer's history is left.

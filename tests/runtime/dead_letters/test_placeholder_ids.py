@@ -73,7 +73,7 @@ def test_letter_is_kept_if_the_marker_appears_during_its_replay(start, monkeypat
     earlier, service = start(SPEC, **EARLIER), start(SPEC)
     fail(earlier, "single", event(1))
     earlier.errors.clear()
-    replay = import_module(f"{service.harness.package.__name__}._core.sync.commands.replay")
+    replay = import_module(f"{service.harness.package.__name__}._core.dead_letters.commands.replay_sync")
 
     def apply_another(*_):
         earlier.settle("single", earlier.delivery(event(2)))

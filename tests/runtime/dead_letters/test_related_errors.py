@@ -2,8 +2,8 @@
 
 import sqlalchemy as sa
 
+from inboxgen.runtime.dead_letters.attempts.stored_errors import split_location, stored_error
 from inboxgen.runtime.deliveries.related_errors import describe_with_related
-from inboxgen.runtime.deliveries.stored_errors import split_location, stored_error
 from tests.runtime.dead_letters.letter_table import each_database
 
 

@@ -5,8 +5,8 @@ from datetime import date
 
 import pytest
 
-from inboxgen.runtime.commands.letters.redaction import Redactor
-from inboxgen.runtime.letters.headers import read_headers, write_headers
+from inboxgen.runtime.dead_letters.commands.redaction import Redactor
+from inboxgen.runtime.dead_letters.headers import read_headers, write_headers
 from tests.runtime.dead_letters.letter_states import kill
 
 
@@ -53,7 +53,7 @@ def test_raw_output_is_not_written_to_a_terminal(harness_on, call, monkeypatch):
 
 def test_a_body_that_was_too_large_is_neither_exported_nor_replayed(harness_on, call, monkeypatch):
     harness = harness_on("sqlite")
-    monkeypatch.setattr(f"{harness.package.__name__}._core.letters.writing._MAX_STATEMENT_SIZE", 1)
+    monkeypatch.setattr(f"{harness.package.__name__}._core.dead_letters.writing._MAX_STATEMENT_SIZE", 1)
     failure = harness.record(harness.package.PermanentFailure())
     assert failure.exhausted
     harness.id, harness.body = "", b""  # Such a row has neither.

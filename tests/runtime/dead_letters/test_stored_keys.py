@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from inboxgen.runtime.letters.keys import identify
+from inboxgen.runtime.dead_letters.keys import identify
 from tests.support.generated import generated
 
 SPEC = """

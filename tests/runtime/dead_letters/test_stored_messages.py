@@ -7,8 +7,8 @@ import pytest
 from sqlalchemy import text
 from sqlalchemy.exc import TimeoutError as PoolTimeout
 
-from inboxgen.runtime.letters.headers import stored_headers
-from inboxgen.runtime.letters.keys import identify
+from inboxgen.runtime.dead_letters.headers import stored_headers
+from inboxgen.runtime.dead_letters.keys import identify
 from tests.runtime.dead_letters.harness import fail
 from tests.runtime.dead_letters.letter_states import change_row, make_old
 

@@ -76,7 +76,7 @@ def test_message_without_an_id_is_dead_lettered_at_once(engine: Engine) -> None:
 
 def test_a_message_that_is_too_large_goes_to_the_brokers_dead_letters(engine, monkeypatch):
     with monkeypatch.context() as patch:
-        patch.setattr(f"{generated(SPEC).__name__}._core.letters.writing._MAX_STATEMENT_SIZE", 1)
+        patch.setattr(f"{generated(SPEC).__name__}._core.dead_letters.writing._MAX_STATEMENT_SIZE", 1)
         decisions = [deliver(engine, attempts) for attempts in range(4)]
     assert [decision.action.name for decision in decisions] == ["RETRY", "RETRY", "DEAD_LETTER", "DEAD_LETTER"]
     assert "too large" in decisions[-1].headers["x-inbox-reason"]

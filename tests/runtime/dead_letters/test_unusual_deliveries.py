@@ -10,7 +10,7 @@ from functools import partial
 import pytest
 from sqlalchemy import delete, update
 
-from inboxgen.runtime.letters.keys import identify
+from inboxgen.runtime.dead_letters.keys import identify
 from tests.runtime.dead_letters.identity_specs import SPECS
 from tests.runtime.dead_letters.item_service import CLOUDEVENTS, ITEMS_SPEC, NO_TABLE, OWN_DECODER, Crash
 from tests.runtime.dead_letters.letter_states import overtake_replay
@@ -149,7 +149,7 @@ def test_a_framework_retries_a_message_that_the_table_cannot_hold(start, monkeyp
     delivery = service.package.delivery({"id": "a"})
     service.errors["a"] = service.package.runtime.PermanentFailure()
     with monkeypatch.context() as patch:
-        patch.setattr(service.package.core("letters.writing"), "_MAX_STATEMENT_SIZE", 1)
+        patch.setattr(service.package.core("dead_letters.writing"), "_MAX_STATEMENT_SIZE", 1)
         (decision,) = service.decide("single", delivery)
     assert decision.action.name == "RETRY"
     assert decision.delay > 0

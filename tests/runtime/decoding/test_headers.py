@@ -20,7 +20,7 @@ ID = UUID("3f2b8c1e-5d4a-4b6f-9e7d-0a1b2c3d4e5f")
 
 def rabbitmq_converter(package, io):
     """Return the package's AMQP types, and the converter that its receiver uses."""
-    flavor = import_module(f"{package.name}._core.{io}.brokers.rabbitmq.flavor")
+    flavor = import_module(f"{package.name}._core.brokers.rabbitmq.flavor_{io}")
     settings = import_module(f"{package.name}.transport").SETTINGS
     return import_module(f"{package.name}._core.brokers.rabbitmq.amqp"), flavor.Converter("credit", settings)
 
@@ -89,7 +89,7 @@ def test_rabbitmq_dead_letter_without_an_id_gets_none_when_it_is_sent_back():
     pytest.importorskip("aio_pika")
     broker = "api: async\nbroker: {kind: rabbitmq, client: faststream}\n"
     package = Package(SPEC + broker + "producer: {key: {event_id: property.message_id}}")
-    amqp, converter = rabbitmq_converter(package, "aio")
+    amqp, converter = rabbitmq_converter(package, "async")
 
     def key_of_copy(properties):
         copy = converter.copy_of(amqp.Content(b"{}", {}, properties), {"x-inbox-reason": "Undecodable"})

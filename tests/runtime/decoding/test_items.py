@@ -9,7 +9,7 @@ from urllib.parse import urlencode
 
 import pytest
 
-from inboxgen.runtime.deliveries.stored_errors import stored_error
+from inboxgen.runtime.dead_letters.attempts.stored_errors import stored_error
 from tests.runtime.decoding.specs import ITEMS_SPEC, records
 from tests.runtime.decoding.support import Package
 

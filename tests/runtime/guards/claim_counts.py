@@ -65,7 +65,7 @@ def measured(url: str, package: str, is_async: bool) -> list[object]:
 
 def _claim(connection: Connection, package: Any, marker: dict[str, object]) -> bool:
     inbox = package.runtime.INBOX
-    hold = importlib.import_module(f"{package.__name__}._core.core.hold").hold_on(inbox, connection)
+    hold = importlib.import_module(f"{package.__name__}._core.claims.hold").hold_on(inbox, connection)
     return hold.claim(inbox, inbox.backend(connection.dialect).claim, marker)
 
 

@@ -107,7 +107,7 @@ def test_cancellation_leaves_the_message_intact(async_deliverer: AsyncDeliverer,
             results = [first, await async_deliverer.deliver(engine), await async_deliverer.deliver(engine)]
             if not is_standalone(async_deliverer.counter.package):  # which stores nothing in the pool
                 async with engine.connect() as connection:
-                    hold_of = runtime_module(async_deliverer.counter.package, "core.hold").hold_of
+                    hold_of = runtime_module(async_deliverer.counter.package, "claims.hold").hold_of
                     assert await connection.run_sync(hold_of) is None
             return results
         finally:

@@ -267,7 +267,7 @@ def test_unrelated_deliveries_do_not_conflict_at_serializable(isolated_on):
 @pytest.mark.parametrize("name", ["_top_xact", "_state", "FAILED"])
 def test_a_missing_private_name_is_a_misconfiguration(client, name):
     """Without these names, a connection that cannot commit would look healthy."""
-    internals = runtime_module(client.package, "core.asyncpg_internals")
+    internals = runtime_module(client.package, "claims.asyncpg_internals")
 
     def adapter(renamed=""):
         def attribute(own, value):

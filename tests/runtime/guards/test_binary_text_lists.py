@@ -3,7 +3,7 @@
 import pytest
 import sqlalchemy as sa
 
-from inboxgen.runtime.core.mysql_types import BinaryText
+from inboxgen.runtime.claims.mysql_types import BinaryText
 
 STORED = {"a", "A", "0", "1", "\0", "", "😀", "', %s\\", None}
 # Lists of different lengths share one cached statement.

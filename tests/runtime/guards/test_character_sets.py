@@ -20,10 +20,10 @@ SETTINGS = (
     "SET NAMES utf8mb4",
     "SET NAMES utf8mb4 COLLATE utf8mb4_general_ci",
 )
-WITHOUT = Change("_core/core/mysql_types", "return _Unhex(bindparam)", "return bindparam")
-IN_PLAIN_TEXT = Change("_core/core/mysql_types", "value.encode().hex()", "value")
+WITHOUT = Change("_core/claims/mysql_types", "return _Unhex(bindparam)", "return bindparam")
+IN_PLAIN_TEXT = Change("_core/claims/mysql_types", "value.encode().hex()", "value")
 # The exact lookup would turn some of the collisions into errors.
-BY_COLLATION = Change("_core/core/inbox", "*self.matches_exactly(database)", "")
+BY_COLLATION = Change("_core/claims/inbox", "*self.matches_exactly(database)", "")
 
 
 @pytest.fixture(params=("mariadb", "mysql"))

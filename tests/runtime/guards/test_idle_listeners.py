@@ -14,7 +14,7 @@ from tests.support.library import runtime_module
 
 def test_only_recent_short_statements_are_cached():
     examined = []
-    examine = runtime_module(generated(), "core.database").cached_by_sql(examined.append)
+    examine = runtime_module(generated(), "claims.database").cached_by_sql(examined.append)
     short, long = "SELECT 1", "SELECT 1" + ", 1" * 11_000
     for sql in (short, short, long, long):
         examine(sql)
@@ -53,7 +53,7 @@ def test_a_delivery_stays_guarded_after_another_has_ended(deliver):
 
 
 def test_a_failed_delivery_leaves_its_hold(deliver):
-    hold_of = runtime_module(generated(), "core.hold").hold_of
+    hold_of = runtime_module(generated(), "claims.hold").hold_of
     holds = []
 
     def handler(session, _):

@@ -148,7 +148,7 @@ def test_interrupted_connection_is_discarded(translating: Counter, where: str) -
     def handle(session: Session, message: str) -> None:
         apply(session, message)
         session.execute(text("SELECT 1"))
-        hold = runtime_module(translating.package, "core.hold").hold_of(session.connection())
+        hold = runtime_module(translating.package, "claims.hold").hold_of(session.connection())
         vars(hold)["_commit"] = commit  # A driver that is written in C cannot be patched.
 
     assert translating.deliver(handle, sessions=sessionmaker(engine)) == rolled_back("LookupError")

@@ -72,7 +72,7 @@ def test_later_sessions_are_freed(engine):
             return ref(session)
 
     sessions = {
-        location: use_session() for location in interruptions(runtime_module(package, "core.other_sessions"), deliver)
+        location: use_session() for location in interruptions(runtime_module(package, "claims.other_sessions"), deliver)
     }
     gc.collect()
     assert [location for location, session in sessions.items() if session()] == []
@@ -88,14 +88,14 @@ def test_sessions_of_interrupted_callers_are_freed(engine):
             with package.deduplicate_credit(session, package.MessageKey(message_id=uuid4().hex)):
                 pass
 
-    locations = list(interruptions(runtime_module(package, "core.savepoint_block"), deliver))
+    locations = list(interruptions(runtime_module(package, "claims.savepoint_block"), deliver))
     gc.collect()
     assert [location for location, session in zip(locations, sessions, strict=False) if session()] == []
 
 
 def test_application_context_is_entered_again(monkeypatch):
     package = generated(SYNC + "app: {context: 'shop:context'}\n")
-    app_context = runtime_module(package, "sync.application.context")
+    app_context = runtime_module(package, "application.context_sync")
     entries = []
     monkeypatch.setattr(app_context, "import_setting", lambda *_: lambda: nullcontext(entries.append(1)))
 
@@ -119,7 +119,7 @@ def test_telemetry_is_not_left_muted(caplog):
         with observed.muted():
             pass
 
-    for location in interruptions(runtime_module(package, "features.telemetry"), mute):
+    for location in interruptions(runtime_module(package, "telemetry.telemetry"), mute):
         caplog.clear()
         observed.record(None, 0, "processed")
         assert [record.outcome for record in caplog.records] == ["processed"], location

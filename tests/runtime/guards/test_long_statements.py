@@ -6,12 +6,12 @@ linear time, and many minutes in quadratic time.
 
 import pytest
 
-from inboxgen.runtime.core.mssql import SQLServer
-from inboxgen.runtime.core.mysql import MySQL
-from inboxgen.runtime.core.postgresql import PostgreSQL
-from inboxgen.runtime.core.request_session import WRITE, _work_of
-from inboxgen.runtime.core.sql_text import may_write, parse_savepoint
-from inboxgen.runtime.core.sqlite import SQLite
+from inboxgen.runtime.claims.mssql import SQLServer
+from inboxgen.runtime.claims.mysql import MySQL
+from inboxgen.runtime.claims.postgresql import PostgreSQL
+from inboxgen.runtime.claims.request_session import WRITE, _work_of
+from inboxgen.runtime.claims.sql_text import may_write, parse_savepoint
+from inboxgen.runtime.claims.sqlite import SQLite
 
 DATABASES = {
     "mysql": MySQL(drivers=["pymysql"]),

@@ -193,10 +193,10 @@ SPECS: dict[Scenario, str] = {
 }
 REFUSED = rolled_back()
 GUARD = "_core/guards/guard"
-CONSUME, TRANSACTIONS = "_core/sync/consume", "_core/sync/transactions"
-POSTGRESQL = "_core/core/postgresql"
-HOLD, WATCH, CURSOR_HOLD = "_core/core/hold", "_core/core/hold_statements", "_core/core/postgresql_hold"
-SQLITE_HOLD, CHECKED_HOLD = "_core/core/sqlite", "_core/core/checked_hold"
+CONSUME, TRANSACTIONS = "_core/consume/marking_sync", "_core/consume/transactions_sync"
+POSTGRESQL = "_core/claims/postgresql"
+HOLD, WATCH, CURSOR_HOLD = "_core/claims/hold", "_core/claims/hold_statements", "_core/claims/postgresql_hold"
+SQLITE_HOLD, CHECKED_HOLD = "_core/claims/sqlite", "_core/claims/checked_hold"
 
 # What every hold does.
 NO_MEMORY = Change(WATCH, "self._mistake = mistake", "pass")
@@ -212,9 +212,9 @@ NO_ROLLBACK_AFTER_REFUSAL = Change(HOLD, "self.rollback()  # SQLAlchemy would no
 NO_RESET = Change(HOLD, "if self._pooled and not (self._state in FINISHED or keeps_transaction):", "if False:")
 NO_RETIREMENT = Change(WATCH, 'self._retire("refusal")', "pass")
 NO_COUNT = Change(HOLD, "return count == 1", "return True")
-NO_SQL = Change("_core/core/database", 're.sub(self.ignored, " ", sql)', '""')
-NO_LITERAL_STRIPPING = Change("_core/core/database", 're.sub(self.ignored, " ", sql)', "sql")
-NO_AUTOCOMMIT = Change("_core/core/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
+NO_SQL = Change("_core/claims/database", 're.sub(self.ignored, " ", sql)', '""')
+NO_LITERAL_STRIPPING = Change("_core/claims/database", 're.sub(self.ignored, " ", sql)', "sql")
+NO_AUTOCOMMIT = Change("_core/claims/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
 # How each database refuses a commit, and shows that the transaction is still the claim's.
 NO_CURSOR = Change(CURSOR_HOLD, "CURSOR WITH HOLD FOR", "CURSOR FOR")
 NO_DECLARE = Change(CURSOR_HOLD, "self._declare_and_send(send, sql)", "send(sql)")
@@ -230,15 +230,15 @@ NO_COMPARISON = Change(GUARD, "if not (is_same and self.hold.is_taken):", "if Fa
 NO_BEGIN = Change(GUARD, "before_each_connection(transaction, _reject_second_transaction)", "pass")
 NO_OTHER_SESSIONS = Change(CONSUME, "if others.have_uncommitted_writes():", "if False:")
 NO_COMMITTED_CHECK = Change(GUARD, " and not guard.committed", "")
-NO_SECOND_ENGINE = Change("_core/core/session_connections", "if has_marker and may_write(sql)", "if False")
+NO_SECOND_ENGINE = Change("_core/claims/session_connections", "if has_marker and may_write(sql)", "if False")
 NO_SHARING = (
     Change(GUARD, "hold.intercept(connection)", "pass"),
-    Change("_core/core/hold", "hold.intercept(context.root_connection)", "pass"),
+    Change("_core/claims/hold", "hold.intercept(context.root_connection)", "pass"),
 )
 NO_OTHER = Change(GUARD, "if deliveries and (not self.can_nest or deliveries[-1].inbox is inbox):", "if False:")
 NO_NESTING = Change(TRANSACTIONS, "if is_open or is_in_foreign_transaction(session, bind):", "if False:")
 NO_TWO_PHASE_CHECK = Change(TRANSACTIONS, "if session.twophase:", "if False:")
-NO_OWNER_CHECK = Change("_core/core/request_session", "if not self._may_end(session):", "if False:")
+NO_OWNER_CHECK = Change("_core/claims/request_session", "if not self._may_end(session):", "if False:")
 NO_READ_BACK = Change(CONSUME, "self.find() or conflict", 'Report("duplicate")')
 NO_TRANSACTION_ID = Change(POSTGRESQL, "sa.func.txid_current_if_assigned().is_not(None)", "sa.false()")
 NO_ONLY = Change(POSTGRESQL, '.with_hint(table, "ONLY")', "")
@@ -246,7 +246,7 @@ NO_BIND = Change(TRANSACTIONS, "dict(inbox.bind)", "{'clause': inbox.backends['s
 NO_FULL_ROLLBACK = Change(TRANSACTIONS, "  session.rollback()\n", "  pass\n")
 NO_FINAL_CHECK = Change(TRANSACTIONS, "if not guard.committed:", "if False:")
 # What `with session.begin():` adds to a claim.
-BLOCKS = "_core/core/begin_block"
+BLOCKS = "_core/claims/begin_block"
 NO_END_OF_BLOCK = Change(BLOCKS, "if is_early and self.has_marker:", "if False:")
 NO_SKIPPED_COMMIT = Change(BLOCKS, "self._raise_ended()", "pass")
 

@@ -48,7 +48,7 @@ def test_fast_path_during_another_delivery(
 
 def failing(counter: Counter, monkeypatch: pytest.MonkeyPatch, number: int, times: int) -> None:
     """Make the first marker lookups fail with a server error."""
-    marking = counter.package._core.sync.consume.Marking
+    marking = counter.package._core.consume.marking_sync.Marking
     sound, left = marking.find, [number] * times
 
     def find(*given: object) -> object:

@@ -2,9 +2,9 @@
 
 import pytest
 
-from inboxgen.runtime.core.mssql import SQLServer
-from inboxgen.runtime.core.mysql import MySQL
-from inboxgen.runtime.core.sql_text import may_write
+from inboxgen.runtime.claims.mssql import SQLServer
+from inboxgen.runtime.claims.mysql import MySQL
+from inboxgen.runtime.claims.sql_text import may_write
 
 
 @pytest.mark.parametrize(

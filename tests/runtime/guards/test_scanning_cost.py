@@ -8,15 +8,15 @@ import tracemalloc
 
 import pytest
 
-from inboxgen.runtime.core import other_sessions, sql_text
-from inboxgen.runtime.core.classifier import Classifier
-from inboxgen.runtime.core.database import COMMENTS
-from inboxgen.runtime.core.mssql import SQLServer
-from inboxgen.runtime.core.mysql import MySQL
-from inboxgen.runtime.core.postgresql import PostgreSQL
-from inboxgen.runtime.core.sqlite import SQLite
+from inboxgen.runtime.claims import other_sessions, sql_text
+from inboxgen.runtime.claims.classifier import Classifier
+from inboxgen.runtime.claims.database import COMMENTS
+from inboxgen.runtime.claims.mssql import SQLServer
+from inboxgen.runtime.claims.mysql import MySQL
+from inboxgen.runtime.claims.postgresql import PostgreSQL
+from inboxgen.runtime.claims.sqlite import SQLite
 from inboxgen.runtime.decoding.forms import _PARAMETER
-from inboxgen.runtime.webhook.handshakes import _SLACK_SSL_CHECK
+from inboxgen.runtime.webhooks.handshakes import _SLACK_SSL_CHECK
 from inboxgen.runtime.worker.logs import _BYTES_LITERAL
 
 DATABASES = [

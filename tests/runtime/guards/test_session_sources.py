@@ -57,7 +57,7 @@ def test_a_context_manager_does_not_hide_a_failure_in_a_batch(shop, session_scop
 
 
 def test_a_context_manager_does_not_hide_a_missing_table_from_the_generated_tests(shop, session_scope):
-    from inboxgen.runtime.sync.self_test.trial import Trial  # the other tests also run without the generator
+    from inboxgen.runtime.testing.trial_sync import Trial  # the other tests also run without the generator
 
     trial = Trial(shop.package.runtime.INBOX, session_scope, lambda uuid: shop.package.MessageKey(message_id=str(uuid)))
     assert trial.table_error() is None

@@ -72,7 +72,7 @@ def test_only_one_of_two_deliveries_that_start_together_gets_the_connection(
     in_memory: Counter, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Another thread or task takes the connection after this delivery has found it free."""
-    module = runtime_module(in_memory.package, "core.hold")
+    module = runtime_module(in_memory.package, "claims.hold")
     rivals = []
 
     def switch_to_rival(inbox: object, dialect: object) -> object:

@@ -94,5 +94,5 @@ def test_a_standalone_package_for_one_database_accepts_a_derived_dialect(postgre
 
 
 def test_the_runtime_knows_the_name_of_each_driver_in_the_spec():
-    names = generated()._core.core.inbox.SPEC_DRIVER_NAMES
+    names = generated()._core.claims.inbox.SPEC_DRIVER_NAMES
     assert names == {driver.sqlalchemy: driver.name for driver in DRIVERS.values()}

@@ -66,7 +66,7 @@ def test_listener_may_reuse_the_cursor(counter: Counter, sql: str) -> None:
 
 def test_topics_are_stored_apart_from_their_offsets(counter: Counter) -> None:
     # Only a Kafka package copies this module, and the other tests also run without the generator.
-    from inboxgen.runtime.features.ignore_older.topics import KnownTopic, OffsetVersions, digest
+    from inboxgen.runtime.brokers.kafka.offset_versions import KnownTopic, OffsetVersions, digest
 
     module = versioned(counter).package.versions
     name = uuid4().hex
@@ -85,7 +85,7 @@ def test_topics_are_stored_apart_from_their_offsets(counter: Counter) -> None:
 
 
 def test_two_workers_cannot_each_add_the_first_topic(counter_on: OPENED) -> None:
-    from inboxgen.runtime.features.ignore_older.topics import KnownTopic, OffsetVersions, digest
+    from inboxgen.runtime.brokers.kafka.offset_versions import KnownTopic, OffsetVersions, digest
 
     counter, name = versioned(counter_on("postgresql")), uuid4().hex
     versions = OffsetVersions(table=counter.package.versions.VERSIONS, stored_name=name, rows_name=name, generation=1)
@@ -98,9 +98,9 @@ def test_two_workers_cannot_each_add_the_first_topic(counter_on: OPENED) -> None
 
 
 def test_the_epoch_identifies_the_topic_of_a_dead_letter_without_a_topic_id(counter_on: OPENED) -> None:
+    from inboxgen.runtime.brokers.kafka.offset_versions import KnownTopic, OffsetVersions, digest
     from inboxgen.runtime.decoding.delivery import Delivery
     from inboxgen.runtime.decoding.envelope import Envelope
-    from inboxgen.runtime.features.ignore_older.topics import KnownTopic, OffsetVersions, digest
 
     counter, name = versioned(counter_on("sqlite")), uuid4().hex
     table = counter.package.versions.VERSIONS
@@ -174,15 +174,13 @@ def test_missing_versions_table_is_transient(on: str, isolated_on: OPENED, caplo
 MUTANTS = {
     "an equal version is none that is newer": (
         "postgresql",
-        Change("_core/features/ignore_older/table", "version < new.outdated_from", "version <= new.outdated_from"),
+        Change("_core/ignore_older/table", "version < new.outdated_from", "version <= new.outdated_from"),
         (1, 1),
         ["PROCESSED", "PROCESSED"],
     ),
     "a new entity gets a row": (
         "mariadb",
-        Change(
-            "_core/features/ignore_older/table", "connection.execute(self.insert_if_missing(database, new))", "pass"
-        ),
+        Change("_core/ignore_older/table", "connection.execute(self.insert_if_missing(database, new))", "pass"),
         (1,),
         ["OUTDATED"],
     ),
@@ -203,11 +201,11 @@ def test_version_stored_outside_the_transaction_would_lose_the_message(counter_o
         raise LookupError
 
     of_its_own = Change(
-        "_core/sync/features/ignore_older",
+        "_core/ignore_older/handling_sync",
         "session.connection(bind_arguments=dict(table.inbox.bind))",
         'session.get_bind().connect().execution_options(isolation_level="AUTOCOMMIT")',
     )
-    unchecked = Change("_core/core/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
+    unchecked = Change("_core/claims/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
     for changes, end in (((), PROCESSED), ((of_its_own, unchecked), OUTDATED)):
         counter, entity = versioned(counter_on("postgresql"), *changes), uuid4().hex
         assert deliver(counter, entity, 1, fail) == rolled_back("LookupError")

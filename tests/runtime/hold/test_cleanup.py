@@ -7,9 +7,9 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.runtime.core.mssql import SQLServer
-from inboxgen.runtime.core.mysql import MySQL
-from inboxgen.runtime.core.sqlite import SQLite
+from inboxgen.runtime.claims.mssql import SQLServer
+from inboxgen.runtime.claims.mysql import MySQL
+from inboxgen.runtime.claims.sqlite import SQLite
 from tests.runtime.hold.application import BLOCK, CONSUME, driver_of, sql, write
 from tests.runtime.hold.drivers import MYSQL, SQLITE, on
 from tests.runtime.hold.tables import NOTHING

@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy.orm import Session
 
-from inboxgen.runtime.core.request_session import WRITE, _work_of
+from inboxgen.runtime.claims.request_session import WRITE, _work_of
 from tests.runtime.hold.application import BLOCK, CONSUME, sql, write
 from tests.runtime.hold.drivers import SQLITE, on
 from tests.runtime.hold.requests import request

@@ -32,7 +32,7 @@ class Server:
         self.stack = stack
         self.query, self.command, self.second = SETTINGS[ALL_DRIVERS[app.driver][0]]
         self.runner = stack.enter_context(asyncio.Runner(loop_factory=asyncio.new_event_loop))
-        monkeypatch.setattr(f"{app.caller.__name__}._core.core.event_loop._MAX_WAIT_SECONDS", 1)
+        monkeypatch.setattr(f"{app.caller.__name__}._core.claims.event_loop._MAX_WAIT_SECONDS", 1)
         # The open claim may be in any database.
         self.other_engine = sa.create_engine(f"sqlite:///{folder}/other.db", poolclass=sa.NullPool)
         app.caller.Marker.metadata.create_all(self.other_engine)

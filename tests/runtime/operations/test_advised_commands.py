@@ -136,8 +136,9 @@ def printed_strings(node):
 
 
 def test_no_advised_command_is_a_literal():
-    """Use `advised` from commands/advice.py instead, which adds the target."""
-    paths = [*RUNTIME.glob("commands/**/*.py"), *RUNTIME.glob("aio/commands/*.py")]
+    """Use `advised` from cli/advice.py instead, which adds the target."""
+    patterns = ("cli/*", "operations/**/*", "*/commands/*", "*/*command*", "webhooks/queue/*requests")
+    paths = {path for pattern in patterns for path in RUNTIME.glob(f"{pattern}.py")}
     texts = [text for path in paths for text in printed_strings(ast.parse(path.read_text(encoding="utf-8")))]
     found = [match[0] for text in texts for pattern in (COMMAND, ACTION) if (match := pattern.search(text))]
     assert [text for text in found if not text.startswith(tuple(MENTIONS))] == []

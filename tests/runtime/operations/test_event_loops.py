@@ -5,8 +5,8 @@ import asyncio
 import pytest
 from sqlalchemy.ext.asyncio import create_async_engine
 
-from inboxgen.runtime.aio import flavor
-from inboxgen.runtime.aio.brokers.aws_lambda.flavor import as_handler
+from inboxgen.runtime.brokers.aws_lambda.flavor_async import as_handler
+from inboxgen.runtime.sessions import flavor_async as flavor
 
 
 class ChosenLoop(asyncio.SelectorEventLoop):

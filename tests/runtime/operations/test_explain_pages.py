@@ -13,8 +13,8 @@ import pytest
 import yaml
 
 from inboxgen.diagnostics.explain import explain
-from inboxgen.runtime.commands.probe.texts import CONSEQUENCES
-from inboxgen.runtime.features import telemetry
+from inboxgen.runtime.operations.probe.texts import CONSEQUENCES
+from inboxgen.runtime.telemetry import telemetry
 from tests.runtime.operations.markers import OLD, YOUNG, left, mark
 from tests.runtime.operations.tools import run_tool
 from tests.support.generated import environment

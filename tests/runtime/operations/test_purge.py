@@ -14,7 +14,7 @@ import pytest
 from sqlalchemy import create_engine, event, select
 from sqlalchemy.orm import Session, sessionmaker
 
-from inboxgen.runtime.commands.purge.citus import CitusPurger
+from inboxgen.runtime.operations.purge.citus import CitusPurger
 from inboxgen.runtime.support.queries import IDS_PER_CITUS_NODE
 from tests.runtime.external.harness import ExternalInbox
 from tests.runtime.operations.markers import OLD, WINDOW, YOUNG, left, mark, purge
@@ -52,7 +52,7 @@ def test_only_expired_markers_are_deleted(inbox: ExternalInbox) -> None:
 def test_purge_pauses_after_each_batch(inbox: ExternalInbox, monkeypatch: pytest.MonkeyPatch) -> None:
     rests = list[float]()
     monkeypatch.setattr(
-        f"{inbox.package.__name__}._core.sync.maintenance.purge.time", SimpleNamespace(sleep=rests.append)
+        f"{inbox.package.__name__}._core.operations.purge.transactions_sync.time", SimpleNamespace(sleep=rests.append)
     )
     mark(inbox, OLD, 25)
     assert inbox.package.purge(sessionmaker(inbox.engine), dry_run=True).rows == 25

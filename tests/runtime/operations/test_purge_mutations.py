@@ -10,7 +10,7 @@ from tests.support.generated import Change, generated
 
 pytestmark = pytest.mark.tier("matrix")
 
-RETENTION = "_core/commands/purge/retention"
+RETENTION = "_core/operations/purge/retention"
 NEEDED: dict[str, tuple[Change, Callable[..., None]]] = {
     "the last change of state": (
         Change(RETENTION, "sa.or_(processed_at.is_(None), processed_at <= cutoff),", ""),
@@ -21,7 +21,7 @@ NEEDED: dict[str, tuple[Change, Callable[..., None]]] = {
         test_purge.test_only_expired_markers_are_deleted,
     ),
     "the limit": (
-        Change("_core/sync/maintenance/purge", "min(page_size, limit - purged.rows)", "page_size"),
+        Change("_core/operations/purge/transactions_sync", "min(page_size, limit - purged.rows)", "page_size"),
         test_purge.test_dry_run_and_limit,
     ),
 }

@@ -9,7 +9,7 @@ import pytest
 
 from inboxgen.cli import run
 from inboxgen.diagnostics.report import Exit
-from inboxgen.runtime.commands.output import escape_unencodable_output, print_result, write_now
+from inboxgen.runtime.cli.output import escape_unencodable_output, print_result, write_now
 from inboxgen.runtime.support.command_results import CommandResult, metrics_result
 
 

@@ -5,8 +5,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from inboxgen.dialects import DATABASES
-from inboxgen.runtime.commands.status.letter_states import letter_state
-from inboxgen.runtime.commands.status.state import OVERDUE_AFTER, LetterRow, MarkerRow, State, Status
+from inboxgen.runtime.dead_letters.commands.letter_states import letter_state
+from inboxgen.runtime.operations.status.state import OVERDUE_AFTER, LetterRow, MarkerRow, State, Status
 from inboxgen.runtime.support.queries import ago
 
 NOW = datetime(2030, 1, 1, tzinfo=UTC)

@@ -10,7 +10,7 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.runtime.commands.output import print_result, write_now
+from inboxgen.runtime.cli.output import print_result, write_now
 from inboxgen.runtime.support.command_results import CommandResult
 from tests.support.command_line import command_line_of
 from tests.support.databases import database

@@ -83,7 +83,7 @@ def test_a_hash_must_be_hexadecimal(package, sqlite_url, call):
 
 def test_an_empty_list_of_dead_letters(package, sqlite_url, call):
     result = call(package, sqlite_url, "dead-letters", "list")
-    assert (result.code, result.out) == (0, package._core.commands.letters.views.NONE_FOUND + "\n")
+    assert (result.code, result.out) == (0, package._core.dead_letters.commands.views.NONE_FOUND + "\n")
 
 
 def test_stats_prints_a_table_unless_gauges_are_requested(package, sqlite_url, call):

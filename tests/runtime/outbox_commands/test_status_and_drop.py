@@ -59,7 +59,7 @@ def test_a_dropped_message_that_the_broker_had_stored_can_keep_its_id(deploy, sq
 
 def test_drop_by_age_needs_confirmation(deploy, engine_url, monkeypatch):
     outbox = deploy(engine_url)
-    monkeypatch.setattr(outbox.module("_core.commands.outbox.dropping"), "_BATCH_SIZE", 40)
+    monkeypatch.setattr(outbox.module("_core.outbox.commands.dropping"), "_BATCH_SIZE", 40)
     recent = outbox.add(age=HOUR)
     old = outbox.add(50, age=3 * HOUR)
     refused = outbox.run("outbox", "drop", "--older-than", "2h")
@@ -94,7 +94,7 @@ def test_status_counts_the_omitted_rows_of_all_destinations(deploy, sqlite_url):
 
 def test_drop_by_destination_and_error(deploy, engine_url, monkeypatch):
     outbox = deploy(engine_url)
-    monkeypatch.setattr(outbox.module("_core.commands.outbox.dropping"), "_BATCH_SIZE", 2)
+    monkeypatch.setattr(outbox.module("_core.outbox.commands.dropping"), "_BATCH_SIZE", 2)
     error = r"OSError: [Errno 5] a_b/c\d 9% Łódź full"
     waiting = outbox.add()
     elsewhere = outbox.add(to="Credits", error=error)

@@ -2,8 +2,8 @@
 
 import pytest
 
-from inboxgen.runtime.core.keys import KeyChecks
-from inboxgen.runtime.features.ignore_older.rules import VersionRules
+from inboxgen.runtime.claims.keys import KeyChecks
+from inboxgen.runtime.ignore_older.rules import VersionRules
 
 
 def test_a_trailing_space_is_rejected_only_where_it_is_ignored():

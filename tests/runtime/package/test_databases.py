@@ -10,11 +10,11 @@ from inboxgen.dialects.drivers import (
     SQLALCHEMY_FOR_ALL_DRIVERS,
 )
 from inboxgen.model import Dialect
-from inboxgen.runtime.core.asyncpg_internals import PostgreSQLWithAsyncpg
-from inboxgen.runtime.core.database import Database
-from inboxgen.runtime.core.mssql import SQLServer
-from inboxgen.runtime.core.mysql import MySQL
-from inboxgen.runtime.core.sqlite import SQLite
+from inboxgen.runtime.claims.asyncpg_internals import PostgreSQLWithAsyncpg
+from inboxgen.runtime.claims.database import Database
+from inboxgen.runtime.claims.mssql import SQLServer
+from inboxgen.runtime.claims.mysql import MySQL
+from inboxgen.runtime.claims.sqlite import SQLite
 
 CLASSES: dict[Dialect, type[Database]] = {
     Dialect.POSTGRESQL: PostgreSQLWithAsyncpg,

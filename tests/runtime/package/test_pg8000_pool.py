@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy import create_engine, text
 
-from inboxgen.runtime.core.pg8000_internals import watch_pg8000
+from inboxgen.runtime.claims.pg8000_internals import watch_pg8000
 from tests.runtime.guards.pg8000_errors import HALF_AN_EMOJI, undecodable_row
 
 

@@ -42,14 +42,14 @@ def test_errors_survive_a_trip_through_another_process(package):
     errors = [
         import_module(f"{package.__name__}.decoding").Undecodable("malformed"),
         runtime_module(package, "decoding.errors").TooLarge("too many items"),
-        runtime_module(package, "sync.deliveries.old_records").OlderThanRetention("too old"),
+        runtime_module(package, "deliveries.old_records_sync").OlderThanRetention("too old"),
         package.AtomicityError("autocommit", misconfigured=True),
         package.RefusedWithoutMarker("no marker"),
         package.PermanentFailure("no such account"),
         package.external.NotApplied("not sent"),
         package.external.LeaseLost("expired"),
         package.batches.MarkersCommitted("committed", keys=[package.MessageKey(message_id="a")]),
-        runtime_module(package, "features.batches").Postponed("behind another"),
+        runtime_module(package, "batches").Postponed("behind another"),
     ]
     for error in errors:
         error.add_note("while crediting")

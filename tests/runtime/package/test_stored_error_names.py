@@ -5,8 +5,8 @@ from importlib import import_module
 import pytest
 
 from inboxgen.names import RUNTIME_PACKAGE
+from inboxgen.runtime.dead_letters.attempts.stored_errors import stored_error
 from inboxgen.runtime.decoding import Undecodable
-from inboxgen.runtime.deliveries.stored_errors import stored_error
 from tests.support.generated import generated
 from tests.support.library import LIBRARY, runtime_module
 
@@ -35,7 +35,7 @@ def test_the_names_do_not_follow_the_modules(runtime, api, folder):
         package.external.LeaseLost: f"{core}.{folder}.features.external.lease",
         import_module(f"{package.__name__}.decoding").Undecodable: f"{root}.decoding",
         runtime_module(package, "decoding.errors").TooLarge: f"{root}.decoding.errors",
-        runtime_module(package, f"{folder}.deliveries.old_records").OlderThanRetention: f"{root}.old_records",
+        runtime_module(package, f"deliveries.old_records_{api}").OlderThanRetention: f"{root}.old_records",
     }
     for error_class, module in modules.items():
         assert stored_error(error_class("a reason")).error_class == f"{module}.{error_class.__name__}"

@@ -30,10 +30,10 @@ def waits_too_long(race: Race) -> str:
     return outcome
 
 
-UNCOMMITTED = Change("_core/core/mysql", ".with_for_update(read=True)", "")
-NO_ONCE_MORE = Change("_core/sync/consume", "if isinstance(attempt, Exception):", "if False:")
-NO_RETRY = Change("_core/sync/consume", "Fault.RETRY, Fault.LOCK_WAIT}", "Fault.LOCK_WAIT}")
-NO_LOCK_WAIT = Change("_core/sync/consume", "Fault.RETRY, Fault.LOCK_WAIT}", "Fault.RETRY}")
+UNCOMMITTED = Change("_core/claims/mysql", ".with_for_update(read=True)", "")
+NO_ONCE_MORE = Change("_core/consume/marking_sync", "if isinstance(attempt, Exception):", "if False:")
+NO_RETRY = Change("_core/consume/marking_sync", "Fault.RETRY, Fault.LOCK_WAIT}", "Fault.LOCK_WAIT}")
+NO_LOCK_WAIT = Change("_core/consume/marking_sync", "Fault.RETRY, Fault.LOCK_WAIT}", "Fault.RETRY}")
 RACES: dict[str, tuple[str, str, Change, Callable[[Race], str], str, str]] = {
     "lock of the read-back": ("mariadb", "READ UNCOMMITTED", UNCOMMITTED, two_fail, "PROCESSED", "DUPLICATE"),
     "second claim": ("mariadb", "READ COMMITTED", NO_ONCE_MORE, two_fail, "PROCESSED", "OperationalError TRANSIENT"),

@@ -123,7 +123,7 @@ class Race:
 
     def _wait_for_first(self, session):
         assert session.connection().connection.dbapi_connection is self._returned[-1]
-        hold_of = runtime_module(self.package, "core.hold").hold_of
+        hold_of = runtime_module(self.package, "claims.hold").hold_of
         hold = hold_of(session.connection())
         deliveries = list(hold.deliveries)
         self._second_has_paused.set()

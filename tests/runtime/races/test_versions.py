@@ -69,7 +69,7 @@ def test_other_entities_are_not_blocked(race: Race) -> None:
     assert holder.end() == "PROCESSED"
 
 
-VERSION_TABLE = "_core/features/ignore_older/table"
+VERSION_TABLE = "_core/ignore_older/table"
 # The statements for SQL Server also run on PostgreSQL.
 AS_ON_MSSQL = (
     Change(VERSION_TABLE, 'with_hint(self.table, "WITH (UPDLOCK)", "mssql")', "with_for_update()"),

@@ -55,7 +55,7 @@ def tune(monkeypatch):
 
     def tune(**constants):
         for name, value in constants.items():
-            monkeypatch.setattr(module("_core.sync.outbox.relay"), name, value)
+            monkeypatch.setattr(module("_core.outbox.relay_sync"), name, value)
 
     tune(_BATCH_SECONDS=600, _SLOW_FAILURE_SECONDS=600, _PAUSE_SECONDS=600, _MIN_RECONNECT_SECONDS=0.01)
     return tune

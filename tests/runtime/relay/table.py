@@ -92,7 +92,7 @@ class Table:
         self.execute(self.table.update().where(self.table.c.failed == 1).values(retry_at=time))
 
     def relay(self, publisher, **options):
-        return module("_core.sync.outbox.relay").Relay(self.outbox, publisher, **options)
+        return module("_core.outbox.relay_sync").Relay(self.outbox, publisher, **options)
 
     def relay_once(self, send):
         return module("outbox").relay_once(sessionmaker(self.engine), send)

@@ -108,7 +108,7 @@ def test_other_drivers(table, driver):
 def slow_publisher(tune):
     """Provide the publisher's class, for which every call of `send` counts as slow."""
     tune(_TURN_SECONDS=0)
-    return module("_core.sync.outbox.own").FunctionPublisher
+    return module("_core.outbox.own_sync").FunctionPublisher
 
 
 @on("sqlite")

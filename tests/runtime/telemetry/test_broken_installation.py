@@ -3,7 +3,7 @@
 import sys
 from types import ModuleType
 
-from inboxgen.runtime.features.telemetry import Telemetry
+from inboxgen.runtime.telemetry.telemetry import Telemetry
 from tests.support.generated import generated
 
 

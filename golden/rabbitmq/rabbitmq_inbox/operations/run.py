@@ -3,8 +3,8 @@
 
 import logging
 
-from .._core.sync.commands.run import Run, Serve
 from .._core.worker.arguments import Client, RunArguments
+from .._core.worker.command_sync import Run, Serve
 from ..deliveries import DISPATCHER
 from ..runtime import INBOX
 from ..wiring import check_wiring

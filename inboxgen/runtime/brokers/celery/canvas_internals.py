@@ -11,7 +11,7 @@ from functools import wraps
 from importlib import import_module
 from typing import Any
 
-from ...core.sqlalchemy_internals import require_names
+from ...claims.sqlalchemy_internals import require_names
 
 canvas: Any = import_module("celery.canvas")  # Celery has no type annotations
 require_names(canvas, "_chain", library="Celery", purpose="give each chain new ids")

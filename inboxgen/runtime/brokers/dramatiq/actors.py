@@ -16,7 +16,7 @@ from dramatiq.middleware import (
     TimeLimitExceeded,
 )
 
-from ...core.errors import AtomicityError
+from ...claims.errors import AtomicityError
 from ...decoding.delivery import Delivery, describe_error
 from ...deliveries.counters import ATTEMPTS_HEADER, attempts_of
 from ...deliveries.decisions import Action, Decision

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 from dramatiq.asyncio import async_to_sync, get_event_loop_thread
 from dramatiq.middleware import AsyncIO, CurrentMessage, Interrupt
 
-from ...core.errors import AtomicityError
+from ...claims.errors import AtomicityError
 from ...decoding.delivery import Delivery
 from ...deliveries.decisions import Decision
 from ...deliveries.interruptions import Conclude

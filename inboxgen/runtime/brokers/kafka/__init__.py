@@ -1,1 +1,1 @@
-"""The blocking calls of the Kafka worker, through confluent-kafka."""
+"""Kafka, through confluent-kafka."""

@@ -3,11 +3,11 @@
 from dataclasses import dataclass
 
 from ...deliveries.decisions import Unusable
-from ...features.ignore_older.table import StoredVersion
-from ...features.ignore_older.topics import KnownTopic, OffsetVersions, digest
+from ...ignore_older.table import StoredVersion
 from .checkpoints import Checkpoint
 from .groups import Group
 from .markers import LastMarker
+from .offset_versions import KnownTopic, OffsetVersions, digest
 from .recreation import has_newer_records, is_unchanged, recreation_steps
 
 

@@ -5,9 +5,9 @@ from dataclasses import dataclass, fields
 from inboxgen.dialects import databases_of
 from inboxgen.dialects.checks import check_builder, checked_tables
 from inboxgen.model import Dialect, Inbox
-from inboxgen.runtime.commands.probe.builder import CheckBuilder
-from inboxgen.runtime.commands.probe.checks import Check
-from inboxgen.runtime.commands.probe.tables import FormerKey, Table, Tables, TextKey
+from inboxgen.runtime.operations.probe.builder import CheckBuilder
+from inboxgen.runtime.operations.probe.checks import Check
+from inboxgen.runtime.operations.probe.tables import FormerKey, Table, Tables, TextKey
 from inboxgen.targets.package.samples import samples
 from inboxgen.targets.rendering.render import python_block, python_literal
 

@@ -147,12 +147,12 @@ class RabbitMQ(Adapter):
         Feature.ORDERING: "a queue delivers later messages while an earlier one waits for its retry",
     }
     constants: ClassVar = {
-        "_core/{io}/brokers/rabbitmq/receiver._SLOW_HANDLER_SECONDS": 1,
+        "_core/brokers/rabbitmq/receiver_{io}._SLOW_HANDLER_SECONDS": 1,
         "_core/brokers/rabbitmq/queues.WAITS": (1,),  # creating quorum queues is slow
     }
     changes = (
         Change("_core/brokers/rabbitmq/queues", "1000 * seconds", "50 * seconds"),
-        Change("_core/{io}/brokers/rabbitmq/receiver", _PUBLISH_COPY, _PUBLISH_COPY + _CRASH),
+        Change("_core/brokers/rabbitmq/receiver_{io}", _PUBLISH_COPY, _PUBLISH_COPY + _CRASH),
     )
 
     def __init__(self, version, client):

@@ -130,8 +130,8 @@ class Redis(Adapter):
         Feature.ORDERING: "a consumer group delivers later entries while an earlier one is pending",
     }
     constants: ClassVar = {
-        "_core/adapters/redis_receiver.IDLE": 1000,
-        "_core/adapters/redis_receiver._CLAIM_SECONDS": 0.05,
+        "_core/brokers/redis/receiver.IDLE": 1000,
+        "_core/brokers/redis/receiver._CLAIM_SECONDS": 0.05,
     }
     runs_core_cases = True
 

@@ -128,7 +128,7 @@ class ServiceBus(Adapter):
     connection_module = CONNECTION_MODULE
     changes = (
         Change(
-            "_core/{io}/brokers/service_bus/client",
+            "_core/brokers/service_bus/client_{io}",
             '"try_timeout": ',
             '"retry_backoff_factor": 0.01, "try_timeout": 2 if "=proxied" in url else ',
         ),
@@ -153,11 +153,11 @@ class Topic(ServiceBus):
         Feature.ORDERING: "only sessions are ordered",
     }
     constants: ClassVar = {
-        "_core/{io}/brokers/service_bus/base._LOCK_CHECK_SECONDS": 0.2,
-        "_core/{io}/brokers/service_bus/receiver._MIN_WAIT_SECONDS": 0.05,
-        "_core/{io}/brokers/service_bus/receiver._PROBE_SECONDS": 0.5,
-        "_core/{io}/worker/loop._MAX_HELD": MAX_HELD,
-        "_core/{io}/brokers/service_bus/receiver._SUSPECT_DELAY_SECONDS": 0.1,
+        "_core/brokers/service_bus/base_{io}._LOCK_CHECK_SECONDS": 0.2,
+        "_core/brokers/service_bus/receiver_{io}._MIN_WAIT_SECONDS": 0.05,
+        "_core/brokers/service_bus/receiver_{io}._PROBE_SECONDS": 0.5,
+        "_core/worker/loop_{io}._MAX_HELD": MAX_HELD,
+        "_core/brokers/service_bus/receiver_{io}._SUSPECT_DELAY_SECONDS": 0.1,
     }
 
 
@@ -171,11 +171,11 @@ class Sessions(ServiceBus):
         Feature.BATCHES: "the SDK returns messages that arrive between two calls, which could reorder a session",
     }
     constants: ClassVar = {
-        "_core/{io}/brokers/service_bus/base._LOCK_CHECK_SECONDS": 0.2,
-        "_core/{io}/brokers/service_bus/sessions._IDLE_ACCEPT_SECONDS": 0.2,
-        "_core/{io}/brokers/service_bus/sessions._ACCEPT_SECONDS": 0.05,
-        "_core/{io}/brokers/service_bus/sessions._NEXT_MESSAGE_SECONDS": 0.05,
-        "_core/{io}/brokers/service_bus/sessions._TURN_SECONDS": 0.5,
+        "_core/brokers/service_bus/base_{io}._LOCK_CHECK_SECONDS": 0.2,
+        "_core/brokers/service_bus/sessions_{io}._IDLE_ACCEPT_SECONDS": 0.2,
+        "_core/brokers/service_bus/sessions_{io}._ACCEPT_SECONDS": 0.05,
+        "_core/brokers/service_bus/sessions_{io}._NEXT_MESSAGE_SECONDS": 0.05,
+        "_core/brokers/service_bus/sessions_{io}._TURN_SECONDS": 0.5,
     }
 
 

@@ -127,7 +127,7 @@ class TaskQueue(Adapter):
             self.constants = {"_core/brokers/dramatiq/actors._RETRY_SECONDS": 0.05}
             self.unsupported[Feature.BINARY_HEADERS] = "a message's options are JSON values"
         if framework == "celery":
-            self.constants = {"_core/adapters/celery_tasks._MIN_DELAY_SECONDS": 0.05}
+            self.constants = {"_core/brokers/celery/tasks._MIN_DELAY_SECONDS": 0.05}
             self.preload = ("celery.apps.worker", "celery.concurrency.prefork", "celery.worker.consumer")
 
     def server(self):

@@ -75,7 +75,7 @@ class SyncWorker(Adapter):
     }
     constants: ClassVar = {
         "_core/deliveries/rules.MAX_REQUEST_DELAY_SECONDS": 0.1,
-        "_core/worker/request_queue.LEASE_SECONDS": LEASE_SECONDS,
+        "_core/webhooks/queue/table.LEASE_SECONDS": LEASE_SECONDS,
     }
     preload = Flask.preload
     lock_seconds = LEASE_SECONDS

@@ -24,7 +24,7 @@ class QueuedServer(Server):
     def __init__(self, spec, engine, call):
         super().__init__(spec, engine, call)
         self.queue = self.package.dead_letters.REQUESTS
-        self.identities = self.package.core("letters.request_identities")
+        self.identities = self.package.core("dead_letters.request_identities")
 
     def push(self, id):
         """Send a GitHub event, and return the status."""

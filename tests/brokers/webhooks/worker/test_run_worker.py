@@ -68,7 +68,7 @@ def test_it_resumes_a_request_that_a_failed_test_has_interrupted(queued):
 
 def post(server, sessions, id):
     headers = [("x-github-delivery", id), ("x-github-event", "push")]
-    request = server.package.core("webhook.requests").Request.of(
+    request = server.package.core("webhooks.requests").Request.of(
         "credit", "POST", headers, json.dumps({"id": id}).encode()
     )
     return server.package.transport._new_endpoint(sessions).receive(request)

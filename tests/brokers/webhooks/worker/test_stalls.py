@@ -66,7 +66,7 @@ def test_the_outage_of_another_database_does_not_pause_the_worker(queued, monkey
     server = queued(GITHUB)
     server.errors["a"] = OperationalError("SELECT 1", None, psycopg.errors.AdminShutdown("the server is down"))
     pauses = []
-    monkeypatch.setattr(server.package.core("sync.worker.loop").Loop, "_pause", lambda _, time: pauses.append(time))
+    monkeypatch.setattr(server.package.core("worker.loop_sync").Loop, "_pause", lambda _, time: pauses.append(time))
     server.push("a")
     server.push("b")
     server.work()
@@ -104,7 +104,7 @@ def test_a_hung_handler_fails_the_monitors(queued, spec, name):
 
 
 def new_polls(server):
-    polls = server.package.core("worker.request_polls").Polls(server.queue, "credit")
+    polls = server.package.core("webhooks.queue.polls").Polls(server.queue, "credit")
 
     def poll(limit=10):
         with server.engine.begin() as connection:
@@ -122,7 +122,7 @@ def seconds():
 @ON_EACH_DATABASE
 def test_requests_that_were_stored_while_the_clock_was_fast_are_due_soon(queued, monkeypatch, seconds):
     server = queued(GITHUB)
-    monkeypatch.setattr(server.package.core("worker.request_polls"), "monotonic", lambda: seconds[0])
+    monkeypatch.setattr(server.package.core("webhooks.queue.polls"), "monotonic", lambda: seconds[0])
     poll = new_polls(server)
     server.push("postponed")
     (message,) = server.take()
@@ -140,7 +140,7 @@ def test_requests_that_were_stored_while_the_clock_was_fast_are_due_soon(queued,
 @ON_EACH_DATABASE
 def test_a_poll_is_limited_by_bytes_but_takes_a_request_of_any_size(queued, monkeypatch):
     server = queued(GITHUB)
-    monkeypatch.setattr(server.package.core("worker.request_queue"), "MAX_BYTES", 1000)
+    monkeypatch.setattr(server.package.core("webhooks.queue.table"), "MAX_BYTES", 1000)
     for id, size in zip("abcde", [2000, 600, 600, 0, 0], strict=True):
         server.post({"id": id, "text": "x" * size}, **{"x-github-delivery": id, "x-github-event": "push"})
     poll = new_polls(server)
@@ -155,7 +155,7 @@ def test_after_a_slow_poll_only_some_start_at_the_beginning(queued, monkeypatch,
         seconds[0] += 0.2
         return seconds[0]
 
-    monkeypatch.setattr(server.package.core("worker.request_polls"), "monotonic", slow_clock)
+    monkeypatch.setattr(server.package.core("webhooks.queue.polls"), "monotonic", slow_clock)
     poll = new_polls(server)
     server.push("interrupted")
     assert poll() == ["interrupted"]

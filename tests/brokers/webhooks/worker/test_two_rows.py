@@ -101,7 +101,7 @@ def test_drop_changes_nothing_if_a_worker_is_faster(queued, monkeypatch):
     server.push("a")
     server.work()
     server.pass_time(days=1)
-    dropping = server.package.core("commands.letters.dropping")
+    dropping = server.package.core("dead_letters.commands.dropping")
     end_requests = dropping.end_requests
     monkeypatch.setattr(dropping, "end_requests", lambda *arguments: (server.take(1), end_requests(*arguments)))
     assert (server.command(f"dead-letters drop {id_of(server, 'a')}").code, len(server.rows)) == (3, 3)
@@ -218,7 +218,7 @@ def test_a_retry_may_change_the_search_path(queued):
 def test_a_resend_gets_all_of_its_attempts_in_one_process(queued, monkeypatch):
     server = queued(GITHUB)  # `max_failures` is 3.
     monkeypatch.setattr(server.package.core("deliveries.rules"), "uniform", lambda low, high: 100)
-    supervisor = server.package.core("sync.worker.supervisor")
+    supervisor = server.package.core("worker.supervisor_sync")
     monkeypatch.setattr(supervisor, "History", cache(supervisor.History))  # as if the worker kept running
     server.errors["a"] = LookupError()
     for _ in range(2):
@@ -236,7 +236,7 @@ def test_drop_misses_no_request_that_a_worker_takes_and_returns(queued, monkeypa
     server.push("a")
     server.work()
     server.pass_time(days=1)
-    dropper = server.package.core("commands.letters.dropping").Dropper
+    dropper = server.package.core("dead_letters.commands.dropping").Dropper
     end_requests = dropper._end_requests
 
     def race(*arguments):
@@ -259,7 +259,7 @@ def test_ending_one_event_reads_no_body_of_another_request(queued, monkeypatch, 
         server.push(id)
     server.work()
     server.errors.clear()
-    requests = server.package.core("commands.status.requests")
+    requests = server.package.core("webhooks.queue.requests")
     read, with_body = requests.read, []
 
     def record(connection, query):

@@ -82,7 +82,7 @@ class Work:
     def __init__(self, package, ends_before_ddl):
         self.package = package
         self.ends_before_ddl = ends_before_ddl
-        self.hold_of = import_module(f"{package.__name__}._core.core.hold").hold_of
+        self.hold_of = import_module(f"{package.__name__}._core.claims.hold").hold_of
         self.blocks = {}  # The open `session.begin()` block of each connection.
         self.claims = 0
         self.refusals = []  # They are raised after the test, so that its rollback still happens.

@@ -3,12 +3,12 @@
 
 import sys
 
-from ._core.aio.commands.command_line import CommandLine
-from ._core.aio.commands.connector import Connector
-from ._core.aio.commands.probe import Probe
-from ._core.commands.stats import Stats
-from ._core.commands.unfinished import Unfinished
-from ._core.commands.why import Why
+from ._core.cli.command_line_async import CommandLine
+from ._core.cli.connector_async import Connector
+from ._core.operations.probe.command_async import Probe
+from ._core.operations.status.stats import Stats
+from ._core.operations.status.unfinished import Unfinished
+from ._core.operations.status.why import Why
 from .operations import dead_letters, decode, probe
 from .operations.state import CONSUMERS, KEY, MESSAGES
 from .runtime import INBOX, app_sessions

@@ -4,10 +4,10 @@
 from sqlalchemy import exc
 
 from . import messages
-from ._core.aio.consume import Marking
-from ._core.aio.letters.past_failures import PastFailures
-from ._core.core.sync_callers import rejects_sync_sessions
-from ._core.letters.failure import Noted
+from ._core.claims.sync_callers import rejects_sync_sessions
+from ._core.consume.marking_async import Marking
+from ._core.dead_letters.failure import Noted
+from ._core.dead_letters.past_failures_async import PastFailures
 from .dead_letters import LETTERS
 from .key import MessageKey
 from .runtime import CONTEXT, INBOX, AppSession, Handled, Outcome, Sessions, as_handled

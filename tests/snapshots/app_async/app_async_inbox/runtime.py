@@ -10,21 +10,21 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ._core.aio.application.context import AppContext
-from ._core.aio.application.named_sessions import lazy_session_class, lazy_sessions
-from ._core.aio.commits import open_service_session, register_callback
-from ._core.aio.consume import Marking
-from ._core.aio.sessions import AnySession, Factory, LazyFactory
-from ._core.core.asyncpg_hold import AsyncpgHold
-from ._core.core.asyncpg_internals import PostgreSQLWithAsyncpg
-from ._core.core.errors import AtomicityError as AtomicityError
-from ._core.core.errors import RefusedWithoutMarker as RefusedWithoutMarker
-from ._core.core.postgresql_hold import CursorHold
-from ._core.core.psycopg_internals import PsycopgHold
-from ._core.core.sqlite import SQLite, SQLiteHold
+from ._core.application.context_async import AppContext
+from ._core.application.named_sessions_async import lazy_session_class, lazy_sessions
+from ._core.callbacks.commits_async import open_service_session, register_callback
+from ._core.claims.asyncpg_hold import AsyncpgHold
+from ._core.claims.asyncpg_internals import PostgreSQLWithAsyncpg
+from ._core.claims.errors import AtomicityError as AtomicityError
+from ._core.claims.errors import RefusedWithoutMarker as RefusedWithoutMarker
+from ._core.claims.postgresql_hold import CursorHold
+from ._core.claims.psycopg_internals import PsycopgHold
+from ._core.claims.sqlite import SQLite, SQLiteHold
+from ._core.consume.marking_async import Marking
 from ._core.guards.guard import watch_deliveries
 from ._core.inbox.definition import InboxDefinition
 from ._core.inbox.outcomes import Report
+from ._core.sessions.factories_async import AnySession, Factory, LazyFactory
 from .classifier import CLASSIFIER
 from .key import MessageKey
 from .models import Marker

@@ -6,7 +6,7 @@ from typing import Any, cast
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 
-from ._core.aio.testing import delivering_in, savepoints_in
+from ._core.testing.fixture_async import delivering_in, savepoints_in
 from .models import include_in_create_all
 from .runtime import INBOX, Sessions, app_sessions
 

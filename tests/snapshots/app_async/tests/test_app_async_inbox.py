@@ -27,14 +27,14 @@ if find_spec("app_async_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
 from app_async_inbox import MessageKey, Outcome, consumers
-from app_async_inbox._core.aio.application.rebound import Rebound
-from app_async_inbox._core.aio.self_test import deliveries
-from app_async_inbox._core.aio.self_test.trial import (
+from app_async_inbox._core.application.rebound_async import Rebound
+from app_async_inbox._core.sessions.factories_async import check_binds
+from app_async_inbox._core.testing import deliveries_async as deliveries
+from app_async_inbox._core.testing.trial_async import (
     Trial,
     connection_error,
     new_engine,
 )
-from app_async_inbox._core.aio.sessions import check_binds
 from app_async_inbox.runtime import INBOX, Sessions, app_sessions
 
 CONSUMERS = ["credit"]

@@ -9,11 +9,11 @@ fails as the first message of a transaction.
 
 from collections.abc import Mapping, Sequence
 
-from ._core.features import batches
-from ._core.features.batches import MarkersCommitted as MarkersCommitted
-from ._core.features.batches.statements import BatchStatements
-from ._core.sync.features.batches.batch import Batch
-from ._core.sync.features.batches.handling import EachMessage
+from ._core import batches
+from ._core.batches import MarkersCommitted as MarkersCommitted
+from ._core.batches.batch_sync import Batch
+from ._core.batches.handling_sync import EachMessage
+from ._core.batches.statements import BatchStatements
 from .classifier import Verdict, classify
 from .key import MessageKey
 from .runtime import CONTEXT, INBOX, Handled, Sessions, as_handled

@@ -3,9 +3,9 @@
 
 # ruff: noqa: PLC0414, RUF100
 
-from ._core.core.classifier import Classifier
-from ._core.core.classifier import Verdict as Verdict
-from ._core.core.sqlite import SQLiteErrors
+from ._core.claims.classifier import Classifier
+from ._core.claims.classifier import Verdict as Verdict
+from ._core.claims.sqlite import SQLiteErrors
 
 SQLITE = SQLiteErrors(
     # SQLITE_CONSTRAINT_PRIMARYKEY, SQLITE_CONSTRAINT_UNIQUE, SQLITE_CONSTRAINT_ROWID

@@ -10,18 +10,18 @@ from typing import NamedTuple, TypeVar
 
 from sqlalchemy.orm import Session
 
+from ._core.application.context_sync import AppContext
 from ._core.application.flask_context import FlaskApplication
-from ._core.core.errors import AtomicityError as AtomicityError
-from ._core.core.errors import RefusedWithoutMarker as RefusedWithoutMarker
-from ._core.core.sqlite import SQLite, SQLiteHold
+from ._core.application.named_sessions_sync import lazy_sessions
+from ._core.callbacks.commits_sync import open_service_session, register_callback
+from ._core.claims.errors import AtomicityError as AtomicityError
+from ._core.claims.errors import RefusedWithoutMarker as RefusedWithoutMarker
+from ._core.claims.sqlite import SQLite, SQLiteHold
+from ._core.consume.marking_sync import Marking
 from ._core.guards.guard import watch_deliveries
 from ._core.inbox.definition import InboxDefinition
 from ._core.inbox.outcomes import Report
-from ._core.sync.application.context import AppContext
-from ._core.sync.application.named_sessions import lazy_sessions
-from ._core.sync.commits import open_service_session, register_callback
-from ._core.sync.consume import Marking
-from ._core.sync.sessions import AnySession, Factory, LazyFactory
+from ._core.sessions.factories_sync import AnySession, Factory, LazyFactory
 from .classifier import CLASSIFIER
 from .key import MessageKey
 from .models import Marker

@@ -10,7 +10,7 @@ A producer passes the message's id as the task id, and its fields as keyword arg
 
 from typing import Any
 
-from ._core.adapters.celery_tasks import Tasks
+from ._core.brokers.celery.tasks import Tasks
 from .deliveries import DISPATCHER
 from .runtime import INBOX, Sessions, app_sessions
 from .wiring import check_wiring

@@ -3,7 +3,7 @@
 
 from collections.abc import Iterable
 
-from ._core.sync.application.wiring import Wiring
+from ._core.application.wiring_sync import Wiring
 from .runtime import CONTEXT, INBOX, Sessions, app_sessions
 
 _HANDLERS = {

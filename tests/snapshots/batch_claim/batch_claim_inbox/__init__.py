@@ -12,7 +12,7 @@ Omit `service_session` unless the work commits or rolls back by itself.
 `SessionLocal` is your scoped session, or else your sessionmaker.
 
 The folder _core/ is copied from inboxgen. To review it, start with
-_core/core/__init__.py, which says where the claim and each guard are.
+_core/claims.py, which says where the claim and each guard are.
 
 To get an optional part, write its line in the spec, and regenerate:
 
@@ -25,13 +25,13 @@ from typing import Any, TypeVar
 
 from sqlalchemy.orm import Session, scoped_session
 
-from ._core.core.caller_claim import claim as _claim
-from ._core.core.errors import AtomicityError, RefusedWithoutMarker
-from ._core.core.postgresql_batches import ArrayClaims as _ArrayClaims
-from ._core.core.row_batches import RowClaims as _RowClaims
-from ._core.sync.batch_block import BatchBlock as _BatchBlock
-from ._core.sync.current_session import current_session as _current_session
-from ._core.sync.route_block import Begin as _Begin
+from ._core.claims.batch_block_sync import BatchBlock as _BatchBlock
+from ._core.claims.caller_claim import claim as _claim
+from ._core.claims.current_session_sync import current_session as _current_session
+from ._core.claims.errors import AtomicityError, RefusedWithoutMarker
+from ._core.claims.postgresql_batches import ArrayClaims as _ArrayClaims
+from ._core.claims.route_block_sync import Begin as _Begin
+from ._core.claims.row_batches import RowClaims as _RowClaims
 from ._inbox import INBOX as _INBOX
 from ._types import MessageKey
 from .classifier import Verdict, classify

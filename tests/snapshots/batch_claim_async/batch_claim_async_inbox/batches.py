@@ -5,10 +5,10 @@ from collections.abc import Iterable
 from contextlib import AbstractAsyncContextManager
 from typing import TypeVar
 
-from ._core.aio.batch_block import BatchBlock as _BatchBlock
-from ._core.aio.current_session import AnySession
-from ._core.core.postgresql_batches import ArrayClaims as _ArrayClaims
-from ._core.core.row_batches import RowClaims as _RowClaims
+from ._core.claims.batch_block_async import BatchBlock as _BatchBlock
+from ._core.claims.current_session_async import AnySession
+from ._core.claims.postgresql_batches import ArrayClaims as _ArrayClaims
+from ._core.claims.row_batches import RowClaims as _RowClaims
 from .key import MessageKey
 from .runtime import INBOX as _INBOX
 

@@ -6,17 +6,17 @@ from contextlib import AbstractAsyncContextManager
 
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ._core.aio.commits import open_service_session, register_callback
-from ._core.aio.route_block import Begin
-from ._core.aio.sessions import AnySession, Factory
-from ._core.core.asyncpg_hold import AsyncpgHold
-from ._core.core.asyncpg_internals import PostgreSQLWithAsyncpg
-from ._core.core.database import SQLALCHEMY_FOR_ALL_DRIVERS, require_sqlalchemy
-from ._core.core.postgresql_hold import CursorHold
-from ._core.core.psycopg_internals import PsycopgHold
-from ._core.core.request_session import watch_transactions
-from ._core.core.sqlite import SQLite, SQLiteHold
+from ._core.callbacks.commits_async import open_service_session, register_callback
+from ._core.claims.asyncpg_hold import AsyncpgHold
+from ._core.claims.asyncpg_internals import PostgreSQLWithAsyncpg
+from ._core.claims.database import SQLALCHEMY_FOR_ALL_DRIVERS, require_sqlalchemy
+from ._core.claims.postgresql_hold import CursorHold
+from ._core.claims.psycopg_internals import PsycopgHold
+from ._core.claims.request_session import watch_transactions
+from ._core.claims.route_block_async import Begin
+from ._core.claims.sqlite import SQLite, SQLiteHold
 from ._core.inbox.definition import InboxDefinition
+from ._core.sessions.factories_async import AnySession, Factory
 from .classifier import CLASSIFIER
 from .key import MessageKey
 from .models import Marker

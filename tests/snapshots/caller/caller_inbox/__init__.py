@@ -15,7 +15,7 @@ your scoped session, or else your sessionmaker:
 """
 
 from . import faults as faults
-from ._core.core.errors import AtomicityError, RefusedWithoutMarker
+from ._core.claims.errors import AtomicityError, RefusedWithoutMarker
 from .classifier import Verdict, classify
 from .consumers import claim_credit, deduplicate_credit
 from .key import MessageKey

@@ -3,12 +3,12 @@
 
 # ruff: noqa: PLC0414, RUF100
 
-from ._core.core.classifier import Classifier
-from ._core.core.classifier import Verdict as Verdict
-from ._core.core.mssql import SQLServerErrors
-from ._core.core.mysql import MySQLErrors
-from ._core.core.postgresql import PostgreSQLErrors
-from ._core.core.sqlite import SQLiteErrors
+from ._core.claims.classifier import Classifier
+from ._core.claims.classifier import Verdict as Verdict
+from ._core.claims.mssql import SQLServerErrors
+from ._core.claims.mysql import MySQLErrors
+from ._core.claims.postgresql import PostgreSQLErrors
+from ._core.claims.sqlite import SQLiteErrors
 
 MSSQL = SQLServerErrors(
     unique_violations=(2601, 2627),  # Unique index, unique constraint.

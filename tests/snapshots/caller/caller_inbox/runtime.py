@@ -6,20 +6,20 @@ from contextlib import AbstractContextManager
 
 from sqlalchemy.orm import Session
 
-from ._core.core.checked_hold import CheckedHold
-from ._core.core.database import SQLALCHEMY_FOR_ALL_DRIVERS, require_sqlalchemy
-from ._core.core.mssql import SQLServer, SQLServerHold
-from ._core.core.mysql import MySQL
-from ._core.core.pg8000_internals import watch_pg8000
-from ._core.core.postgresql import PostgreSQL
-from ._core.core.postgresql_hold import CursorHold
-from ._core.core.psycopg_internals import PsycopgHold
-from ._core.core.request_session import watch_transactions
-from ._core.core.sqlite import SQLite, SQLiteHold
+from ._core.callbacks.commits_sync import open_service_session, register_callback
+from ._core.claims.checked_hold import CheckedHold
+from ._core.claims.database import SQLALCHEMY_FOR_ALL_DRIVERS, require_sqlalchemy
+from ._core.claims.mssql import SQLServer, SQLServerHold
+from ._core.claims.mysql import MySQL
+from ._core.claims.pg8000_internals import watch_pg8000
+from ._core.claims.postgresql import PostgreSQL
+from ._core.claims.postgresql_hold import CursorHold
+from ._core.claims.psycopg_internals import PsycopgHold
+from ._core.claims.request_session import watch_transactions
+from ._core.claims.route_block_sync import Begin
+from ._core.claims.sqlite import SQLite, SQLiteHold
 from ._core.inbox.definition import InboxDefinition
-from ._core.sync.commits import open_service_session, register_callback
-from ._core.sync.route_block import Begin
-from ._core.sync.sessions import AnySession, Factory
+from ._core.sessions.factories_sync import AnySession, Factory
 from .classifier import CLASSIFIER
 from .key import MessageKey
 from .models import Marker

@@ -5,7 +5,7 @@ from contextlib import AbstractContextManager
 
 from sqlalchemy import Connection
 
-from ._core.sync.simulated_commits import simulating_commits
+from ._core.claims.simulated_commits_sync import simulating_commits
 from .models import include_in_create_all
 from .runtime import INBOX
 

@@ -3,10 +3,10 @@
 
 from collections.abc import Awaitable
 
-from ._core.aio.current_session import AnySession, current_session
-from ._core.aio.deduplication import Deduplication
-from ._core.core.awaiting import MustAwait
-from ._core.core.caller_claim import claim
+from ._core.caller.deduplication_async import Deduplication
+from ._core.claims.awaiting import MustAwait
+from ._core.claims.caller_claim import claim
+from ._core.claims.current_session_async import AnySession, current_session
 from .key import MessageKey
 from .runtime import INBOX
 

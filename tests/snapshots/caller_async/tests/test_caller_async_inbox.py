@@ -22,13 +22,13 @@ if find_spec("caller_async_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
 from caller_async_inbox import MessageKey, deduplicate_audit
-from caller_async_inbox._core.aio.self_test import blocks
-from caller_async_inbox._core.aio.self_test.trial import (
+from caller_async_inbox._core.sessions.factories_async import sessions_for
+from caller_async_inbox._core.testing import blocks_async as blocks
+from caller_async_inbox._core.testing.trial_async import (
     Trial,
     connection_error,
     new_engine,
 )
-from caller_async_inbox._core.aio.sessions import sessions_for
 from caller_async_inbox.runtime import INBOX
 
 Sessions = async_sessionmaker[AsyncSession]

@@ -10,8 +10,8 @@ A producer passes the message's id as the task id, and its fields as keyword arg
 
 from typing import Any
 
-from ._core.adapters.celery_tasks import Tasks
-from ._core.sync.sessions import warn_of_missing_bind
+from ._core.brokers.celery.tasks import Tasks
+from ._core.sessions.factories_sync import warn_of_missing_bind
 from .deliveries import DISPATCHER
 from .runtime import INBOX, Sessions
 

@@ -10,11 +10,11 @@ from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from . import messages
-from ._core.features.fingerprints import fingerprint_of
-from ._core.letters.failure import Noted
-from ._core.sync.consume import Marking
-from ._core.sync.features.external.work import claim_and_work
-from ._core.sync.letters.past_failures import PastFailures
+from ._core.consume.marking_sync import Marking
+from ._core.dead_letters.failure import Noted
+from ._core.dead_letters.past_failures_sync import PastFailures
+from ._core.external_effects.work_sync import claim_and_work
+from ._core.inbox.fingerprints import fingerprint_of
 from .dead_letters import LETTERS
 from .external import Claim
 from .key import MessageKey

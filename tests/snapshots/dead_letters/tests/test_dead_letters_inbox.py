@@ -29,13 +29,13 @@ if find_spec("dead_letters_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
 from dead_letters_inbox import MessageKey, Outcome, consumers
-from dead_letters_inbox._core.sync.self_test import deliveries
-from dead_letters_inbox._core.sync.self_test.trial import (
+from dead_letters_inbox._core.sessions.factories_sync import sessions_for
+from dead_letters_inbox._core.testing import deliveries_sync as deliveries
+from dead_letters_inbox._core.testing.trial_sync import (
     Trial,
     connection_error,
     new_engine,
 )
-from dead_letters_inbox._core.sync.sessions import sessions_for
 from dead_letters_inbox.runtime import INBOX, Sessions
 
 CONSUMERS = ["credit", "email", "search"]

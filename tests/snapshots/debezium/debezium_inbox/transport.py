@@ -9,13 +9,13 @@ import logging
 from functools import partial
 
 from ._core.brokers.kafka.markers import PositionColumns
+from ._core.brokers.kafka.offsets_sync import OffsetKeys
+from ._core.brokers.kafka.receiver_sync import KafkaReceiver
 from ._core.brokers.kafka.recreation import RecreationCheck
 from ._core.brokers.kafka.settings import KafkaSettings
-from ._core.sync.brokers.kafka.offsets import OffsetKeys
-from ._core.sync.brokers.kafka.receiver import KafkaReceiver
-from ._core.sync.brokers.kafka.versions import VersionTopics
-from ._core.sync.commands.run import Serve
-from ._core.sync.worker.supervisor import supervise
+from ._core.brokers.kafka.versions_sync import VersionTopics
+from ._core.worker.command_sync import Serve
+from ._core.worker.supervisor_sync import supervise
 from .offset_versions import OFFSET_VERSIONS
 from .runtime import INBOX
 from .worker import WORKER

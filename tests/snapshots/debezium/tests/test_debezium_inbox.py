@@ -28,13 +28,9 @@ if find_spec("debezium_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
 from debezium_inbox import MessageKey, Outcome, consumers
-from debezium_inbox._core.sync.self_test import deliveries
-from debezium_inbox._core.sync.self_test.trial import (
-    Trial,
-    connection_error,
-    new_engine,
-)
-from debezium_inbox._core.sync.sessions import sessions_for
+from debezium_inbox._core.sessions.factories_sync import sessions_for
+from debezium_inbox._core.testing import deliveries_sync as deliveries
+from debezium_inbox._core.testing.trial_sync import Trial, connection_error, new_engine
 from debezium_inbox.runtime import INBOX, Sessions
 
 CONSUMERS = ["customers"]

@@ -4,7 +4,7 @@
 import hashlib
 from dataclasses import dataclass
 
-from ._core.core.keys import KeyChecks
+from ._core.claims.keys import KeyChecks
 
 _check = KeyChecks(sql_server=True, pymssql=True)
 

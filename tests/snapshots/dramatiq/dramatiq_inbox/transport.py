@@ -11,7 +11,7 @@ A message is identified by its `message_id`, and its fields are keyword argument
 from dramatiq import Broker
 
 from ._core.brokers.dramatiq.actors import Actors
-from ._core.sync.sessions import warn_of_missing_bind
+from ._core.sessions.factories_sync import warn_of_missing_bind
 from .deliveries import DISPATCHER
 from .runtime import INBOX, Sessions
 

@@ -3,15 +3,15 @@
 
 import sys
 
-from ._core.aio.commands.command_line import CommandLine
-from ._core.aio.commands.connector import Connector
-from ._core.aio.commands.probe import Probe
-from ._core.aio.commands.purge import Purge
-from ._core.aio.commands.sweep import Sweep
-from ._core.commands.park_and_release import Park, Release
-from ._core.commands.prometheus import PrometheusStats
-from ._core.commands.unfinished import Unfinished
-from ._core.commands.why import Why
+from ._core.cli.command_line_async import CommandLine
+from ._core.cli.connector_async import Connector
+from ._core.external_effects.sweep_command_async import Sweep
+from ._core.operations.probe.command_async import Probe
+from ._core.operations.purge.command_async import Purge
+from ._core.operations.status.park_and_release import Park, Release
+from ._core.operations.status.prometheus import PrometheusStats
+from ._core.operations.status.unfinished import Unfinished
+from ._core.operations.status.why import Why
 from .operations import dead_letters, decode, probe, purge, run, sweep
 from .operations.state import CONSUMERS, KEY, MARKERS, MESSAGES
 from .runtime import INBOX

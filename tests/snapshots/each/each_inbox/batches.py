@@ -10,15 +10,15 @@ fails as the first message of a transaction.
 from collections.abc import Sequence
 
 from . import messages
-from ._core.aio.features.batches.batch import Batch
-from ._core.aio.features.batches.handling import EachMessage
-from ._core.aio.features.batches.telemetry import run_observed, traced
-from ._core.core.sync_callers import rejects_sync_sessions
-from ._core.features import batches
-from ._core.features.batches import MarkersCommitted as MarkersCommitted
-from ._core.features.batches import Postponed as Postponed
-from ._core.features.batches.statements import BatchStatements
-from ._core.features.fingerprints import fingerprint_of
+from ._core import batches
+from ._core.batches import MarkersCommitted as MarkersCommitted
+from ._core.batches import Postponed as Postponed
+from ._core.batches.batch_async import Batch
+from ._core.batches.handling_async import EachMessage
+from ._core.batches.statements import BatchStatements
+from ._core.batches.telemetry_async import run_observed, traced
+from ._core.claims.sync_callers import rejects_sync_sessions
+from ._core.inbox.fingerprints import fingerprint_of
 from .classifier import Verdict, classify
 from .consumers import as_handler_error
 from .key import MessageKey

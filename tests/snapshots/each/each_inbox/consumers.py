@@ -10,13 +10,13 @@ from sqlalchemy import exc
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from . import messages
-from ._core.aio.consume import Marking
-from ._core.aio.features.external.work import claim_and_work
-from ._core.aio.features.telemetry import Observed
-from ._core.aio.letters.past_failures import PastFailures
-from ._core.core.sync_callers import rejects_sync_sessions
-from ._core.features.fingerprints import fingerprint_of
-from ._core.letters.failure import Noted
+from ._core.claims.sync_callers import rejects_sync_sessions
+from ._core.consume.marking_async import Marking
+from ._core.dead_letters.failure import Noted
+from ._core.dead_letters.past_failures_async import PastFailures
+from ._core.external_effects.work_async import claim_and_work
+from ._core.inbox.fingerprints import fingerprint_of
+from ._core.telemetry.observed_async import Observed
 from .dead_letters import LETTERS
 from .external import Claim
 from .key import MessageKey

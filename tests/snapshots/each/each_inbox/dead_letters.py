@@ -5,14 +5,14 @@
 
 from typing import Any
 
-from ._core.letters.fingerprints import Failure as Failure
-from ._core.letters.fingerprints import LetterFingerprints
-from ._core.letters.fingerprints import public_failure as public_failure
-from ._core.letters.item_identity import ItemIdentities
-from ._core.letters.keys import StoredKeys
-from ._core.letters.own_decoder import DecoderReads
-from ._core.letters.paths import Paths
-from ._core.letters.store import DeadLetters
+from ._core.dead_letters.fingerprints import Failure as Failure
+from ._core.dead_letters.fingerprints import LetterFingerprints
+from ._core.dead_letters.fingerprints import public_failure as public_failure
+from ._core.dead_letters.item_identity import ItemIdentities
+from ._core.dead_letters.keys import StoredKeys
+from ._core.dead_letters.own_decoder import DecoderReads
+from ._core.dead_letters.paths import Paths
+from ._core.dead_letters.store import DeadLetters
 from .decoding import FORMAT
 from .key import MessageKey
 from .models import DeadLetter

@@ -8,7 +8,7 @@ the attempt does not fail.
 
 from collections.abc import Mapping
 
-from ._core.aio.deliveries.failures import Failures
+from ._core.dead_letters.attempts.failures_async import Failures
 from ._core.deliveries.causes import Causes
 from ._core.deliveries.fingerprints import FingerprintReader
 from .classifier import CLASSIFIER

@@ -4,9 +4,9 @@
 import logging
 from functools import partial
 
-from ._core.adapters.redis_receiver import RedisReceiver
-from ._core.aio.worker.supervisor import supervise
+from ._core.brokers.redis.receiver import RedisReceiver
 from ._core.brokers.redis.settings import RedisSettings
+from ._core.worker.supervisor_async import supervise
 from .worker import WORKER
 
 SETTINGS = RedisSettings(

@@ -8,7 +8,7 @@ from math import ceil
 from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
-from ._core.sync.features.external.work import claim_and_work
+from ._core.external_effects.work_sync import claim_and_work
 from .external import Claim
 from .key import MessageKey
 from .runtime import Handled, Outcome, Sessions, as_handled, consume

@@ -9,11 +9,11 @@ crash, the consumer's `on_unknown` setting decides what happens.
 
 from datetime import timedelta
 
-from ._core.features.external.effects import ExternalEffects
-from ._core.features.external.policies import Policy
-from ._core.features.external.sweeps import Sweeps
-from ._core.sync.features.external.lease import BaseClaim, Lease
-from ._core.sync.features.external.lease import LeaseLost as LeaseLost
+from ._core.external_effects.effects import ExternalEffects
+from ._core.external_effects.lease_sync import BaseClaim, Lease
+from ._core.external_effects.lease_sync import LeaseLost as LeaseLost
+from ._core.external_effects.policies import Policy
+from ._core.external_effects.sweeps import Sweeps
 from .key import MessageKey
 from .runtime import INBOX, LEASES, PermanentFailure, Sessions
 

@@ -2,13 +2,13 @@
 """Connects the consumers to the pipeline that handles the transport's deliveries."""
 
 from ._core.decoding.items import Item
+from ._core.deliveries.batches_sync import BatchConsumer
 from ._core.deliveries.causes import Causes
+from ._core.deliveries.header_attempts_sync import HeaderAttempts
+from ._core.deliveries.old_records_sync import OldRecords
+from ._core.deliveries.pipeline_sync import Pipeline
 from ._core.deliveries.rules import Handled, Rules
 from ._core.deliveries.settings import DeliverySettings
-from ._core.sync.deliveries.batches import BatchConsumer
-from ._core.sync.deliveries.header_attempts import HeaderAttempts
-from ._core.sync.deliveries.old_records import OldRecords
-from ._core.sync.deliveries.pipeline import Pipeline
 from .batches import consume_credit_batch
 from .classifier import CLASSIFIER
 from .consumers import attempt_credit

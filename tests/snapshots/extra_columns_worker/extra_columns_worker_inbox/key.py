@@ -3,7 +3,7 @@
 
 from dataclasses import dataclass, field
 
-from ._core.core.keys import KeyChecks
+from ._core.claims.keys import KeyChecks
 
 _check = KeyChecks()
 

@@ -8,10 +8,10 @@ kafka://host:9092?security.protocol=SASL_SSL&sasl.mechanism=PLAIN&sasl.username=
 import logging
 from functools import partial
 
+from ._core.brokers.kafka.receiver_sync import KafkaReceiver
 from ._core.brokers.kafka.retention import Retention
 from ._core.brokers.kafka.settings import KafkaSettings
-from ._core.sync.brokers.kafka.receiver import KafkaReceiver
-from ._core.sync.worker.supervisor import supervise
+from ._core.worker.supervisor_sync import supervise
 from .worker import WORKER
 
 SETTINGS = KafkaSettings(

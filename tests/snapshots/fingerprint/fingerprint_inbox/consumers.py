@@ -7,8 +7,8 @@ from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from . import messages
-from ._core.features.fingerprints import fingerprint_of
-from ._core.sync.consume import Marking
+from ._core.consume.marking_sync import Marking
+from ._core.inbox.fingerprints import fingerprint_of
 from .key import MessageKey
 from .runtime import INBOX, Handled, Outcome, Sessions, as_handled
 

@@ -11,13 +11,13 @@ from dataclasses import replace
 
 from flask import Blueprint
 
-from ._core.adapters.flask_routes import OnGet, build_blueprint
-from ._core.adapters.flask_routes import Verify as Verify
-from ._core.sync.webhook.endpoint import Endpoint
-from ._core.sync.webhook.tenancy import RouteTenancy
-from ._core.webhook import handshakes
-from ._core.webhook.outages import OutageMemory
-from ._core.webhook.settings import WebhookSettings
+from ._core.webhooks import handshakes
+from ._core.webhooks.endpoint_sync import Endpoint
+from ._core.webhooks.flask_routes import OnGet, build_blueprint
+from ._core.webhooks.flask_routes import Verify as Verify
+from ._core.webhooks.outages import OutageMemory
+from ._core.webhooks.settings import WebhookSettings
+from ._core.webhooks.tenancy_sync import RouteTenancy
 from .dead_letters import LETTERS
 from .decoding import PARSER, key_of
 from .deliveries import DISPATCHER

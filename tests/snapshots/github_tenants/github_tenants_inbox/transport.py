@@ -16,16 +16,16 @@ from dataclasses import replace
 
 from fastapi import APIRouter
 
-from ._core.adapters.fastapi_threads import InThreads
-from ._core.sync.sessions import warn_of_missing_bind
-from ._core.sync.webhook.endpoint import Endpoint
-from ._core.sync.webhook.intake import Intake
-from ._core.sync.webhook.tenancy import RouteTenancy
-from ._core.webhook import handshakes
-from ._core.webhook.fastapi_routes import OnGet, SecretsOf, TenantVerify, build_router
-from ._core.webhook.fastapi_routes import Verify as Verify
-from ._core.webhook.settings import WebhookSettings
-from ._core.webhook.tenant_secrets import TenantSecrets
+from ._core.sessions.factories_sync import warn_of_missing_bind
+from ._core.webhooks import handshakes
+from ._core.webhooks.endpoint_sync import Endpoint
+from ._core.webhooks.fastapi_routes import OnGet, SecretsOf, TenantVerify, build_router
+from ._core.webhooks.fastapi_routes import Verify as Verify
+from ._core.webhooks.fastapi_threads import InThreads
+from ._core.webhooks.queue.intake_sync import Intake
+from ._core.webhooks.settings import WebhookSettings
+from ._core.webhooks.tenancy_sync import RouteTenancy
+from ._core.webhooks.tenant_secrets import TenantSecrets
 from .dead_letters import LETTERS, REQUESTS
 from .decoding import PARSER
 from .deliveries import DISPATCHER

@@ -5,12 +5,12 @@
 
 from typing import Any
 
-from ._core.letters.credentials import WEBHOOK_NAMES, Credentials
-from ._core.letters.failure import Failure as Failure
-from ._core.letters.keys import StoredKeys
-from ._core.letters.paths import Paths
-from ._core.letters.store import DeadLetters
-from ._core.worker.request_queue import RequestQueue
+from ._core.dead_letters.credentials import WEBHOOK_NAMES, Credentials
+from ._core.dead_letters.failure import Failure as Failure
+from ._core.dead_letters.keys import StoredKeys
+from ._core.dead_letters.paths import Paths
+from ._core.dead_letters.store import DeadLetters
+from ._core.webhooks.queue.table import RequestQueue
 from .decoding import DECODER, FORMAT
 from .key import MessageKey
 from .models import DeadLetter

@@ -6,8 +6,8 @@ from typing import Any, cast
 
 from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
 
-from ._core.aio.testing import delivering_in, savepoints_in
-from ._core.aio.webhook.testing import apply_stored_requests
+from ._core.testing.fixture_async import delivering_in, savepoints_in
+from ._core.webhooks.queue.testing_async import apply_stored_requests
 from .dead_letters import REQUESTS
 from .deliveries import DISPATCHER
 from .models import include_in_create_all

@@ -4,10 +4,10 @@
 import logging
 from functools import partial
 
-from ._core.aio.webhook.receiver import RequestReceiver
-from ._core.aio.worker.supervisor import supervise
-from ._core.webhook.earlier_failures import EarlierFailures
+from ._core.webhooks.queue.earlier_failures import EarlierFailures
+from ._core.webhooks.queue.receiver_async import RequestReceiver
 from ._core.worker.definition import ConsumerNames, Worker
+from ._core.worker.supervisor_async import supervise
 from .dead_letters import LETTERS, REQUESTS
 from .decoding import DECODER
 from .deliveries import DISPATCHER

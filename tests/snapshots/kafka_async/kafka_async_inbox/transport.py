@@ -8,13 +8,13 @@ kafka://host:9092?security.protocol=SASL_SSL&sasl.mechanism=PLAIN&sasl.username=
 import logging
 from functools import partial
 
-from ._core.aio.brokers.kafka.offsets import OffsetKeys
-from ._core.aio.brokers.kafka.receiver import KafkaReceiver
-from ._core.aio.commands.run import Serve
-from ._core.aio.worker.supervisor import supervise
 from ._core.brokers.kafka.markers import PositionText
+from ._core.brokers.kafka.offsets_async import OffsetKeys
+from ._core.brokers.kafka.receiver_async import KafkaReceiver
 from ._core.brokers.kafka.recreation import RecreationCheck
 from ._core.brokers.kafka.settings import KafkaSettings
+from ._core.worker.command_async import Serve
+from ._core.worker.supervisor_async import supervise
 from .runtime import INBOX
 from .worker import WORKER
 

@@ -3,7 +3,7 @@
 
 from dataclasses import dataclass
 
-from ._core.core.keys import KeyChecks
+from ._core.claims.keys import KeyChecks
 
 _check = KeyChecks(sql_server=True, pymssql=True, ignores_trailing_spaces="SQL Server")
 # Change the epoch in the spec after recreating a topic, because its offsets restart.

@@ -6,9 +6,9 @@
 from dataclasses import asdict
 from typing import Any
 
-from ._core.letters.failure import Failure as Failure
-from ._core.letters.fallback_keys import FallbackKeys
-from ._core.letters.store import DeadLetters
+from ._core.dead_letters.failure import Failure as Failure
+from ._core.dead_letters.fallback_keys import FallbackKeys
+from ._core.dead_letters.store import DeadLetters
 from .decoding import FORMAT
 from .key import EPOCH, KafkaCoordinates, MessageKey, PositionKey
 from .models import DeadLetter

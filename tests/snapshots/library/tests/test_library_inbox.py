@@ -30,9 +30,9 @@ from library_inbox import MessageKey, Outcome, consumers
 
 # The import above checks the installed runtime, so it must come first.
 # isort: split
-from inboxgen_runtime.sync.self_test import deliveries
-from inboxgen_runtime.sync.self_test.trial import Trial, connection_error, new_engine
-from inboxgen_runtime.sync.sessions import sessions_for
+from inboxgen_runtime.sessions.factories_sync import sessions_for
+from inboxgen_runtime.testing import deliveries_sync as deliveries
+from inboxgen_runtime.testing.trial_sync import Trial, connection_error, new_engine
 
 from library_inbox.runtime import INBOX, Sessions
 

@@ -4,9 +4,9 @@
 import logging
 from functools import partial
 
-from ._core.adapters.nats_receiver import NatsReceiver
-from ._core.aio.worker.supervisor import supervise
+from ._core.brokers.nats.receiver import NatsReceiver
 from ._core.brokers.nats.settings import NatsSettings
+from ._core.worker.supervisor_async import supervise
 from .worker import WORKER
 
 SETTINGS = NatsSettings(

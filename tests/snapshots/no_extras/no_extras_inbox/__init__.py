@@ -5,7 +5,7 @@ A marker row records each message, in the same transaction as the message's writ
 Write your code in handlers/, and pass each delivery to a `consume_*` function.
 
 The folder _core/ is copied from inboxgen. To review it, start with
-_core/core/__init__.py, which says where the claim and each guard are.
+_core/claims.py, which says where the claim and each guard are.
 
 To get an optional part, write its line in the spec, and regenerate:
 
@@ -18,8 +18,8 @@ from collections.abc import Callable, Mapping
 
 from sqlalchemy.orm import Session
 
-from ._core.core.errors import AtomicityError, RefusedWithoutMarker
-from ._core.sync.delivery import consume as _consume
+from ._core.claims.delivery_sync import consume as _consume
+from ._core.claims.errors import AtomicityError, RefusedWithoutMarker
 from ._inbox import INBOX as _INBOX
 from ._types import Handled, MessageKey, Outcome
 from .classifier import Verdict, classify

@@ -4,14 +4,14 @@
 import sys
 from functools import partial
 
-from ._core.commands.outbox.backlog import outbox_gauges
-from ._core.commands.prometheus import PrometheusStats
-from ._core.commands.unfinished import Unfinished
-from ._core.commands.why import Why
-from ._core.sync.commands.command_line import CommandLine
-from ._core.sync.commands.connector import Connector
-from ._core.sync.commands.outbox import OutboxCommand
-from ._core.sync.commands.probe import Probe
+from ._core.cli.command_line_sync import CommandLine
+from ._core.cli.connector_sync import Connector
+from ._core.operations.probe.command_sync import Probe
+from ._core.operations.status.prometheus import PrometheusStats
+from ._core.operations.status.unfinished import Unfinished
+from ._core.operations.status.why import Why
+from ._core.outbox.commands.backlog import outbox_gauges
+from ._core.outbox.commands.outbox_sync import OutboxCommand
 from .operations import dead_letters, decode, probe, relay, run
 from .operations.state import CONSUMERS, KEY, MESSAGES
 from .outbox import OUTBOX

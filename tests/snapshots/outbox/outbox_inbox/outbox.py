@@ -9,11 +9,11 @@ from uuid import UUID
 from . import messages
 from ._core.inbox.definition import table_of
 from ._core.outbox import encoders
+from ._core.outbox import relay_sync as relay
 from ._core.outbox.definition import Outbox, Route
 from ._core.outbox.message import OutgoingMessage as OutgoingMessage
-from ._core.sync.outbox import relay
-from ._core.sync.outbox.publishing import add_message
-from ._core.sync.sessions import AnySession, Factory
+from ._core.outbox.publishing_sync import add_message
+from ._core.sessions.factories_sync import AnySession, Factory
 from .models import OutboxRow
 from .runtime import INBOX
 

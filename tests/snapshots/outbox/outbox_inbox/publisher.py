@@ -3,8 +3,8 @@
 
 import logging
 
-from ._core.sync.outbox.publisher import Publisher
-from ._core.sync.outbox.rabbitmq.publisher import RabbitPublisher
+from ._core.brokers.rabbitmq.relay.publisher_sync import RabbitPublisher
+from ._core.outbox.publisher_sync import Publisher
 
 
 def new_publisher(url: str | None) -> Publisher:

@@ -27,10 +27,10 @@ if find_spec("outbox_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
 from outbox_inbox import MessageKey, Outcome, consumers
-from outbox_inbox._core.sync.self_test import deliveries
-from outbox_inbox._core.sync.self_test.published import discard_published
-from outbox_inbox._core.sync.self_test.trial import Trial, connection_error, new_engine
-from outbox_inbox._core.sync.sessions import sessions_for
+from outbox_inbox._core.outbox.self_test_sync import discard_published
+from outbox_inbox._core.sessions.factories_sync import sessions_for
+from outbox_inbox._core.testing import deliveries_sync as deliveries
+from outbox_inbox._core.testing.trial_sync import Trial, connection_error, new_engine
 from outbox_inbox.outbox import OUTBOX
 from outbox_inbox.runtime import INBOX, Sessions
 

@@ -7,13 +7,13 @@ from collections.abc import Callable, Mapping
 from uuid import UUID
 
 from . import messages
-from ._core.aio.outbox import relay
-from ._core.aio.outbox.publishing import add_message
-from ._core.aio.sessions import AnySession, Factory
 from ._core.inbox.definition import table_of
 from ._core.outbox import encoders
+from ._core.outbox import relay_async as relay
 from ._core.outbox.definition import Outbox, Route
 from ._core.outbox.message import OutgoingMessage as OutgoingMessage
+from ._core.outbox.publishing_async import add_message
+from ._core.sessions.factories_async import AnySession, Factory
 from .models import OutboxRow
 from .runtime import INBOX
 

@@ -3,9 +3,9 @@
 
 import sys
 
-from ._core.sync.commands.command_line import CommandLine
-from ._core.sync.commands.connector import Connector
-from ._core.sync.commands.outbox import OutboxCommand
+from ._core.cli.command_line_sync import CommandLine
+from ._core.cli.connector_sync import Connector
+from ._core.outbox.commands.outbox_sync import OutboxCommand
 from .operations import relay
 from .outbox import OUTBOX
 from .runtime import INBOX

@@ -4,9 +4,9 @@
 import logging
 from functools import partial
 
-from ._core.adapters.nats_failures import FailureCountingReceiver
-from ._core.aio.worker.supervisor import supervise
+from ._core.brokers.nats.failures import FailureCountingReceiver
 from ._core.brokers.nats.settings import NatsSettings
+from ._core.worker.supervisor_async import supervise
 from .worker import WORKER
 
 SETTINGS = NatsSettings(

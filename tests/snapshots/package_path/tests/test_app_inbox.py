@@ -27,9 +27,9 @@ if find_spec("app_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1] / "src/app"))
 
 from app_inbox import MessageKey, Outcome, consumers
-from app_inbox._core.sync.self_test import deliveries
-from app_inbox._core.sync.self_test.trial import Trial, connection_error, new_engine
-from app_inbox._core.sync.sessions import sessions_for
+from app_inbox._core.sessions.factories_sync import sessions_for
+from app_inbox._core.testing import deliveries_sync as deliveries
+from app_inbox._core.testing.trial_sync import Trial, connection_error, new_engine
 from app_inbox.runtime import INBOX, Sessions
 
 CONSUMERS = ["credit", "email"]

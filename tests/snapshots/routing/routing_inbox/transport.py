@@ -4,9 +4,9 @@
 import logging
 from functools import partial
 
+from ._core.brokers.rabbitmq.crashes_sync import CrashCountingReceiver
 from ._core.brokers.rabbitmq.settings import RabbitSettings
-from ._core.sync.brokers.rabbitmq.crashes import CrashCountingReceiver
-from ._core.sync.worker.supervisor import supervise
+from ._core.worker.supervisor_sync import supervise
 from .worker import WORKER
 
 SETTINGS = RabbitSettings(

@@ -4,9 +4,9 @@
 import logging
 from functools import partial
 
+from ._core.brokers.service_bus.receiver_sync import QueueReceiver
 from ._core.brokers.service_bus.settings import ServiceBusSettings
-from ._core.sync.brokers.service_bus.receiver import QueueReceiver
-from ._core.sync.worker.supervisor import supervise
+from ._core.worker.supervisor_sync import supervise
 from .worker import WORKER
 
 SETTINGS = ServiceBusSettings(

@@ -9,9 +9,9 @@ the attempt does not fail.
 from collections.abc import Mapping
 from functools import partial
 
+from ._core.dead_letters.attempts import unfinished_sync as unfinished
+from ._core.dead_letters.attempts.failures_sync import Failures
 from ._core.deliveries.causes import Causes
-from ._core.sync.deliveries import unfinished
-from ._core.sync.deliveries.failures import Failures
 from .classifier import CLASSIFIER
 from .dead_letters import LETTERS, Failure
 from .decoding import DECODER

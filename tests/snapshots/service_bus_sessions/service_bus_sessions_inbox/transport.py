@@ -4,9 +4,9 @@
 import logging
 from functools import partial
 
+from ._core.brokers.service_bus.sessions_sync import SessionReceiver
 from ._core.brokers.service_bus.settings import ServiceBusSettings
-from ._core.sync.brokers.service_bus.sessions import SessionReceiver
-from ._core.sync.worker.supervisor import supervise
+from ._core.worker.supervisor_sync import supervise
 from .failures import has_unfinished_attempt
 from .worker import WORKER
 

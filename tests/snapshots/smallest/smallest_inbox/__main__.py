@@ -3,7 +3,7 @@
 
 import sys
 
-from ._core.commands.disabled import explain_disabled
+from ._core.cli.disabled import explain_disabled
 
 _DISABLED = {
     "run": "add `broker: {kind: ..., client: ...}` to the spec and run `inboxgen new SPEC`",

@@ -27,13 +27,13 @@ if find_spec("sql_files_only_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
 from sql_files_only_inbox import MessageKey, Outcome, consumers
-from sql_files_only_inbox._core.sync.self_test import deliveries
-from sql_files_only_inbox._core.sync.self_test.trial import (
+from sql_files_only_inbox._core.sessions.factories_sync import sessions_for
+from sql_files_only_inbox._core.testing import deliveries_sync as deliveries
+from sql_files_only_inbox._core.testing.trial_sync import (
     Trial,
     connection_error,
     new_engine,
 )
-from sql_files_only_inbox._core.sync.sessions import sessions_for
 from sql_files_only_inbox.runtime import INBOX, Sessions
 
 CONSUMERS = ["credit", "email"]

@@ -4,9 +4,9 @@
 import logging
 from functools import partial
 
+from ._core.brokers.sqs.receiver_sync import SqsReceiver
 from ._core.brokers.sqs.settings import SqsSettings
-from ._core.sync.brokers.sqs.receiver import SqsReceiver
-from ._core.sync.worker.supervisor import supervise
+from ._core.worker.supervisor_sync import supervise
 from .worker import WORKER
 
 VISIBILITY_SECONDS = 30  # extended while a message is in flight

@@ -8,8 +8,8 @@ from collections.abc import Callable
 from typing import Any
 
 from ._core.brokers.aws_lambda.events import Response
-from ._core.sync.brokers.aws_lambda.functions import Functions
-from ._core.sync.sessions import warn_of_missing_bind
+from ._core.brokers.aws_lambda.functions_sync import Functions
+from ._core.sessions.factories_sync import warn_of_missing_bind
 from .deliveries import DISPATCHER
 from .runtime import INBOX, Sessions
 from .wiring import check_wiring

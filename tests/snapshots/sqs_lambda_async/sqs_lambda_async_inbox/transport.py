@@ -7,9 +7,9 @@ handler = sqs_handler(CONSUMER, sessions)
 from collections.abc import Callable
 from typing import Any
 
-from ._core.aio.brokers.aws_lambda.functions import Functions
-from ._core.aio.sessions import warn_of_missing_bind
 from ._core.brokers.aws_lambda.events import Response
+from ._core.brokers.aws_lambda.functions_async import Functions
+from ._core.sessions.factories_async import warn_of_missing_bind
 from .deliveries import DISPATCHER
 from .runtime import INBOX, Sessions
 from .wiring import check_wiring

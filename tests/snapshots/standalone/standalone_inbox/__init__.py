@@ -12,7 +12,7 @@ Omit `service_session` unless the work commits or rolls back by itself.
 `SessionLocal` is your scoped session, or else your sessionmaker.
 
 The folder _core/ is copied from inboxgen. To review it, start with
-_core/core/__init__.py, which says where the claim and each guard are.
+_core/claims.py, which says where the claim and each guard are.
 """
 
 from collections.abc import Callable
@@ -21,11 +21,11 @@ from typing import Any
 
 from sqlalchemy.orm import Session, scoped_session
 
-from ._core.core.caller_claim import claim as _claim
-from ._core.core.errors import AtomicityError, RefusedWithoutMarker
-from ._core.sync.current_session import current_session as _current_session
-from ._core.sync.route_block import Begin as _Begin
-from ._core.sync.services import ServiceSessions as _ServiceSessions
+from ._core.claims.caller_claim import claim as _claim
+from ._core.claims.current_session_sync import current_session as _current_session
+from ._core.claims.errors import AtomicityError, RefusedWithoutMarker
+from ._core.claims.route_block_sync import Begin as _Begin
+from ._core.services.sessions_sync import ServiceSessions as _ServiceSessions
 from ._inbox import INBOX as _INBOX
 from ._purge import Purged, purge
 from ._types import MessageKey

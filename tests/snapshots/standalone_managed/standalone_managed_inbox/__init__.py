@@ -5,7 +5,7 @@ A marker row records each message, in the same transaction as the message's writ
 Write your code in handlers/, and pass each delivery to a `consume_*` function.
 
 The folder _core/ is copied from inboxgen. To review it, start with
-_core/core/__init__.py, which says where the claim and each guard are.
+_core/claims.py, which says where the claim and each guard are.
 """
 
 from collections.abc import Callable
@@ -14,10 +14,12 @@ from typing import Any
 
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session
 
-from ._core.aio.scoped_delivery import consume as _consume
-from ._core.aio.scoped_services import ScopedServiceSessions as _ScopedServiceSessions
-from ._core.core.errors import AtomicityError, RefusedWithoutMarker
-from ._core.core.sync_callers import rejects_sync_sessions as _rejects_sync_sessions
+from ._core.claims.errors import AtomicityError, RefusedWithoutMarker
+from ._core.claims.sync_callers import rejects_sync_sessions as _rejects_sync_sessions
+from ._core.services.scoped_sessions_async import (
+    ScopedServiceSessions as _ScopedServiceSessions,
+)
+from ._core.sessions.scoped_delivery_async import consume as _consume
 from ._inbox import INBOX as _INBOX
 from ._purge import Purged, purge
 from ._types import Handled, MessageKey, Outcome

@@ -7,7 +7,7 @@ from typing import NamedTuple
 import sqlalchemy as sa
 from sqlalchemy.ext.asyncio import AsyncSession
 
-from ._core.core.errors import AtomicityError
+from ._core.claims.errors import AtomicityError
 from ._inbox import INBOX
 
 TABLE = INBOX.table

@@ -5,7 +5,9 @@ from contextlib import AbstractAsyncContextManager
 
 from sqlalchemy.ext.asyncio import AsyncConnection
 
-from ._core.aio.simulated_commits import simulating_commits as _simulating_commits
+from ._core.claims.simulated_commits_async import (
+    simulating_commits as _simulating_commits,
+)
 from ._inbox import INBOX as _INBOX
 
 

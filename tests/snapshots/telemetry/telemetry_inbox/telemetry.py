@@ -4,7 +4,7 @@
 Metrics and spans use the OpenTelemetry API, version 1.30 or later, if it is installed.
 """
 
-from ._core.features.telemetry import Telemetry
+from ._core.telemetry.telemetry import Telemetry
 from .classifier import CLASSIFIER
 
 TELEMETRY = Telemetry(

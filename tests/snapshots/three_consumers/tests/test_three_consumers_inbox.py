@@ -27,13 +27,13 @@ if find_spec("three_consumers_inbox") is None:
     sys.path.append(str(Path(__file__).parents[1]))
 
 from three_consumers_inbox import MessageKey, Outcome, consumers
-from three_consumers_inbox._core.sync.self_test import deliveries
-from three_consumers_inbox._core.sync.self_test.trial import (
+from three_consumers_inbox._core.sessions.factories_sync import sessions_for
+from three_consumers_inbox._core.testing import deliveries_sync as deliveries
+from three_consumers_inbox._core.testing.trial_sync import (
     Trial,
     connection_error,
     new_engine,
 )
-from three_consumers_inbox._core.sync.sessions import sessions_for
 from three_consumers_inbox.runtime import INBOX, Sessions
 
 CONSUMERS = ["credit", "email", "erp_sync"]

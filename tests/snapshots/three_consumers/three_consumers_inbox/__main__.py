@@ -3,12 +3,12 @@
 
 import sys
 
-from ._core.commands.stats import Stats
-from ._core.commands.why import Why
-from ._core.sync.commands.command_line import CommandLine
-from ._core.sync.commands.connector import Connector
-from ._core.sync.commands.probe import Probe
-from ._core.sync.commands.purge import Purge
+from ._core.cli.command_line_sync import CommandLine
+from ._core.cli.connector_sync import Connector
+from ._core.operations.probe.command_sync import Probe
+from ._core.operations.purge.command_sync import Purge
+from ._core.operations.status.stats import Stats
+from ._core.operations.status.why import Why
 from .operations import probe, purge
 from .operations.state import CONSUMERS, KEY, MESSAGES
 from .runtime import INBOX

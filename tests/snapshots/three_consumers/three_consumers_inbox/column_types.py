@@ -4,7 +4,7 @@
 Alembic's autogenerate writes the names of these classes into your revisions.
 """
 
-from ._core.core import mysql_types
+from ._core.claims import mysql_types
 
 
 class BinaryUuid(mysql_types.BinaryUuid):

@@ -5,8 +5,8 @@ from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from . import messages
-from ._core.sync.consume import Marking
-from ._core.sync.features.fast_path import find_early
+from ._core.consume.fast_path_sync import find_early
+from ._core.consume.marking_sync import Marking
 from .key import MessageKey
 from .runtime import INBOX, Handled, Outcome, Sessions, as_handled, consume
 

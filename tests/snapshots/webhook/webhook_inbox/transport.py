@@ -11,14 +11,14 @@ from dataclasses import replace
 
 from fastapi import APIRouter
 
-from ._core.aio.sessions import warn_of_missing_bind
-from ._core.aio.webhook.endpoint import Endpoint
-from ._core.aio.webhook.tenancy import RouteTenancy
-from ._core.webhook.fastapi_routes import OnGet, build_router
-from ._core.webhook.fastapi_routes import Verify as Verify
-from ._core.webhook.key_sources import IdFrom, KeySources
-from ._core.webhook.outages import OutageMemory
-from ._core.webhook.settings import WebhookSettings
+from ._core.sessions.factories_async import warn_of_missing_bind
+from ._core.webhooks.endpoint_async import Endpoint
+from ._core.webhooks.fastapi_routes import OnGet, build_router
+from ._core.webhooks.fastapi_routes import Verify as Verify
+from ._core.webhooks.key_sources import IdFrom, KeySources
+from ._core.webhooks.outages import OutageMemory
+from ._core.webhooks.settings import WebhookSettings
+from ._core.webhooks.tenancy_async import RouteTenancy
 from .dead_letters import LETTERS
 from .decoding import key_of
 from .deliveries import DISPATCHER

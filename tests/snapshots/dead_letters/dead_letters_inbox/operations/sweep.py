@@ -3,8 +3,8 @@
 
 from dataclasses import dataclass
 
-from .._core.sync.maintenance.sweep import DEFAULT_LIMIT, Sweeper
-from .._core.sync.sessions import Factory
+from .._core.external_effects.sweep_sync import DEFAULT_LIMIT, Sweeper
+from .._core.sessions.factories_sync import Factory
 from ..external import POLICIES, SWEEPS
 from ..runtime import INBOX
 

@@ -11,12 +11,12 @@ Unfinished claims are kept regardless of age, because they need manual review.
 
 from collections.abc import Callable, Sequence
 
-from .._core.aio.maintenance.purge import run_purge
-from .._core.aio.sessions import Factory
-from .._core.commands.purge.needed_markers import LetterRetention
-from .._core.commands.purge.purger import Purged as Purged
-from .._core.commands.purge.purger import Purger
-from .._core.commands.purge.retention import Retention
+from .._core.dead_letters.commands.needed_markers import LetterRetention
+from .._core.operations.purge.purger import Purged as Purged
+from .._core.operations.purge.purger import Purger
+from .._core.operations.purge.retention import Retention
+from .._core.operations.purge.transactions_async import run_purge
+from .._core.sessions.factories_async import Factory
 from ..runtime import INBOX
 from .state import MESSAGES
 

@@ -3,8 +3,8 @@
 
 from dataclasses import dataclass
 
-from .._core.aio.maintenance.sweep import DEFAULT_LIMIT, Sweeper
-from .._core.aio.sessions import Factory
+from .._core.external_effects.sweep_async import DEFAULT_LIMIT, Sweeper
+from .._core.sessions.factories_async import Factory
 from ..external import POLICIES, SWEEPS
 from ..runtime import INBOX
 

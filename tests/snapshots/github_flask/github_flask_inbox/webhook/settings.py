@@ -3,5 +3,5 @@
 
 # ruff: noqa: PLC0414, RUF100
 
-from .._core.webhook.environment import required_list as required_list
-from .._core.webhook.environment import required_setting as required_setting
+from .._core.webhooks.environment import required_list as required_list
+from .._core.webhooks.environment import required_setting as required_setting

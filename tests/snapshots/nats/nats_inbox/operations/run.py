@@ -3,8 +3,8 @@
 
 import logging
 
-from .._core.aio.commands.run import Run, Serve
 from .._core.worker.arguments import Client, RunArguments
+from .._core.worker.command_async import Run, Serve
 from ..deliveries import DISPATCHER
 from ..runtime import INBOX
 from ..wiring import check_wiring

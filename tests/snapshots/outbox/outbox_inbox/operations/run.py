@@ -3,9 +3,9 @@
 
 import logging
 
-from .._core.sync.commands.run import Serve
-from .._core.sync.commands.run_with_relay import RunWithRelay
+from .._core.outbox.commands.run_with_relay_sync import RunWithRelay
 from .._core.worker.arguments import Client, RunArguments
+from .._core.worker.command_sync import Serve
 from ..deliveries import DISPATCHER
 from ..runtime import INBOX
 from ..wiring import check_wiring

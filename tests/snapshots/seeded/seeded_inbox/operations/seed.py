@@ -14,12 +14,12 @@ To switch consumers without processing a message twice:
 
 from collections.abc import Callable, Sequence
 
-from .._core.commands.seed.seeder import PAGE_SIZE, Seeder
-from .._core.commands.seed.seeder import Seeded as Seeded
-from .._core.commands.seed.source import Queries, Source
-from .._core.commands.seed.values import to_uuid
-from .._core.sync.maintenance.seed import run_seed
-from .._core.sync.sessions import Factory
+from .._core.operations.seed.seeder import PAGE_SIZE, Seeder
+from .._core.operations.seed.seeder import Seeded as Seeded
+from .._core.operations.seed.source import Queries, Source
+from .._core.operations.seed.transactions_sync import run_seed
+from .._core.operations.seed.values import to_uuid
+from .._core.sessions.factories_sync import Factory
 from ..key import MessageKey
 from ..runtime import INBOX
 

@@ -3,15 +3,15 @@
 
 from uuid import UUID
 
-from .._core.commands.probe.checks import Check
-from .._core.commands.probe.execution import Checks
-from .._core.commands.probe.mariadb import MariaDBChecks
-from .._core.commands.probe.mssql.checks import SQLServerChecks
-from .._core.commands.probe.mysql.checks import MySQLChecks
-from .._core.commands.probe.postgresql.checks import PostgreSQLChecks
-from .._core.commands.probe.sqlite import SQLiteChecks
-from .._core.commands.probe.tables import Table, Tables
-from .._core.commands.probe.trial import Trial
+from .._core.operations.probe.checks import Check
+from .._core.operations.probe.execution import Checks
+from .._core.operations.probe.mariadb import MariaDBChecks
+from .._core.operations.probe.mssql.checks import SQLServerChecks
+from .._core.operations.probe.mysql.checks import MySQLChecks
+from .._core.operations.probe.postgresql.checks import PostgreSQLChecks
+from .._core.operations.probe.sqlite import SQLiteChecks
+from .._core.operations.probe.tables import Table, Tables
+from .._core.operations.probe.trial import Trial
 from ..key import MessageKey
 from ..runtime import INBOX
 

@@ -9,11 +9,11 @@ from sqlalchemy import exc
 from sqlalchemy.orm import Session
 
 from . import messages, results
-from ._core.features.fingerprints import fingerprint_of
-from ._core.letters.failure import Noted
-from ._core.sync.consume import Marking
-from ._core.sync.features.ignore_older import IfNewer
-from ._core.sync.letters.past_failures import PastFailures
+from ._core.consume.marking_sync import Marking
+from ._core.dead_letters.failure import Noted
+from ._core.dead_letters.past_failures_sync import PastFailures
+from ._core.ignore_older.handling_sync import IfNewer
+from ._core.inbox.fingerprints import fingerprint_of
 from .dead_letters import LETTERS
 from .key import MessageKey
 from .runtime import INBOX, Handled, Outcome, Sessions, as_handled

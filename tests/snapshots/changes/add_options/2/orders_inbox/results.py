@@ -3,7 +3,7 @@
 
 from typing import Any
 
-from ._core.features.results import Codec
+from ._core.inbox.results import Codec
 from .messages import Receipt
 
 

@@ -3,8 +3,8 @@
 
 from uuid import UUID
 
-from ._core.features.ignore_older.rules import VersionRules
-from ._core.features.ignore_older.table import VersionTable
+from ._core.ignore_older.rules import VersionRules
+from ._core.ignore_older.table import VersionTable
 from .models import AppliedVersion
 from .runtime import INBOX
 

@@ -9,11 +9,11 @@ Only the spec's present and former consumers are purged, unless you name others.
 
 from collections.abc import Callable, Sequence
 
-from .._core.commands.purge.citus import CitusPurger
-from .._core.commands.purge.purger import Purged as Purged
-from .._core.commands.purge.retention import Retention
-from .._core.sync.maintenance.purge import run_purge
-from .._core.sync.sessions import Factory
+from .._core.operations.purge.citus import CitusPurger
+from .._core.operations.purge.purger import Purged as Purged
+from .._core.operations.purge.retention import Retention
+from .._core.operations.purge.transactions_sync import run_purge
+from .._core.sessions.factories_sync import Factory
 from ..runtime import INBOX
 
 RETENTION = Retention(

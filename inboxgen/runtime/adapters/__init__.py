@@ -1,1 +1,0 @@
-"""Connects a library that is only sync or only async to sync/ or aio/."""

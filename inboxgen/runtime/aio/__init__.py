@@ -1,1 +1,0 @@
-"""The code that differs between `api: sync` and `api: async`."""

@@ -1,1 +1,0 @@
-"""Uses the application's own sessions and context."""

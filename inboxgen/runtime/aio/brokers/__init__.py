@@ -1,1 +1,0 @@
-"""The receivers of the brokers that have both a sync and an asyncio client."""

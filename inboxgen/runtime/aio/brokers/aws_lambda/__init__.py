@@ -1,1 +1,0 @@
-"""Runs a consumer as an AWS Lambda function."""

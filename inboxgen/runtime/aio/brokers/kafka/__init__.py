@@ -1,1 +1,0 @@
-"""Connects the blocking Kafka client to the worker."""

@@ -1,1 +1,0 @@
-"""RabbitMQ: the receiver, which is the same for pika and aio-pika."""

@@ -1,1 +1,0 @@
-"""Azure Service Bus: the receivers, with and without sessions."""

@@ -1,1 +1,0 @@
-"""Amazon SQS: the requests of the worker."""

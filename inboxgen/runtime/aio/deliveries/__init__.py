@@ -1,1 +1,0 @@
-"""Runs the consumers on the deliveries that a transport hands over."""

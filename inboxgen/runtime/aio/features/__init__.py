@@ -1,1 +1,0 @@
-"""The parts of optional features that call a handler or a session."""

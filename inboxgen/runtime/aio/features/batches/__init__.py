@@ -1,5 +1,0 @@
-"""Process several messages in one transaction, and report an outcome for each.
-
-A failed batch is retried in smaller batches. A message is reported as failed only if it
-fails as the first message of a transaction.
-"""

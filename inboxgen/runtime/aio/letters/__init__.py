@@ -1,1 +1,0 @@
-"""Runs the operations of the dead-letter table in transactions."""

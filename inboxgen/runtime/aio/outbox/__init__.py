@@ -1,1 +1,0 @@
-"""Publishes messages to the outbox, and relays them to the broker."""

@@ -1,4 +1,0 @@
-"""The checks that the generated test runs on the user's database.
-
-The package can be imported and type-checked without pytest, so they do not use it.
-"""

@@ -1,1 +1,0 @@
-"""Processes the requests of a webhook."""

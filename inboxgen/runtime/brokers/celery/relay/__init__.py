@@ -1,0 +1,1 @@
+"""Publishes the outbox's messages as Celery tasks."""

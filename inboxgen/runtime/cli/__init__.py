@@ -1,0 +1,1 @@
+"""What every command of `python -m <package>` shares."""

@@ -1,1 +1,0 @@
-"""The commands of `python -m <package>`: their arguments, statements and reports."""

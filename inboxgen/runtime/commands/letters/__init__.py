@@ -1,1 +1,0 @@
-"""The parts of the `dead-letters` command that run no consumer."""

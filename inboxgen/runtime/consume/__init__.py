@@ -1,0 +1,1 @@
+"""The runtime's `consume_*`: its transaction, and the inbox's own short ones."""

@@ -1,0 +1,53 @@
+"""Runs the inbox's own work, which involves no handler, in short transactions."""
+
+from collections.abc import Callable
+from typing import TypeVar
+
+from sqlalchemy import Connection
+
+from ..claims.hold import Hold, hold_of
+from ..engines.failover import leaving_read_only_server
+from ..inbox.definition import InboxDefinition
+from ..sessions.factories_async import Factory, open_session
+from ..sessions.fixtures_async import fixture_of
+from ..sessions.flavor_async import core_connection
+from .restart_async import forbid_restart, run_restartable
+
+_T = TypeVar("_T")
+
+
+async def in_transaction(
+    inbox: InboxDefinition, sessions: Factory, work: Callable[[Connection], _T]
+) -> _T:
+    """Run `work` in a new transaction on the inbox's database, and commit."""
+    if fixture := fixture_of(inbox, sessions):
+        return await fixture.run_own_work(sessions, work)
+    return await run_restartable(
+        inbox, sessions, _run_and_commit, inbox, sessions, work
+    )
+
+
+async def _run_and_commit(
+    inbox: InboxDefinition, sessions: Factory, work: Callable[[Connection], _T]
+) -> _T:
+    async with open_session(inbox, sessions) as session, session.begin():
+        database = inbox.backend(inbox.bind_of(session.sync_session).dialect).database
+        options: dict[str, str] = {}
+        if database.has_read_committed:
+            options["isolation_level"] = "READ COMMITTED"
+        connection = await session.connection(
+            bind_arguments=dict(inbox.bind), execution_options=options
+        )
+        await connection.run_sync(inbox.check_can_commit)
+        with leaving_read_only_server(inbox, core_connection(connection).engine):
+            result = await connection.run_sync(work)
+            forbid_restart()
+            await connection.run_sync(_confirm_commit, inbox)
+            await session.commit()
+        return result
+
+
+def _confirm_commit(connection: Connection, inbox: InboxDefinition) -> None:
+    """Make the COMMIT raise if a standby has not confirmed it. Any hold does that."""
+    if hold_of(connection) is None:
+        Hold(inbox, connection)

@@ -1,0 +1,1 @@
+"""Counts the attempts at a message in the dead-letter table."""

@@ -1,0 +1,1 @@
+"""The command `dead-letters`, and what dead letters add to the other commands."""

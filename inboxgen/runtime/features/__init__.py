@@ -1,1 +1,0 @@
-"""The parts of optional features that call neither a handler nor a session."""

@@ -1,0 +1,1 @@
+"""The commands that operate the inbox table, in a folder each."""

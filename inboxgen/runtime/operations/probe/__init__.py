@@ -1,0 +1,1 @@
+"""The command `probe`: finds what in a database could lose or repeat a message."""

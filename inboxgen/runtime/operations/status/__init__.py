@@ -1,0 +1,1 @@
+"""The commands that report or change what has happened to a message, such as `why`."""

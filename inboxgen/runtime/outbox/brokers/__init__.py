@@ -1,1 +1,0 @@
-"""The relay's calls to the brokers' clients."""

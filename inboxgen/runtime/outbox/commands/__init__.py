@@ -1,0 +1,1 @@
+"""The commands `relay` and `outbox`."""

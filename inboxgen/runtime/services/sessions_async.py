@@ -1,0 +1,173 @@
+"""Implements `service_session`, for code that commits or rolls back by itself."""
+
+from collections.abc import AsyncGenerator
+from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
+from functools import partial
+from typing import Any, cast
+
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncSession, async_scoped_session
+
+from ..claims.current_session_async import AnySession, Factory, current_session
+from ..claims.errors import AtomicityError
+from ..claims.inbox import Inbox
+from ..sessions.rebinding_async import rebind
+from .binds import Binds
+from .detached import watch_detached, watch_merges
+from .follow_ups import FollowUps
+from .request_state import Request, RequestState
+from .turns_async import in_turn
+from .write_log import (
+    EARLY_COMMIT,
+    LOST_WRITE,
+    WriteLog,
+    refuse,
+    refuse_outer_commit,
+    watch_commit,
+    watch_service,
+)
+
+
+class ServiceSessions:
+    """One service, whose transactions are savepoints on its caller's connection."""
+
+    def __init__(
+        self, inbox: Inbox, session: AnySession, factory: Factory | None
+    ) -> None:
+        self._inbox = inbox
+        self._caller = session
+        self._factory = factory
+        self._given_factory: object = factory or session
+        self._sessions: list[AsyncSession] = []  # A scoped session can create several.
+        self._follow_ups = FollowUps()
+
+    @classmethod
+    @asynccontextmanager
+    async def open(
+        cls, inbox: Inbox, session: AnySession, factory: Factory | None
+    ) -> AsyncGenerator[Any, None]:
+        """Yield the service's session, and keep its work unless it raises."""
+        # As a decorator, this is entered again for each call, which needs a new object.
+        service = cls(inbox, session, factory).entered()
+        async with in_turn(current_session(session), service) as inner:
+            yield inner
+
+    @asynccontextmanager
+    async def entered(self) -> AsyncGenerator[AsyncSession, None]:
+        """Implement `open`. An object can be entered only once."""
+        given: tuple[object, ...] = (self._caller, self._factory)
+        if any(isinstance(item, async_scoped_session) for item in given):
+            self._inbox.require_scopes()
+        outer = current_session(self._caller)
+        inner = self._new_session(outer)
+        self._inbox.check_binds(outer.sync_session)
+        connection = await outer.connection(bind_arguments=dict(self._inbox.bind))
+        await connection.run_sync(self._inbox.require_transaction)
+        await outer.flush()
+        try:
+            async with self._joined(inner, outer, connection):
+                yield inner
+            await outer.flush()  # Expiring would discard changes to its objects.
+        except AtomicityError as error:
+            if str(error) == self._inbox.early_commit:
+                # The hold's advice is to use service_session.
+                raise AtomicityError(EARLY_COMMIT) from error
+            raise
+        finally:
+            outer.expire_all()  # The service may have changed the rows that it has.
+
+    def _new_session(self, outer: AsyncSession) -> AsyncSession:
+        if self._factory is None:
+            raise TypeError(
+                "service_session needs a factory, because a default session would "
+                "lack your filters and listeners. Pass your async_sessionmaker, as in "
+                "`service_session(session, SessionLocal)`."
+            )
+        inner = cast("object", self._factory())
+        if not isinstance(inner, AsyncSession) or inner is outer:
+            raise TypeError(
+                f"factory must return a new AsyncSession, got {inner!r}. Pass your "
+                "async_sessionmaker or your scoped session."
+            )
+        if inner.in_transaction():
+            raise TypeError(
+                "factory must return a new AsyncSession, but this one has run a query. "
+                "If your services already hold it, keep passing it, and follow "
+                "docs/fastapi.md#after-an-earlier-query, which keeps any tenant. "
+                "Otherwise, remove the query from the factory. A service shares the "
+                "claim's connection, so select any tenant there."
+            )
+        return inner
+
+    @asynccontextmanager
+    async def _joined(
+        self, inner: AsyncSession, outer: AsyncSession, connection: AsyncConnection
+    ) -> AsyncGenerator[None, None]:
+        log = self._join(inner, outer, connection)
+        required = self._requiring_state(inner, outer, log)
+        try:
+            async with required, inner, self._redirected(outer, connection):
+                yield
+                log.check_commit()  # The service may have caught a refusal.
+                await self._commit(log)
+                self._follow_ups.reject_leftovers(log)
+                for session in self._sessions:
+                    watch_detached(session.sync_session)
+        finally:
+            self._follow_ups.close()
+            self._end(outer, log)
+
+    def _join(
+        self, session: AsyncSession, outer: AsyncSession, connection: AsyncConnection
+    ) -> WriteLog:
+        """Move a new session into the transaction."""
+        listened_to: Any = connection.sync_connection
+        binds = Binds(
+            session.sync_session, outer.sync_session, listened_to, self._inbox.bind
+        )
+        rebind(session, connection)
+        session.sync_session.join_transaction_mode = "create_savepoint"
+        self._sessions.append(session)
+        refuse_outer_commit(session.sync_session, outer.sync_session)
+        log = watch_service(session.sync_session, outer.sync_session, listened_to)
+        self._follow_ups.watch(session.sync_session, outer.sync_session, log)
+        watch_merges(session.sync_session)
+        binds.enforce(partial(refuse, log))
+        return log
+
+    @asynccontextmanager
+    async def _requiring_state(
+        self, inner: AsyncSession, outer: AsyncSession, log: WriteLog
+    ) -> AsyncGenerator[None, None]:
+        """Raise if `inner` lacks what the request has put on its own session."""
+        state = RequestState(
+            inner, self._requests(outer), self._given_factory, partial(refuse, log)
+        )
+        with state.required():
+            yield
+
+    def _requests(self, outer: AsyncSession) -> list[Request]:
+        """Return the sessions that the service would use without an inbox."""
+        return [Request(outer, is_scoped=outer is not self._caller)]
+
+    def _redirected(
+        self, outer: AsyncSession, connection: AsyncConnection
+    ) -> AbstractAsyncContextManager[None]:
+        """Make a scoped session refer to the service. See the subclass."""
+        return nullcontext()
+
+    async def _commit(self, log: WriteLog) -> None:
+        """Keep what the service left uncommitted."""
+        if log.has_lost_write:
+            raise AtomicityError(LOST_WRITE)
+        for session in self._innermost_first():
+            if session.in_transaction():
+                # Once it is closed, its objects cannot load their attributes again.
+                session.sync_session.expire_on_commit = False
+                await session.commit()
+
+    def _innermost_first(self) -> list[AsyncSession]:
+        return self._sessions
+
+    def _end(self, outer: AsyncSession, log: WriteLog) -> None:
+        ended = (session.sync_session for session in self._sessions)
+        watch_commit(outer.sync_session, log, *ended)

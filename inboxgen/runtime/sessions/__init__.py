@@ -1,0 +1,1 @@
+"""Opens sessions from a factory, a scoped session or an engine."""

@@ -1,0 +1,77 @@
+"""Checks that a `deduplicate_*` block accepts each message once."""
+
+from collections.abc import Callable
+from typing import TypeVar
+
+import sqlalchemy as sa
+from sqlalchemy.exc import DBAPIError
+from sqlalchemy.ext.asyncio import AsyncSession
+
+from ..caller.deduplication_async import Deduplication
+from ..claims.classifier import Verdict
+from ..claims.errors import AtomicityError
+from ..inbox.definition import Key
+from .trial_async import Trial, expect, expect_error, short_lock_timeout
+
+_K = TypeVar("_K", bound=Key)
+Deduplicate = Callable[[AsyncSession, _K], Deduplication]
+
+
+def race(
+    trial: Trial[_K], deduplicate: Deduplicate[_K], *, first_commits: bool
+) -> None:
+    """Deliver on two connections. The message stays new unless the first commits."""
+
+    async def deliver() -> bool:
+        async with trial.sessions() as first, trial.sessions() as second:
+            expect(await _claim(deduplicate(first, trial.key)), True)
+            for statement in short_lock_timeout(second.get_bind().dialect):
+                await second.execute(sa.text(statement))
+            try:
+                await _claim(deduplicate(second, trial.key))
+            except DBAPIError as timeout:
+                expect(trial.inbox.classifier.classify(timeout), Verdict.TRANSIENT)
+            else:
+                raise AssertionError("the second claim did not wait for the first")
+            await second.rollback()
+            if first_commits:
+                await first.commit()
+        async with trial.sessions() as retry, retry.begin():
+            return await _claim(deduplicate(retry, trial.key))
+
+    expect(trial.run(deliver), not first_commits)
+    expect(len(trial.stored_rows()), 1)
+
+
+def claim_twice(trial: Trial[_K], deduplicate: Deduplicate[_K]) -> None:
+    """Check that a message is a duplicate within its own transaction."""
+
+    async def deliver() -> None:
+        async with trial.sessions() as session, session.begin():
+            expect(await _claim(deduplicate(session, trial.key)), True)
+            expect(await _claim(deduplicate(session, trial.key)), False)
+
+    trial.run(deliver)
+    expect(len(trial.stored_rows()), 1)
+
+
+def commit_after_failed_block(trial: Trial[_K], deduplicate: Deduplicate[_K]) -> None:
+    """Check that a commit inside the block is rejected, and leaves no marker."""
+
+    async def commit_inside(session: AsyncSession) -> None:
+        async with deduplicate(session, trial.key):
+            await session.commit()
+
+    async def deliver() -> None:
+        async with trial.sessions() as session:
+            with expect_error(AtomicityError, "was called before"):
+                await commit_inside(session)
+            await session.commit()
+
+    trial.run(deliver)
+    trial.expect_rows()
+
+
+async def _claim(block: Deduplication) -> bool:
+    async with block as is_new:
+        return is_new

@@ -1,0 +1,1 @@
+"""Verifies and answers webhooks, and stores them for a worker."""

@@ -1,0 +1,1 @@
+"""Stores a route's requests, and gives them to the worker as a broker would."""
