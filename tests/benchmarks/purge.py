@@ -17,7 +17,7 @@ from uuid import uuid4
 from sqlalchemy import create_engine
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.runtime.external.harness import ExternalInbox, Ledger
+from tests.runtime.external_effects.harness import ExternalInbox, Ledger
 from tests.runtime.operations.markers import OLD, mark
 from tests.support import shop
 from tests.support.databases import database

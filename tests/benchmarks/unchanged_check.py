@@ -12,7 +12,7 @@ from sqlalchemy import make_url
 from tests.benchmarks.checkout import checkout_path
 from tests.benchmarks.cold_start import INBOXGEN, measure
 from tests.benchmarks.figures import ROOT, Ratio
-from tests.generator.layouts.histories import STANDALONE, add_table, application
+from tests.generator.repository.histories import STANDALONE, add_table, application
 
 REVISIONS = 200
 ROUNDS = 31

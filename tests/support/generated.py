@@ -75,7 +75,7 @@ def package_sources(spec: str, legacy: tuple[str, ...] = ()) -> dict[str, str]:
 
 @cache
 def _rendered(spec: str, legacy: tuple[str, ...] = ()) -> tuple[tuple[str, str], ...]:
-    # Processes without the generator import this module too: see tests/runtime/without_generator/.
+    # Processes without the generator import this module too: see tests/runtime/package/without_generator/.
     from inboxgen.diagnostics import SpecError
     from inboxgen.spec import load_tolerating
     from inboxgen.targets.package import package_files

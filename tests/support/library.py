@@ -1,6 +1,6 @@
 """Make `inboxgen_runtime` importable without pip, for packages with `runtime: library`.
 
-This module must not import inboxgen: see tests/runtime/without_generator/.
+This module must not import inboxgen: see tests/runtime/package/without_generator/.
 """
 
 import shutil

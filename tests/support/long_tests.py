@@ -9,8 +9,8 @@ LONG = (
     "tests/product/docs/test_quickstart.py",
     "tests/product/examples/",
     "tests/product/packaging/",
-    "tests/runtime/compliance/",
-    "tests/runtime/without_generator/",
+    "tests/runtime/claims/compliance/",
+    "tests/runtime/package/without_generator/",
 )
 
 

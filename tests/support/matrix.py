@@ -41,7 +41,7 @@ _SETUP_WORDS = {*_KIND_OF, *ASYNC_WORDS, *PACKAGE_WORDS, "sync", "on", "as"}
 # These choose the SQL to generate, and not a server. That SQL differs for MySQL and MariaDB.
 _ALWAYS_SCENARIO = {"dialect", "dialects"}
 
-# Python 3.11 imports this module too, in tests/runtime/without_generator, so these are not `type` statements.
+# Python 3.11 imports this module too, in tests/runtime/package/without_generator, so these are not `type` statements.
 Need = Hashable
 Parameters = dict[str, object]
 

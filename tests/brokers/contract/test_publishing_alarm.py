@@ -22,7 +22,7 @@ from tests.brokers.contract.publishing import CELERY, BlockingPublisher, Sender,
 from tests.brokers.transport.fault_proxy import fault_proxy
 from tests.brokers.transport.rabbitmq_node import MAX_BODY_SIZE
 from tests.brokers.transport.workers import TIMEOUT_SECONDS, wait_until
-from tests.runtime.relay.table import Table
+from tests.runtime.outbox.relay.table import Table
 
 pytestmark = pytest.mark.adapters("rabbitmq4-pika")
 CLIENTS = ("pika", "aio-pika", "celery")

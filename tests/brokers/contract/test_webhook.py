@@ -39,7 +39,7 @@ def test_default_limits_hold_under_a_memory_cap(deploy):
 
 
 def test_incomplete_body_is_not_processed(service):
-    from tests.brokers.webhooks.server import AUTHORIZATION
+    from tests.runtime.webhooks.server import AUTHORIZATION
 
     worker = service.start()
     service.publish(message("first"))

@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy import create_engine, inspect
 
-from tests.generator.layouts.histories import STANDALONE, add_revision, application
+from tests.generator.repository.histories import STANDALONE, add_revision, application
 from tests.support.alembic_projects import alembic
 from tests.support.repositories import execute
 

@@ -14,7 +14,7 @@ from sqlalchemy import Engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.conftest import missing
-from tests.runtime.external.harness import SPEC
+from tests.runtime.external_effects.harness import SPEC
 from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import give, grants, role
 from tests.support.command_line import Call, caller, command_line_of

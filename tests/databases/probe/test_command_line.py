@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy import URL, create_engine
 
 from tests.databases.probe.conftest import Probed
-from tests.runtime.external.harness import SPEC
+from tests.runtime.external_effects.harness import SPEC
 from tests.runtime.guards.roles import grants
 from tests.support.command_line import Call, one_line
 from tests.support.generated import generated

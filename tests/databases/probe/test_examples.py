@@ -9,7 +9,7 @@ from inboxgen.dialects.checks import all_probes
 from inboxgen.model import Api, Dialect
 from inboxgen.runtime.operations.probe.texts import CONSEQUENCES
 from tests.databases.probe.conftest import is_healthy, probed
-from tests.runtime.content.shop import ASYNC_DRIVERS
+from tests.runtime.inbox.shop import ASYNC_DRIVERS
 from tests.support.command_line import Call
 from tests.support.sql_reader import parse
 from tests.support.trees import EXAMPLES, inbox, package

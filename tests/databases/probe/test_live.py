@@ -15,8 +15,8 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.databases.probe.conftest import Probed
 from tests.databases.probe.damage import DROP_FAMILY, EVERY, KEY, SWALLOW
-from tests.runtime.content.shop import ASYNC_DRIVERS
-from tests.runtime.external.harness import ASYNC_SPEC
+from tests.runtime.external_effects.harness import ASYNC_SPEC
+from tests.runtime.inbox.shop import ASYNC_DRIVERS
 from tests.support.generated import environment, generated
 from tests.support.warm_start import warm
 

@@ -5,9 +5,9 @@ from importlib import import_module
 
 import pytest
 
-from tests.runtime.content.shop import ASYNC_DRIVERS
 from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import give, role, run
+from tests.runtime.inbox.shop import ASYNC_DRIVERS
 from tests.support.databases import database
 from tests.support.generated import generated
 

@@ -10,7 +10,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from tests.conftest import missing
 from tests.databases.sql_server.async_deliveries import ASYNC_SPEC, Handler, begin_unseen, deliveries, handler
 from tests.databases.sql_server.deliveries import DUPLICATE, NEW, REFUSED, Bench
-from tests.runtime.standalone.gathered import KINDS, deliver_after_refusals
+from tests.runtime.claims.standalone.gathered import KINDS, deliver_after_refusals
 from tests.support.servers import NoServer
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.runtime.extra_columns.harness import EVERY_CONSUMER, SPEC, WAYS, Deliverer
-from tests.runtime.extra_columns.values import STORED
+from tests.runtime.claims.extra_columns.harness import EVERY_CONSUMER, SPEC, WAYS, Deliverer
+from tests.runtime.claims.extra_columns.values import STORED
 from tests.support.generated import generated
 
 VALUES = [*STORED, ("😀" * 12, "😀" * 6), ("a" + "😀" * 12, "a" + "😀" * 5)]

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import NullPool, create_engine, event
 
 from tests.databases.sql_server.stand_in import DRIVERS
-from tests.runtime.relay.table import FUTURE, PAST, Broker, Table, module
+from tests.runtime.outbox.relay.table import FUTURE, PAST, Broker, Table, module
 
 
 @pytest.fixture(params=[*DRIVERS, "server"])

@@ -9,7 +9,7 @@ from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session
 
 from tests.databases.sql_server.deliveries import SPEC, apply, raw, swallow_an_error
-from tests.runtime.standalone.specs import ALL_EXTRAS, NO_EXTRAS
+from tests.runtime.claims.standalone.specs import ALL_EXTRAS, NO_EXTRAS
 from tests.support.generated import generated
 
 CALLER = SPEC + "transaction: caller\nruntime: none\n"

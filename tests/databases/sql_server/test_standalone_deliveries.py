@@ -15,8 +15,8 @@ from tests.databases.sql_server.deliveries import (
     sent,
     swallow_an_error,
 )
-from tests.runtime.standalone.managed.conftest import reused, standalone
-from tests.runtime.standalone.specs import ALL_EXTRAS, NO_EXTRAS
+from tests.runtime.claims.standalone.managed.conftest import reused, standalone
+from tests.runtime.claims.standalone.specs import ALL_EXTRAS, NO_EXTRAS
 
 
 @pytest.fixture(params=["single", "mixed", "all extras"])

@@ -17,7 +17,7 @@ from sqlalchemy.orm import sessionmaker
 from tests.databases.topology.private_servers import MariaDB, PostgreSQL, Server, postgresql_server
 from tests.databases.topology.waiting import TIMEOUT
 from tests.databases.topology.workload import CONSUMERS, create_tables, effects
-from tests.runtime.relay.table import row
+from tests.runtime.outbox.relay.table import row
 from tests.support.generated import generated
 from tests.support.servers import autocommit_engine
 

@@ -15,7 +15,7 @@ from sqlalchemy.orm import sessionmaker
 from tests.databases.scaling import citus
 from tests.databases.topology.private_servers import PgBouncer, postgresql_server
 from tests.databases.topology.waiting import wait_until
-from tests.runtime.external.conftest import skip_without_server
+from tests.runtime.external_effects.conftest import skip_without_server
 from tests.runtime.guards.async_delivery import AsyncDeliverer
 from tests.runtime.guards.delivery import PROCESSED, Counter, apply, rolled_back
 from tests.runtime.guards.raw_driver import execute_raw

@@ -3,7 +3,7 @@
 import pytest
 import yaml
 
-from tests.generator.layouts.applications import repository
+from tests.generator.repository.applications import repository
 from tests.support.alembic_projects import write
 
 HOOKS = "CREATE TABLE hooks (event_id varchar(100) NOT NULL UNIQUE)"

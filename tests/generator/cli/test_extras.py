@@ -8,7 +8,7 @@ import pytest
 from inboxgen.cli import run
 from inboxgen.model.extras import Extra, extras_of
 from tests.generator.spec.specs import findings, load_text
-from tests.runtime.standalone.specs import UNRESERVED
+from tests.runtime.claims.standalone.specs import UNRESERVED
 from tests.support.generated import generated, package_sources
 from tests.support.releases import Tree
 

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.generator.layouts.applications import ENV
+from tests.generator.repository.applications import ENV
 from tests.support.alembic_projects import write
 from tests.support.printed import run_command
 from tests.support.repositories import Repository

@@ -7,7 +7,7 @@ import zipfile
 
 import pytest
 
-from tests.generator.layouts.applications import repository
+from tests.generator.repository.applications import repository
 from tests.support.pages import section
 
 pytestmark = pytest.mark.tier("slow")

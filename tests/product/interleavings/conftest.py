@@ -11,7 +11,7 @@ from sqlalchemy import URL
 from tests.conftest import missing
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.database import Database
-from tests.runtime.races.conftest import LEVELS
+from tests.runtime.consume.conftest import LEVELS
 from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import MYSQL_DRIVER, POSTGRESQL_DRIVER, NoServer, mysql_database, postgresql_database
 

@@ -7,7 +7,7 @@ from tests.product.interleavings.delivery_scenarios import DELIVERIES, deliverie
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Violation
 from tests.product.interleavings.shop import AsyncShop
-from tests.runtime.races.conftest import LEVELS
+from tests.runtime.consume.conftest import LEVELS
 from tests.support.generated import Change
 
 DRIVERS = ("asyncpg", "psycopg_async")

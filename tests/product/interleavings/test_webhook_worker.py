@@ -10,11 +10,11 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.brokers.webhooks.batches import BASE
-from tests.brokers.webhooks.worker.queued import SPECS, with_worker
 from tests.product.interleavings.changes import NO_PAUSE
 from tests.product.interleavings.explorer.run import Violation
 from tests.product.interleavings.queued_site import ACTORS, search
+from tests.runtime.webhooks.batches import BASE
+from tests.runtime.webhooks.queue.queued import SPECS, with_worker
 from tests.support.generated import Change, generated
 from tests.support.matrix import FULL_MATRIX
 

@@ -8,12 +8,12 @@ from threading import local
 import pytest
 from sqlalchemy.orm import sessionmaker
 
-from tests.brokers.webhooks.batches import EACH
 from tests.product.interleavings.changes import NO_PAUSE, WRITES
 from tests.product.interleavings.conftest import on_main_levels
 from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.run import Race, Violation
 from tests.product.interleavings.tables import EFFECTS, empty_tables
+from tests.runtime.webhooks.batches import EACH
 from tests.support.generated import Change, generated
 
 NO_RETRY_OF_COLLISIONS = Change(WRITES, "(Fault.RETRY, Fault.UNIQUE_OTHER)", "(Fault.RETRY,)")

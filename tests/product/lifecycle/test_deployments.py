@@ -9,9 +9,9 @@ from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
 from tests.generator.changes.databases import url_of
-from tests.runtime.external.harness import ExternalInbox, Ledger
-from tests.runtime.external.open_claims import failing
-from tests.runtime.external.stored_keys import PER_TENANT, RELEASED_KEY
+from tests.runtime.external_effects.harness import ExternalInbox, Ledger
+from tests.runtime.external_effects.open_claims import failing
+from tests.runtime.external_effects.stored_keys import PER_TENANT, RELEASED_KEY
 from tests.support.command_line import caller
 from tests.support.releases import Tree
 from tests.support.repositories import count

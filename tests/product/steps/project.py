@@ -9,7 +9,7 @@ from typing import NamedTuple
 import yaml
 from sqlalchemy import NullPool, create_engine, inspect
 
-from tests.generator.layouts.histories import add_revision, add_table, application, revisions
+from tests.generator.repository.histories import add_revision, add_table, application, revisions
 from tests.product.steps.application import HANDLER, TENANT, deliver, evaluate
 from tests.support.forks import call
 from tests.support.printed import run_command

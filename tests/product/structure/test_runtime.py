@@ -4,28 +4,14 @@ import ast
 import builtins
 import re
 import zlib
-from graphlib import TopologicalSorter
 from inspect import isclass
 
 from inboxgen.runtime.claims import shared_state
 from inboxgen.runtime.claims.hold import Hold
 from inboxgen.runtime.dead_letters.attempts.stored_names import STORED_MODULES
 from inboxgen.runtime.guards.call_stack import WRITERS
-from tests.product.structure.runtime_modules import MODULES
+from tests.product.structure.runtime_modules import MODULES, imports
 from tests.support import derive_sync
-from tests.support.pages import ROOT
-
-
-def imports(name):
-    """Yield the dotted name of everything that a module imports. Names inside the runtime start with a dot."""
-    for node in ast.walk(MODULES[name]):
-        if isinstance(node, ast.Import):
-            yield from (alias.name for alias in node.names)
-        elif isinstance(node, ast.ImportFrom):
-            folders = ["", *name.split("/")][: -node.level] if node.level else []
-            assert folders or not node.level, f"{name} imports from the generated package"
-            origin = [*folders, node.module] if node.module else folders
-            yield from (".".join([*origin, alias.name]) for alias in node.names)
 
 
 def test_sync_twins_are_up_to_date():
@@ -42,35 +28,6 @@ def test_no_package_imports_its_submodules():
         if name.endswith("__init__.py"):
             own_prefix = "." + name.removesuffix("__init__.py").replace("/", ".")
             assert [found for found in imports(name) if found.startswith(own_prefix)] == [], name
-
-
-def test_the_core_imports_only_itself_and_has_no_cycle():
-    """Imports that only type checkers follow count too."""
-    graph = {
-        name.removesuffix(".py").replace("/", "."): {
-            found[1:].rpartition(".")[0] for found in imports(name) if found[0] == "."
-        }
-        for name in MODULES
-        if name.startswith("claims/")
-    }
-    assert {*imported for imported in graph.values()} <= graph.keys()
-    order = list(TopologicalSorter(graph).static_order())  # raises CycleError
-    assert order.index("claims.inbox") < order.index("claims.hold") < order.index("claims.claim")
-
-
-def test_the_manual_lists_every_folder_above_those_that_it_imports():
-    section = (ROOT / "docs/architecture.md").read_text(encoding="utf-8").partition("\n## The runtime\n")[2]
-    rows = re.findall(r"(?m)^\| (`\w+/`.*?) \|", section.partition("\n## ")[0])
-    folders = re.findall(r"`(\w+)/`", " ".join(rows))
-    assert {name.split("/")[0] for name in MODULES} == {*folders, "__init__.py", "version.py"}
-    upward = [
-        f"{name} imports {found}"
-        for name in MODULES
-        if "/" in name
-        for found in imports(name)
-        if found[0] == "." and folders.index(found.split(".")[1]) < folders.index(name.split("/")[0])
-    ]
-    assert upward == []
 
 
 def top_level_definitions(*kinds):

@@ -10,7 +10,7 @@ from sqlalchemy import Engine
 
 from tests.conftest import missing
 from tests.runtime.batches.shop import SPEC, Shop
-from tests.runtime.content.shop import ASYNC_DRIVERS
+from tests.runtime.inbox.shop import ASYNC_DRIVERS
 from tests.support.databases import database
 from tests.support.generated import Change, generated
 from tests.support.servers import NoServer

@@ -8,7 +8,7 @@ import pytest
 from sqlalchemy.orm import Session
 
 from tests.runtime.batches.shop import Shop, apply
-from tests.runtime.content.shop import ASYNC_DRIVERS
+from tests.runtime.inbox.shop import ASYNC_DRIVERS
 
 SPEC = """
 inbox: orders

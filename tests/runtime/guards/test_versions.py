@@ -10,12 +10,12 @@ from sqlalchemy import text
 from sqlalchemy.exc import OperationalError
 from sqlalchemy.orm import Session, sessionmaker
 
+from tests.runtime.consume.versions import SPEC
 from tests.runtime.guards.async_delivery import AsyncDeliverer
 from tests.runtime.guards.async_delivery import apply as apply_async
 from tests.runtime.guards.cursor_listeners import NO_ROWS, ONE_ROW, listening, reusing_the_cursor
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, apply, rolled_back
 from tests.runtime.guards.roles import SERVERS, give, grants, role
-from tests.runtime.races.versions import SPEC
 from tests.support.features import if_newer, outcome_after
 from tests.support.generated import Change, generated
 

@@ -1,8 +1,8 @@
-"""Reuse the inbox of tests/runtime/external, which has a retention period and every kind of consumer."""
+"""Reuse the inbox of tests/runtime/external_effects, which has a retention period and every kind of consumer."""
 
 import pytest
 
-from tests.runtime.external.conftest import inbox, inbox_on, shared_engine
+from tests.runtime.external_effects.conftest import inbox, inbox_on, shared_engine
 from tests.support.command_line import Call, caller
 
 __all__ = ["call", "inbox", "inbox_on", "shared_engine"]

@@ -8,7 +8,7 @@ from uuid import uuid4
 from sqlalchemy import Engine, func, insert, select
 from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.external.harness import ExternalInbox
+from tests.runtime.external_effects.harness import ExternalInbox
 
 WINDOW = timedelta(days=30)
 OLD, YOUNG = WINDOW + timedelta(seconds=30), WINDOW - timedelta(seconds=30)

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from sqlalchemy import URL, create_engine, make_url
 
-from tests.runtime.external.harness import ASYNC_SPEC, SPEC, ExternalInbox
+from tests.runtime.external_effects.harness import ASYNC_SPEC, SPEC, ExternalInbox
 from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import SERVERS, give, role, run_printed_grants
 from tests.runtime.operations.markers import OLD, YOUNG, left, mark

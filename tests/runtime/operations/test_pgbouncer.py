@@ -16,7 +16,7 @@ from sqlalchemy.ext.asyncio import async_sessionmaker
 from sqlalchemy.orm import sessionmaker
 
 from tests.conftest import missing
-from tests.runtime.races.claim_paths import PATHS, Rivals
+from tests.runtime.consume.claim_paths import PATHS, Rivals
 from tests.support import shop
 from tests.support.command_line import command_engine
 from tests.support.generated import generated

@@ -14,8 +14,8 @@ from inboxgen.targets.package.operations.purge import BATCH
 from inboxgen.targets.sql.purge import purge_scripts
 from tests.databases.migrations.clients import run_script
 from tests.databases.migrations.databases import Database
-from tests.runtime.external.conftest import skip_without_server
-from tests.runtime.external.harness import SPEC, ExternalInbox
+from tests.runtime.external_effects.conftest import skip_without_server
+from tests.runtime.external_effects.harness import SPEC, ExternalInbox
 from tests.runtime.operations.markers import OLD, YOUNG, left, mark, purge
 
 EXPLAIN = {

@@ -16,7 +16,7 @@ from sqlalchemy.orm import Session, sessionmaker
 
 from inboxgen.runtime.operations.purge.citus import CitusPurger
 from inboxgen.runtime.support.queries import IDS_PER_CITUS_NODE
-from tests.runtime.external.harness import ExternalInbox
+from tests.runtime.external_effects.harness import ExternalInbox
 from tests.runtime.operations.markers import OLD, WINDOW, YOUNG, left, mark, purge
 
 SERVERS = ("postgresql", "mariadb", "mysql")

@@ -11,7 +11,7 @@ from sqlalchemy.orm import sessionmaker
 from inboxgen.dialects.purge import rules_stamp
 from inboxgen.model.history import History
 from inboxgen.targets.sql.purge import purge_scripts
-from tests.runtime.external.conftest import skip_without_server
+from tests.runtime.external_effects.conftest import skip_without_server
 from tests.runtime.guards.roles import SERVERS
 from tests.runtime.operations.specs import EXTENDED_KEY_SPEC, extended_inbox
 from tests.runtime.operations.tools import execute

@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
-from tests.runtime.external.harness import SPEC, ExternalInbox
+from tests.runtime.external_effects.harness import SPEC, ExternalInbox
 from tests.runtime.operations import test_purge
 from tests.support.generated import Change, generated
 

@@ -13,7 +13,7 @@ from inboxgen.model.history import History
 from inboxgen.spec import load
 from inboxgen.targets.sql.purge import purge_scripts
 from tests.runtime.dead_letters.harness import ASYNC_DRIVERS, SPEC, Harness, fail
-from tests.runtime.external.conftest import skip_without_server
+from tests.runtime.external_effects.conftest import skip_without_server
 from tests.runtime.guards.delivery import Counter
 from tests.runtime.guards.roles import SERVERS, give, role, run
 from tests.runtime.operations.markers import OLD, left, mark, purge

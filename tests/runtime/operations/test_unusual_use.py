@@ -4,9 +4,9 @@ import pytest
 from sqlalchemy import Engine, NullPool, create_engine, event
 from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.external.harness import SPEC
-from tests.runtime.external.open_claims import leave
-from tests.runtime.external.stored_keys import PER_TENANT, RELEASED_KEY, stored_key, update_markers
+from tests.runtime.external_effects.harness import SPEC
+from tests.runtime.external_effects.open_claims import leave
+from tests.runtime.external_effects.stored_keys import PER_TENANT, RELEASED_KEY, stored_key, update_markers
 from tests.runtime.operations.markers import OLD, left, mark
 from tests.support.generated import generated
 

@@ -12,8 +12,8 @@ import pytest
 from sqlalchemy import create_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.external.harness import ExternalInbox
-from tests.runtime.external.open_claims import LONG_AGO, failing
+from tests.runtime.external_effects.harness import ExternalInbox
+from tests.runtime.external_effects.open_claims import LONG_AGO, failing
 from tests.runtime.operations.markers import OLD, mark
 from tests.support.command_line import Call
 from tests.support.generated import generated

@@ -8,7 +8,7 @@ import pytest
 from inboxgen.model import MYSQL_DIALECTS
 from tests.databases.migrations.clients import run_script
 from tests.databases.migrations.databases import Database
-from tests.runtime.external.conftest import skip_without_server
+from tests.runtime.external_effects.conftest import skip_without_server
 
 
 def run_tool(name, *arguments):

@@ -6,7 +6,7 @@ import pytest
 import sqlalchemy as sa
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
 
-from tests.runtime.hold.tables import Base, Customer
+from tests.runtime.claims.hold.tables import Base, Customer
 from tests.support.generated import generated
 
 SPEC = """

@@ -15,7 +15,7 @@ from sqlalchemy import URL, Engine, create_engine, func, select
 from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.content.shop import ASYNC_DRIVERS
+from tests.runtime.inbox.shop import ASYNC_DRIVERS
 from tests.support import shop
 from tests.support.command_line import caller
 from tests.support.generated import SYNC, generated

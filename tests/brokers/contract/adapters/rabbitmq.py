@@ -173,5 +173,5 @@ class RabbitMQ(Adapter):
             queue.delete()
 
 
-# tests/brokers/transport/test_rabbitmq.py runs both clients on both versions.
+# tests/brokers/rabbitmq/test_rabbitmq.py runs both clients on both versions.
 ADAPTERS = [RabbitMQ(4, "pika"), RabbitMQ(3, "faststream")]

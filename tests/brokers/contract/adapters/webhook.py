@@ -11,7 +11,7 @@ import pytest
 from tests.brokers.contract.adapter import Adapter, Feature, Message, Source
 
 MAX_BODY_SIZE = 1024 * 1024
-SERVER_MODULE = "tests.brokers.webhooks.server"
+SERVER_MODULE = "tests.runtime.webhooks.server"
 
 
 class Provider(Source):

@@ -1,0 +1,3 @@
+from tests.brokers.transport.conftest import engine
+
+__all__ = ["engine"]

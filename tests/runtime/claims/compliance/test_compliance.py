@@ -1,0 +1,56 @@
+"""A test of SQLAlchemy's compliance suite that passes without an inbox also passes inside a claim."""
+
+from itertools import product
+
+import pytest
+
+from tests.runtime.claims.compliance.differences import problems
+from tests.runtime.claims.compliance.runs import Setup, compare
+from tests.support.generated import Change
+from tests.support.matrix import FULL_MATRIX
+
+DRIVERS = ("sqlite3", "psycopg", "psycopg2", "asyncpg", "pymysql", "pymysql-on-mysql")
+# Each takes about 20 seconds.
+MAIN_SETUPS = (
+    Setup("sqlite3", "none", beside_managed=True),
+    Setup("psycopg", "none"),
+    Setup("psycopg", "copy", hold_cursor=False),
+    Setup("psycopg2", "copy"),
+    Setup("asyncpg", "copy", beside_managed=True),
+    Setup("pymysql", "none"),
+)
+OTHER_SETUPS = [setup for pair in product(DRIVERS, ("none", "copy")) if (setup := Setup(*pair)) not in MAIN_SETUPS]
+# A little below today's numbers, so that a run in which few tests reach a claim cannot pass.
+MIN_PASSED_IN_CLAIM = {"postgresql": 1150, "sqlite": 1100, "mariadb": 900, "mysql": 900}
+
+
+@pytest.mark.parametrize("setup", [*MAIN_SETUPS, *(OTHER_SETUPS if FULL_MATRIX else ())], ids=str)
+def test_only_the_intended_tests_differ(setup, tmp_path):
+    comparison = compare(setup, tmp_path)
+
+    if found := problems(comparison.differences, setup.dialect):
+        summary = f"Problems: {len(found)}. The tracebacks are in {tmp_path / 'claims/results.json'}."
+        pytest.fail("\n\n".join([summary, *found[:20]]), pytrace=False)
+    assert len(comparison.passed_in_claim) >= MIN_PASSED_IN_CLAIM[setup.dialect]
+
+
+@pytest.mark.tier("matrix")
+def test_hold_that_breaks_sequences_is_found(tmp_path):
+    """While SQLAlchemy reads a sequence, its execution context has no parameters."""
+    fault = Change("_core/claims/hold_statements", 'getattr(context, "parameters", ())', "context.parameters")
+
+    comparison = compare(Setup("psycopg", "none"), tmp_path, keyword="SequenceTest", changes=(fault,))
+
+    found = problems(comparison.differences, "postgresql")
+    (problem,) = (text for text in found if text.startswith("SequenceTest::test_nextval_direct fails only inside"))
+    assert "has no attribute 'parameters'" in problem
+
+
+def test_listed_test_that_no_longer_differs_is_reported():
+    assert any(text.startswith("ExceptionTest::test_integrity_error no longer") for text in problems({}, "sqlite"))
+
+
+def test_listed_test_with_another_error_is_reported():
+    found = problems({"ExceptionTest::test_integrity_error": "KeyError: 1"}, "sqlite")
+
+    assert "ExceptionTest::test_integrity_error fails only inside a claim:\nKeyError: 1" in found
