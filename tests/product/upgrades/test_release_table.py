@@ -1,4 +1,4 @@
-"""A lock file shows which release wrote it, as the page on releases describes."""
+"""A lock file shows which release wrote it, as the changelog describes."""
 
 import re
 
@@ -9,14 +9,18 @@ from tests.support.archives import recorded_commits
 from tests.support.pages import read_page
 from tests.support.releases import CALLER, Tree, released_path
 
-ROW = r"^\| \d+\.\d+ \| `(\w+)` \| `(generator \w+|version [\d.]+)"
-ROWS = re.findall(ROW, read_page("reference/releases.md"), re.MULTILINE)
+ENTRY = re.compile(r"^## ([\d.]+)\n\nCommit `(\w+)`(?:, with `(generator \w+))?", re.MULTILINE)
+# Each release's commit, and the start of the line that identifies its lock files.
+RELEASES = [
+    (commit, generator or f"version {version}\n")
+    for version, commit, generator in ENTRY.findall(read_page("../CHANGELOG.md"))
+]
 
 
 @pytest.mark.parametrize("release", recorded_commits())
-def test_the_page_identifies_released_lock_files(release):
+def test_the_changelog_identifies_released_lock_files(release):
     locks = [path.read_text(encoding="utf-8") for path in released_path(release).glob("*/orders.lock")]
-    matches = {commit for commit, start in ROWS for lock in locks if f"\n{start}" in lock}
+    matches = {commit for commit, start in RELEASES for lock in locks if f"\n{start}" in lock}
     assert matches == {release}
 
 
