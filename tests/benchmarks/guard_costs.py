@@ -2,7 +2,12 @@
 
 Unlike times, these counts hardly depend on what else the machine is doing. This needs Valgrind.
 
+In 0.24, the guards' own code was spread over about 170 calls. On psycopg, the driver took about as much again for the
+statements and pipelines that prevent an early commit.
+
 Run: python -m tests.benchmarks.guard_costs [--drivers NAME ...] [--call begin] [--checkout CHECKOUT]
+
+`--call begin` counts `begin` with `claim_*` instead of `consume_*`.
 """
 
 from argparse import ArgumentParser

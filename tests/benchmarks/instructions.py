@@ -2,6 +2,9 @@
 
 Unlike a time, the count hardly depends on what else the machine is doing. It leaves out the kernel and the server.
 
+The runtime's listeners leave SQLAlchemy's dispatch of connection events off, which keeps an unrelated transaction
+cheap. The exception is an engine with a `StaticPool` that has had a delivery.
+
 Run: python -m tests.benchmarks.instructions [--drivers NAME ...] [--checkout CHECKOUT]
 """
 

@@ -1,4 +1,4 @@
-"""Compare each driver's round trips with the table in docs/reference/runtime-performance.md."""
+"""Compare each driver's round trips with the table in docs/performance.md."""
 
 import re
 
@@ -16,7 +16,7 @@ from tests.support.servers import NoServer
 ROW = re.compile(r"^\| ([a-z0-9, -]+) \| (\d+) \| (\d+) \| (\d+) \|$", re.MULTILINE)
 DOCUMENTED = {
     name: Trips(*map(int, counts))
-    for names, *counts in ROW.findall(read_page("reference/runtime-performance.md"))
+    for names, *counts in ROW.findall(read_page("performance.md"))
     for name in names.split(", ")
 }
 
