@@ -224,7 +224,7 @@ def shipping_message():
 
 
 def test_second_run_with_ignore_older_advises_a_new_entity(sqlite_url: URL, tmp_path: Path) -> None:
-    consumer = blocks(section("consumers.md", "Out-of-order messages"))[0].text
+    consumer = blocks(section("runtime.md", "Out-of-order messages"))[0].text
     generate(f"inbox: orders\nruntime: copy\ndialects: [sqlite]\n{consumer}".encode(), "orders.yaml", tmp_path)
     migrate(tmp_path, sqlite_url)
     write_handler(tmp_path / "orders_inbox" / "handlers" / "shipping.py", "return None")
