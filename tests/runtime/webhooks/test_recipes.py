@@ -13,15 +13,15 @@ from pathlib import Path
 import pytest
 
 from tests.runtime.decoding.support import Package
-from tests.support.pages import snippets
+from tests.support.pages import blocks, whole_section
 
 fastapi = pytest.importorskip("fastapi")
 httpx = pytest.importorskip("httpx")
 sites = pytest.importorskip("tests.runtime.webhooks.sites")
 
-PAGE = "reference/webhooks.md"
-META_SPEC, MAILGUN_SPEC, INCOMING_SPEC = snippets(PAGE, "yaml")
-META_VERIFY, META_CALL, MAILGUN_VERIFY, MAILGUN_CALL = snippets(PAGE, "python")
+EXAMPLES = blocks(whole_section("webhooks.md", "Providers without a preset"))
+META_SPEC, MAILGUN_SPEC, INCOMING_SPEC = (text for language, text in EXAMPLES if language == "yaml")
+META_VERIFY, META_CALL, MAILGUN_VERIFY, MAILGUN_CALL = (text for language, text in EXAMPLES if language == "python")
 HANDLER = """
 received = []
 

@@ -3,7 +3,6 @@
 import logging
 import re
 from contextlib import ExitStack
-from pathlib import Path
 
 import pytest
 from sqlalchemy import make_url
@@ -11,13 +10,12 @@ from sqlalchemy import make_url
 from tests.runtime.decoding.support import Package
 from tests.support.command_line import caller
 from tests.support.generated import generated
-from tests.support.pages import snippets
+from tests.support.pages import blocks, section
 
 sites = pytest.importorskip("tests.runtime.webhooks.sites")
 
-PAGE = "brokers/webhooks.md"
-TEXT = (Path(__file__).parents[3] / "docs" / PAGE).read_text(encoding="utf-8")
-(SPEC,) = [spec for spec in snippets(PAGE, "yaml") if "fingerprint" in spec]
+TEXT = section("webhooks.md", "Detect a reused id")
+((_, SPEC),) = blocks(TEXT)
 OUTCOMES = dict(re.findall(r"^\| `(\{.*\})` \| `(\w+)` \|$", TEXT, re.MULTILINE))
 
 

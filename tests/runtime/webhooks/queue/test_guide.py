@@ -31,7 +31,7 @@ def is_listening(port):
 @pytest.mark.skipif(sys.platform == "win32", reason="the guide's commands need a POSIX shell")
 def test_an_event_that_is_posted_twice_waits_for_the_worker_and_is_applied_once(tmp_path):
     pytest.importorskip("uvicorn")
-    *setup, serve, post, work = blocks(section("brokers/webhooks.md", "Receive an event"))
+    *setup, serve, post, work = blocks(section("webhooks.md", "Receive an event"))
     terminal = Terminal(tmp_path)
     terminal.environment["PYTHONUNBUFFERED"] = "1"
     for block in setup:
@@ -59,8 +59,8 @@ def test_an_event_that_is_posted_twice_waits_for_the_worker_and_is_applied_once(
 
 @pytest.mark.skipif(sys.platform == "win32", reason="the guide's commands need a POSIX shell")
 def test_the_guides_test_goes_from_a_signed_request_to_its_effect(tmp_path):
-    *setup, _serve, _post, _work = blocks(section("brokers/webhooks.md", "Receive an event"))
+    *setup, _serve, _post, _work = blocks(section("webhooks.md", "Receive an event"))
     terminal = Terminal(tmp_path)
-    for block in [*setup, *blocks(section("brokers/webhooks.md", "Test an event"))]:
+    for block in [*setup, *blocks(section("webhooks.md", "Test an event"))]:
         terminal.follow(block)
     assert "1 passed" in terminal.output

@@ -20,11 +20,11 @@ from tests.runtime.webhooks.verification import import_verify
 from tests.support import shop
 from tests.support.pages import blocks, section
 
-URLS = section("brokers/webhooks.md", "A URL for each tenant")
+URLS = section("webhooks.md", "A URL for each tenant")
 SELECTION = section("tenants.md", "Webhooks")
 SHARED, PER_TENANT = re.findall("`(table: .*?)`", SELECTION)
 HANDLER, OWN_SESSIONS = (block.text for block in blocks(SELECTION))
-(MISSED,) = blocks(section("brokers/webhooks.md", "Feed in missed events"))
+(MISSED,) = blocks(section("webhooks.md", "Feed in missed events"))
 # The column ignores case, as it does by default on MySQL.
 POST_EVENTS = f"""\
 # post.py
@@ -47,7 +47,7 @@ for tenant, signer in [("acme", "acme"), ("zeta", "zeta"), ("zeta", "acme"), ("A
 @pytest.mark.skipif(sys.platform == "win32", reason="the guide's commands need a POSIX shell")
 def test_a_service_with_two_tenants(tmp_path):
     spec, *code = blocks(URLS)
-    generate = blocks(section("brokers/webhooks.md", "Receive an event"))[1]
+    generate = blocks(section("webhooks.md", "Receive an event"))[1]
     terminal = Terminal(tmp_path)
     for block in (spec, generate, *code):
         terminal.follow(block)
