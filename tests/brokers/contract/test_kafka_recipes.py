@@ -14,9 +14,9 @@ from tests.support.trees import SPEC_PATHS
 
 pytestmark = pytest.mark.adapters("kafka")
 EXAMPLE = yaml.safe_load(SPEC_PATHS["debezium"].read_text(encoding="utf-8"))
-TOMBSTONES = whole_section("reference/messages.md", "Kafka tombstones")
+TOMBSTONES = whole_section("producers.md", "Kafka tombstones")
 CHANGE_EVENTS = whole_section("producers.md", "Debezium change events")
-AUDIT_LOG = whole_section("reference/messages.md", "An audit log from Debezium")
+AUDIT_LOG = whole_section("producers.md", "An audit log from Debezium")
 COMPACTED, DEBEZIUM, LSN_KEY = (yaml.safe_load(block.text) for block in blocks(TOMBSTONES + CHANGE_EVENTS + AUDIT_LOG))
 SOURCE = {"connector": "postgresql", "name": "shop", "db": "shop", "schema": "public", "table": "customers"}
 

@@ -114,7 +114,7 @@ def test_a_single_secret_and_listed_audiences_can_be_short(serve, monkeypatch):
 
 
 def test_the_manuals_key_for_supabase_auth_survives_a_retry_under_a_new_id(deploy):
-    lines = "\n".join(snippets("reference/messages.md", "yaml")).splitlines()
+    lines = "\n".join(snippets("producers.md", "yaml")).splitlines()
     (producer,) = [line for line in lines if "body.metadata.uuid" in line]
     site = deploy(f"{producer}\ndead_letters: true").mount(verify=lambda request: True)
     hook = {"metadata": {"uuid": "u1", "name": "after-user-created"}, "user": {"id": "1"}}
