@@ -40,7 +40,11 @@ def build_row(
 
 
 def insert_row(session: Session, outbox: Outbox, row: Mapping[str, object]) -> None:
-    """Flush the session and insert the row. Raise AtomicityError if it autocommits."""
+    """Flush the session and insert the row. Raise AtomicityError if it autocommits.
+
+    Because of the flush, a `before_flush` or `after_flush` listener cannot publish.
+    With MySQL Connector, the check for autocommit costs a second round trip.
+    """
     inbox = outbox.inbox
     try:
         connection = session.connection(bind_arguments=dict(inbox.bind))

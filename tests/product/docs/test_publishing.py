@@ -1,4 +1,4 @@
-"""Run the code of the page "Publish, enqueue or send mail from a handler"."""
+"""Run the code of the page "The outbox"."""
 
 import subprocess
 import sys
@@ -15,7 +15,7 @@ from tests.support.pages import snippets
 from tests.support.trees import generate
 from tests.support.warm_start import warm
 
-PAGE = "publishing.md"
+PAGE = "outbox.md"
 CONFTEST = """
 import pytest
 from alembic.config import main

@@ -22,7 +22,7 @@ from tests.support.pages import ROOT, blocks, prose, section
 
 PUBLISHER, RECEIVER = (
     yaml.safe_load(block.text)
-    for block in blocks(section("publishing.md", "Publish a message"))
+    for block in blocks(section("outbox.md", "Publish a message"))
     if block.language == "yaml"
 )
 FIELDS = PUBLISHER["messages"]["Credited"]
@@ -31,7 +31,7 @@ EXAMPLE = yaml.safe_load((ROOT / "examples/two_services/ledger.yaml").read_text(
 
 def only_publishing(messages, publishes, broker="rabbitmq"):
     """Return the spec of a service that consumes nothing, as the guide describes it."""
-    (setting,) = re.findall(r"only publishes[^.]*`(.+?)`", prose("publishing.md"))
+    (setting,) = re.findall(r"only publishes[^.]*`(.+?)`", prose("outbox.md"))
     outbox = {"broker": broker, "publishes": publishes}
     spec = {"inbox": "orders", "dialects": ["sqlite"], "consumers": ["unused"], "messages": messages, "outbox": outbox}
     return spec | yaml.safe_load(setting)
@@ -96,7 +96,7 @@ def test_a_refund_and_a_credit_in_one_queue(target, tmp_path, settings, expected
 
 VERSIONED = {"Changed": {"order_id": "int", "version": "int", "cents": "int"}}
 ABORT = "BEGIN SELECT RAISE(ABORT, 'a passing fault'); END"
-RESTORE = section("deployment.md", "Restore a backup")
+RESTORE = section("operations.md", "Restore a backup")
 
 
 class Orders(Publisher):

@@ -11,7 +11,7 @@ from sqlalchemy.orm import Session
 
 from tests.runtime.outbox.commands.harness import SECRET
 from tests.support import trees
-from tests.support.pages import DOCS
+from tests.support.pages import snippets
 
 HOUR = 3600
 AN_ID = "0b9f3c1e-6f0a-4d55-9a53-2f6c1d7e8a10"
@@ -168,7 +168,7 @@ def test_documented_alert_fires_for_the_late_destination(deploy, sqlite_url, tmp
     gauges = outbox.run("outbox", "status", "--prometheus").out
     subprocess.run(["promtool", "check", "metrics"], input=gauges, text=True, check=True)
 
-    (rules,) = re.findall("```yaml\n(.*?)```", (DOCS / "relay.md").read_text(), re.DOTALL)
+    (rules,) = [text for text in snippets("outbox.md", "yaml") if text.startswith("groups:")]
     samples = [line.split() for line in gauges.splitlines() if not line.startswith("#")]
     alert = {
         "exp_labels": {"inbox": "outbox", "destination": "credits"},
