@@ -1,4 +1,4 @@
-"""Cause the incident page's failures on RabbitMQ and PostgreSQL, then run its commands and compare their output."""
+"""Cause the manual's incident on RabbitMQ and PostgreSQL, then run its commands and compare their output."""
 
 import os
 import re
@@ -41,7 +41,7 @@ TIME_OR_DURATION = re.compile(r"\d{4}-\d\d-\d\d \d\d:\d\d(:\d\d,\d+)?|\b\d+ s\b"
 def test_incident_page(target, postgresql_url, tmp_path):
     steps = ("1. Wait out an outage", "2. Find the cause", "3. Fix and replay", "4. Drop what cannot be processed")
     during_outage, diagnosis, *recovery = (
-        re.sub("/(tmp|app)/", f"{tmp_path}/", whole_section("incident.md", step)) for step in steps
+        re.sub("/(tmp|app)/", f"{tmp_path}/", whole_section("dead-letters.md", step)) for step in steps
     )
     url = postgresql_url.set(drivername=POSTGRESQL_DRIVER)
     direct_url = url.render_as_string(hide_password=False)
