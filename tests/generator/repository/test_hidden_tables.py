@@ -48,7 +48,7 @@ def test_the_hook_is_printed_whenever_there_is_a_new_table(tmp_path, sqlite_url)
 
 def test_a_new_inbox_gets_the_hook_of_the_guide(tmp_path, sqlite_url):
     (hook,) = printed_hooks(application(tmp_path, sqlite_url).generate(spec=STANDALONE + NONE))
-    assert printed_hooks(read_page("migration-tools.md")) == [hook]
+    assert printed_hooks(read_page("migrations.md")) == [hook]
 
 
 def test_a_project_without_alembic_gets_no_hook(tmp_path):

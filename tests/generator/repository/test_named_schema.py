@@ -152,4 +152,4 @@ def test_an_env_that_includes_every_schema_gets_no_warning(tmp_path):
 
 def test_the_manual_has_the_printed_hook(tmp_path):
     printed = printed_schema_hook(application(tmp_path, make_url("postgresql://")).generate(spec=IN_SHOP))
-    assert f"{printed}\n" in section("migration-tools.md", "An inbox in a named schema")
+    assert f"{printed}\n" in section("migrations.md", "An inbox in a named schema")
