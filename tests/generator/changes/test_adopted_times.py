@@ -103,7 +103,7 @@ def test_a_table_that_is_purged_correctly_is_adopted(times, spec, repository, sq
 @pytest.mark.parametrize("numbers", ["milliseconds", "milliseconds as text", "seconds", "seconds as text"])
 def test_the_documented_conversion_changes_only_its_own_format(numbers, spec, repository, sqlite_url):
     create_with_numbers(sqlite_url, numbers)
-    (conversion,) = (block.text for block in blocks(section("reference/adoption.md", "Times on SQLite")))
+    (conversion,) = (block.text for block in blocks(section("adoption.md", "Times on SQLite")))
     run(sqlite_url, conversion)
     if numbers.startswith("seconds"):
         assert "Found 1 for credit." in rejected(repository, sqlite_url)

@@ -5,10 +5,10 @@ from functools import cache
 
 from tests.product.cutover import old_code
 from tests.support.generated import generated
-from tests.support.pages import snippets
+from tests.support.pages import blocks, whole_section
 
-(SPEC,) = snippets("adoption.md", "yaml")
-(RECIPE,) = snippets("adoption.md", "python")
+EXAMPLES = blocks(whole_section("adoption.md", "Cut over to a new table"))
+ADOPT, SPEC, GENERATE, RECIPE = (block.text for block in EXAMPLES)
 
 
 def package():

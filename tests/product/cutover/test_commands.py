@@ -6,13 +6,12 @@ from contextlib import closing
 import pytest
 import yaml
 
-from tests.product.cutover.instances import RECIPE, SPEC
+from tests.product.cutover.instances import ADOPT, GENERATE, RECIPE, SPEC
 from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
-from tests.support.pages import snippets
+from tests.support.pages import blocks, section
 
-(OLD_TABLE,) = snippets("adoption.md", "sql")
-ADOPT, GENERATE = snippets("adoption.md", "sh")
+(OLD_TABLE,) = (block.text for block in blocks(section("adoption.md", "Replace your own table")))
 OLD_CODE = """\
 # shop/events.py
 from sqlalchemy import text
