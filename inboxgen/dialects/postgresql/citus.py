@@ -3,6 +3,9 @@
 Citus uses two-phase commit only for tables in its metadata. A table outside it commits separately from the handler's
 writes to distributed tables, so every table of the inbox must be registered.
 
+A connection's `lock_timeout` does not reach the worker nodes, so it must be set for the role. That setting also limits
+how long a revision's index build waits for older transactions. After a timeout, the revision can run again.
+
 Lock files hash the text of the statements that `distribute` returns, so it must not change.
 """
 

@@ -1,4 +1,9 @@
-"""Checks a database URL before a driver sees it. No error here quotes the password."""
+"""Checks a database URL before a driver sees it. No error here quotes the password.
+
+SQLAlchemy 2.0 does not decode a database's name or a SQLite path, so an @ or = cannot
+be escaped there. Move such a name into the query, as in `?dbname=shop%40eu` for
+psycopg, or rename the file.
+"""
 
 import re
 

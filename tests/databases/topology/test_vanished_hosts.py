@@ -234,7 +234,7 @@ def test_engine_of_the_database_guide_has_the_same_limits(postgresql_urls, monke
     with autocommit_engine(url).connect() as admin:
         admin.exec_driver_sql(script.replace("consumer_user", f"CURRENT_USER IN DATABASE {url.database}"))
     monkeypatch.setenv("DATABASE_URL", url.render_as_string(hide_password=False))
-    (example,) = snippets("databases.md", "python")
+    (example,) = (code for code in snippets("databases.md", "python") if "create_engine" in code)
     module = {}
     exec(example, module)
     with module["SessionLocal"]() as session:

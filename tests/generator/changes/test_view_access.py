@@ -33,7 +33,7 @@ EDITS = {
 }
 VIEW = "SELECT max(viewname::text) FROM pg_views WHERE schemaname = 'public'"
 HAS_OPTION = "SELECT current_setting('server_version_num')::int >= 150000"
-MANUAL = ("reference/migrations.md", "The view of a renamed table")
+MANUAL = ("migrations.md", "The view of a renamed table")
 
 
 @dataclass(frozen=True)
@@ -160,7 +160,7 @@ def test_an_older_server_aborts_the_rename_of_a_secured_table(
 
 def test_the_documented_revoke_protects_a_moved_table(roles: Roles, tmp_path: Path) -> None:
     tree = deployed(roles, tmp_path, STANDALONE)
-    (revoke,) = re.findall("`(REVOKE .+?)`", section("reference/databases.md", "Hosted and compatible databases"))
+    (revoke,) = re.findall("`(REVOKE .+?)`", section("databases.md", "Hosted and compatible databases"))
     execute(roles.owner, revoke.replace("anon, authenticated", f"{roles.visitor.username}"))
     tree.generate(spec=STANDALONE + MOVE)
     tree.migrate(roles.owner, "upgrade head")

@@ -17,7 +17,7 @@ consumers: [credit]
 
 
 def test_aiomysql_detects_a_duplicate_uuid_with_the_documented_pin(shell, mariadb_url, tmp_path):
-    text = section("reference/databases.md", "MySQL and MariaDB")
+    text = section("databases.md", "MySQL and MariaDB")
     (pin,) = re.findall(r"pin\s+`(pymysql[^`]+)`", text)
     (version,) = re.findall(r"aiomysql (\d[\d.]+) cannot", text)
     assert Repository(tmp_path).new(SPEC, "--init-alembic").code == 0

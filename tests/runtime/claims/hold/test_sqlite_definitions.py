@@ -118,7 +118,7 @@ def test_a_real_lock_keeps_its_error(app):
 
 @on(*SQLITE)
 def test_the_manuals_listener(app, extension):
-    for_sync, for_async = (text for text in snippets("reference/databases.md", "python") if "EXTENSION_PATH" in text)
+    for_sync, for_async = (text for text in snippets("databases.md", "python") if "EXTENSION_PATH" in text)
     engine = AsyncEngine(app.connect()) if app.is_async else app.connect()
     exec(for_async if app.is_async else for_sync, {"engine": engine, "EXTENSION_PATH": extension})
     for form in (*GUARDED_FORMS, EXPLICIT):
