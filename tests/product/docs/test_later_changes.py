@@ -14,7 +14,7 @@ from tests.support.printed import commit_all, printed_command, run_command
 from tests.support.repositories import count
 
 pytestmark = pytest.mark.tier("slow")
-ROLLBACK = section("deployment.md", "Roll back a release")
+ROLLBACK = section("operations.md", "Roll back a release")
 MOVES = section("migrations.md", "Move the package, the spec or the table")
 EXTRA_COLUMN = {"extra_columns": {"event_type": "string(100)"}}
 TENANT_KEY = {"key": {"message_id": "string(40)", "tenant": {"type": "string(20)", "backfill": TENANT}}}

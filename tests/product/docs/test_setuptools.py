@@ -12,7 +12,7 @@ from tests.support.pages import section
 
 pytestmark = pytest.mark.tier("slow")
 
-SECTION = section("deployment.md", "What to put in an image")
+SECTION = section("operations.md", "What to put in an image")
 SPEC = "dialects: [sqlite]\nkey: {event_id: string(255)}\nconsumers: [credit]\n"
 PYPROJECT = """[build-system]
 requires = ["setuptools"]

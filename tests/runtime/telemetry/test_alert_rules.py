@@ -1,4 +1,4 @@
-"""Prometheus evaluates the alert rules of docs/monitoring.md."""
+"""Prometheus evaluates the alert rules of docs/operations.md."""
 
 import json
 import re
@@ -6,7 +6,7 @@ from pathlib import Path
 
 from tests.runtime.operations.tools import run_tool
 
-PAGE = Path(__file__).parents[3] / "docs/monitoring.md"
+PAGE = Path(__file__).parents[3] / "docs/operations.md"
 PER_MINUTE = {
     "healthy": {"processed": 100, "failed": 1, "transient": 5},
     "idle": {"processed": 0, "failed": 0},

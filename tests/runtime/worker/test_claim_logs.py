@@ -15,7 +15,6 @@ from sqlalchemy.orm import sessionmaker
 
 from tests.support.databases import database
 from tests.support.generated import generated
-from tests.support.pages import snippets
 
 SPEC = """
 inbox: orders
@@ -75,12 +74,14 @@ def test_an_unknown_result_promises_no_retry(inbox, consumer, error):
     assert inbox.handle.call_count == 1
 
 
-def test_the_manual_shows_the_line(inbox, caplog):
+def test_the_line_has_the_consumer_key_error_and_state(inbox, caplog):
     inbox.handle.side_effect = TimeoutError("no reply")
     inbox.deliver("card")
     assert caplog.records[-1].args[:3] == ("card", "MessageKey(message_id='a')", "TimeoutError: no reply")
-    (line,) = (text for text in snippets("monitoring.md", "text") if "the claim is" in text)
-    assert line.startswith(f"ERROR {caplog.messages[-1].partition(' in ')[0]} in ")
+    assert caplog.messages[-1].partition(" in ")[0] == (
+        "card, MessageKey(message_id='a'): TimeoutError: no reply: the claim is marked as parked, so the next delivery "
+        "is dead-lettered without running the handler; will be redelivered"
+    )
 
 
 def test_on_unknown_retry_runs_the_handler_again(inbox):
