@@ -1,4 +1,18 @@
-"""The kinds of column that a key can have, with what is the same on every database."""
+"""The kinds of column that a key can have, with what is the same on every database.
+
+To add one:
+
+1. Add a member to `Kind`. Its value is the type's name in specs and lock files, and must not be an accepted spelling,
+   such as `integer`, which already means `bigint`.
+2. Add its entry to `KEY_KINDS`. The spec's syntax and the generated conversions derive from it. `check` becomes a
+   method's name, so avoid a built-in name such as `int`.
+3. Add a sample to tests/generator/targets/test_key_kinds.py. Each failure there names a place that lacks the type.
+4. One failure lists the lines that single out a type that is stored as the same Python class. Read them all, because
+   one mention of your type satisfies the test for a whole file. If there is no such type, search inboxgen/ and
+   templates/ for `UUID` instead, which shows where a class needs its own SQL and imports.
+5. To let `inboxgen adopt` propose the type, add it in adoption/assessment.py and adoption/standalone.py.
+6. Use the type in an example.
+"""
 
 from dataclasses import dataclass, replace
 

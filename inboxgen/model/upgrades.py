@@ -2,6 +2,13 @@
 
 Lock files store the keys of both registries, so never rename one. A tree keeps a legacy behavior only if stored data
 needs it. To delete one, add its key to `_RETIRED` in `repository/lock/file.py`.
+
+Never edit or remove a released schema upgrade. The DDL, the models and the revisions are derived from its entry, and
+`inbox.added_columns(table)` returns its columns' names. On the marker table, choose a name that no user would give to a
+key column.
+
+A behavior change needs a comment that names the stored data. Pass `inbox.keeps_legacy(name)` to the runtime as a
+setting. `--settled` does not count in the run that first records the name, because that run's code is not deployed yet.
 """
 
 from dataclasses import dataclass

@@ -1,4 +1,12 @@
-"""Pack a recorded release into `tests/product/upgrades/released/COMMIT.tar.xz`, or unpack it into a folder."""
+"""Pack a recorded release into `tests/product/upgrades/released/COMMIT.tar.xz`, or unpack it into a folder.
+
+To read a release or add a file to it, unpack it into a new folder outside the repository:
+
+    python -m tests.support.archives unpack COMMIT FOLDER
+    python -m tests.support.archives pack COMMIT FOLDER
+
+Packing replaces the archive, and updates `SHA256SUMS`. Commit both files.
+"""
 
 import argparse
 import hashlib

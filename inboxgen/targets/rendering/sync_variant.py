@@ -2,6 +2,18 @@
 
 A template opts in with the tag `{% derive_sync %}`. Only its literal text is rewritten, when it is compiled. The value
 of a Jinja expression is never changed, which protects the user's names and lets a template write `{{ "await" }}`.
+
+Make the tag the first line, also of each template that this one includes. Strings, comments and docstrings are
+rewritten too, but async code that a context builds is not. Where the variants really differ, use `{% if is_async %}`,
+or import from a module whose name ends with `_{{ io }}`. The runtime's `_sync` modules are derived by the same rules:
+
+    async def, async with, async for, await x       def, with, for, x
+    (await f()).y                                   f().y
+    Awaitable[X], asyncio.run(x)                    X, x
+    AsyncGenerator[X, S]                            Generator[X, S, S]
+    await connection.run_sync(function, x)          function(connection, x), for names only, and not for a lambda
+    x.sync_session, .sync_connection, .sync_engine  x
+    the keys of `_NAMES`                            their values
 """
 
 import re

@@ -1,4 +1,4 @@
-"""Run the comparison. docs/reference/development.md explains how to add a program or a release.
+"""Run the comparison. CONTRIBUTING.md explains how to add a program or a release.
 
 A run that is right with the previous release must be right with the checkout, and one that raises must not lose.
 `verdicts.py` defines those outcomes, and `exceptions.py` lists the deliberate changes.

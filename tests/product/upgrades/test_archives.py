@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.archives import CHECKSUMS, archive_of, list_checksums, pack, unpack
-from tests.support.pages import ROOT, read_page
+from tests.support.pages import ROOT
 
 pytestmark = pytest.mark.tier("slow")
 
@@ -37,7 +37,7 @@ def test_packing_an_unpacked_release_gives_the_same_archive(tmp_path):
 
 
 def test_the_documented_setting_shows_a_change_inside_an_archive(tmp_path):
-    (setting,) = re.findall("`(git config diff[^`]+)`", read_page("reference/development.md"))
+    (setting,) = re.findall("`(git config diff[^`]+)`", (ROOT / "CONTRIBUTING.md").read_text(encoding="utf-8"))
     repository, source = tmp_path / "repository", tmp_path / "source"
     archive = repository / archive_of("a").relative_to(ROOT)
     archive.parent.mkdir(parents=True)
