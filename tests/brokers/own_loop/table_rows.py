@@ -28,7 +28,7 @@ from tests.brokers.transport import rabbitmq, redis  # noqa: E402
 if sys.platform != "linux":
     pytest.skip("finds the workers' child processes in /proc", allow_module_level=True)
 
-SETTINGS = "Redelivery"
+SETTINGS = "Redeliver a failed message"
 CHECKLIST = "Broker settings"
 FAILING = 1
 
@@ -56,10 +56,10 @@ for line in sys.stdin:
 
 
 class Row:
-    """A row of a table of the clients' reference: what to do, the code in that cell, and what happens otherwise."""
+    """A row of one of the guide's tables: what to do, the code in that cell, and what happens otherwise."""
 
     def __init__(self, heading, subject):
-        table = section("reference/clients.md", heading)
+        table = section("consuming.md", heading)
         (line,) = (line for line in table.splitlines() if line.startswith(f"| {subject} |"))
         _, self.advice, self.otherwise = line.strip("| ").split(" | ")
         self.code = re.findall(r"`(.+?)`", self.advice)
