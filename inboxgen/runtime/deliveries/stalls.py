@@ -1,4 +1,8 @@
-"""Warns of a message that stays "in progress", which is otherwise logged at INFO."""
+"""Warns of a message that stays "in progress", which is otherwise logged at INFO.
+
+On PostgreSQL, a vanished worker's transaction is `idle in transaction` in
+pg_stat_activity.
+"""
 
 from logging import Logger
 from threading import Lock
