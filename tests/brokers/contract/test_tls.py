@@ -67,7 +67,7 @@ def test_relay_uses_the_workers_settings(tls, kind, tmp_path):
 @pytest.mark.adapters("rabbitmq*")
 def test_relay_without_a_connection_function_takes_the_files_from_its_url(adapter, source):
     client = "pika" if adapter.api == "sync" else "aio-pika"
-    query = re.search(rf"\| {client} \| `(.*cafile.+)`", read_page("brokers/rabbitmq.md"))[1]
+    query = re.search(rf"\| {client} \| `(.*cafile.+)`", read_page("rabbitmq.md"))[1]
     url = f"amqps://guest:guest@localhost:{source.node.tls_port}/%2F?{query}"
     with open_publisher(adapter, url.replace(DOCUMENTED_FOLDER, str(certificates()))) as publisher:
         assert publisher.send(outgoing(source.name)) == [None]
