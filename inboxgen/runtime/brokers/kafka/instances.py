@@ -1,4 +1,9 @@
-"""Gives each static member of a process its own group.instance.id."""
+"""Gives each static member of a process its own group.instance.id.
+
+The first keeps the configured id, and the others are `<id>.loop-2` and so on. A fenced
+or rejected member reconnects, and the worker is unhealthy until a minute after the last
+conflict.
+"""
 
 from collections.abc import Generator, Hashable
 from contextlib import contextmanager

@@ -2,6 +2,9 @@
 
 No Python code can run then, not even a signal handler, but faulthandler's timer can. A
 thread keeps resetting it, so a call that only waits for Kafka may take any time.
+
+The process has only one such timer, so closing a client cancels the application's own
+`dump_traceback_later()`, or pytest's `faulthandler_timeout`.
 """
 
 import faulthandler
