@@ -3,6 +3,8 @@
 Without a timeout, a silent connection to RabbitMQ blocks the process forever. The
 timeout is suspended during an alarm. RabbitMQ reads a blocked connection's message
 afterwards even if the client has left, so each new attempt would add a copy.
+A time limit that ends the wait can still add one, and a task of several megabytes can
+be requeued instead of waiting.
 """
 
 import socket
