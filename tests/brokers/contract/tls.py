@@ -102,10 +102,18 @@ class Deployment:
         return worker.log().splitlines()[-1]
 
 
+SECTIONS = {
+    "rabbitmq": ("rabbitmq.md", "TLS"),
+    "kafka": ("kafka.md", "TLS"),
+    "nats": ("other-brokers.md", "NATS with TLS"),
+    "redis": ("other-brokers.md", "Redis with TLS"),
+}
+
+
 @contextmanager
 def documented_deployment(adapter, deploy, folder):
     kind = adapter.broker["kind"]
-    section = whole_section(f"brokers/{kind}.md", "TLS")
+    section = whole_section(*SECTIONS[kind])
     url = re.search(r"BROKER_URL='(.+)'", section)[1]
     modules = re.findall(r"```python\n(.+?)```", section, re.DOTALL) or [""]
     module = modules[0 if adapter.api == "sync" else -1]

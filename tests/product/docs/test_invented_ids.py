@@ -42,8 +42,8 @@ def payment(event_id, cents):
     return {"event_id": event_id, "account_id": 7, "cents": cents}
 
 
-LAMBDA = spec_in("brokers/sqs.md", "AWS Lambda")
-SNS_REMEDY = remedy_in("brokers/sqs.md", "What can go wrong")
+LAMBDA = spec_in("other-brokers.md", "Generate the Lambda handler")
+SNS_REMEDY = remedy_in("other-brokers.md", "SQS keys")
 
 
 def send_through_sns(service):
@@ -87,8 +87,8 @@ def test_the_remedy_for_sns_recovers_the_dead_letters(tmp_path, monkeypatch, cap
 
 
 def task_service(heading, has_remedy, folder):
-    remedy = remedy_in("brokers/celery.md", "Message content") if has_remedy else {}
-    return CreditService(spec_in("brokers/celery.md", heading) | remedy, folder)
+    remedy = remedy_in("tasks.md", "Message content") if has_remedy else {}
+    return CreditService(spec_in("tasks.md", heading) | remedy, folder)
 
 
 @pytest.mark.tier("slow")
@@ -143,8 +143,8 @@ def test_aio_pika_with_an_id_in_the_header(target, tmp_path, has_remedy):
                 await channel.default_exchange.publish(message, target.name)
 
     asyncio.run(publish())
-    spec = spec_in("brokers/rabbitmq.md", "Consume a queue")
-    service = CreditService(spec | remedy_in("brokers/rabbitmq.md", "Keys"), tmp_path)
+    spec = spec_in("rabbitmq.md", "Consume a queue")
+    service = CreditService(spec | remedy_in("rabbitmq.md", "Keys"), tmp_path)
     if has_remedy:
         assert credits_from(service, target) == ONCE
     else:
@@ -157,7 +157,7 @@ def test_aio_pika_with_an_id_in_the_header(target, tmp_path, has_remedy):
 @pytest.mark.tier("slow")
 def test_advice_for_two_ids_loses_and_repeats_nothing(target, tmp_path):
     """The header is shared by two events, and the first of them already has a marker."""
-    spec = spec_in("brokers/rabbitmq.md", "Consume a queue")
+    spec = spec_in("rabbitmq.md", "Consume a queue")
     service = CreditService(spec, tmp_path)
     target.send({"account_id": 7, "cents": 5}, EVENT_ID)
     headers = {"message_id": str(uuid4())}
@@ -192,7 +192,7 @@ def test_service_bus(tmp_path, has_remedy, expected):
     from tests.brokers.contract.adapters.service_bus import Entity, Topic  # which imports the SDK
 
     remedy = {"producer": {"key": {"message_id": "body.event_id"}}} if has_remedy else {}
-    service = CreditService(spec_in("brokers/service-bus.md", "Consume a queue") | remedy, tmp_path)
+    service = CreditService(spec_in("other-brokers.md", "Azure Service Bus") | remedy, tmp_path)
     with Topic().server() as namespace:
         queue = Entity(namespace, "credit", requires_session=False)
         queue.entity.lock_seconds = 60

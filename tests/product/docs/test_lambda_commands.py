@@ -1,4 +1,4 @@
-"""Alert on a Lambda function's dead letters and replay them, with the second function of the SQS guide."""
+"""Alert on a Lambda function's dead letters and replay them, with the second function of its guide."""
 
 import json
 from pathlib import Path
@@ -17,12 +17,12 @@ from tests.support.stand_ins.sqs import Stored
 
 SPEC = {
     **yaml.safe_load(snippets("quickstart.md", "yaml")[0]),
-    **yaml.safe_load(blocks(section("brokers/sqs.md", "AWS Lambda"))[0].text),
+    **yaml.safe_load(blocks(section("other-brokers.md", "Generate the Lambda handler"))[0].text),
     "inbox": "orders",
     "producer": {"key": {"event_id": "body.event_id"}},
     "dead_letters": {"max_failures": 2},
 }
-FUNCTION, INVOCATION = blocks(section("brokers/sqs.md", "Run commands in a function"))
+FUNCTION, INVOCATION = blocks(section("other-brokers.md", "Run commands in a function"))
 
 
 @pytest.fixture

@@ -31,7 +31,7 @@ def test_following_the_advice_logs_in(tmp_path):
         assert "Authorization Violation" in run(tmp_path, WORKER, f"nats://{address}")[1]
 
         (module,) = tmp_path.rglob("orders_inbox/connection.py")
-        (example,) = [text for text in snippets("brokers/nats.md", "python") if "NATS_PASSWORD" in text]
+        (example,) = [text for text in snippets("other-brokers.md", "python") if "NATS_PASSWORD" in text]
         module.write_text(example)
         # Only a worker that has logged in can learn that its stream is missing.
         assert "no stream" in run(tmp_path, f"NATS_USER=app NATS_PASSWORD={PASSWORD} {WORKER}", f"nats://{address}")[1]
