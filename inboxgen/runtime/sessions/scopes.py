@@ -13,6 +13,11 @@ each delivery and each service enters a `Redirection`, and one rule applies:
    share the scope's session, because programs leave their commit to the request.
 4. All remaining code gets the application's registry.
 
+Outside a delivery's context, `remove()` is ignored unless that code has used the
+delivery's session, because closing it would fail a message that shares the scope. Rule
+2 does not apply to a standalone service whose outer session is not the scoped one. Each
+use of the scoped session searches the running redirections, so many of them slow it.
+
 The inboxes of a process share the objects in `vars(scoped)`, and read the public
 attributes of each other's redirections, which can come from another release.
 """

@@ -21,7 +21,7 @@ class Break(NamedTuple):
     reason: str
 
 
-SERVICES = "reference/sessions.md"
+SERVICES = "transactions.md"
 LIMITS = (
     Limit(r"outer_commit_before_any_write \w+\.claim", SERVICES, "misses writes that begin only after that commit"),
     Limit(r"(late_task|thread_outlives)\S* (runtime|\w+\.claim)", SERVICES, "a late task shares its scope's session"),

@@ -16,15 +16,16 @@ from tests.support.servers import MYSQL_DRIVER, POSTGRESQL_DRIVER
 SPEC = "inbox: orders\ndialects: [postgresql, mysql]\ntransaction: caller\nconsumers: [credit]\n"
 RUNTIME_SPEC = SPEC + "key: {message_id: string(255)}\n"
 STANDALONE_SPEC = SPEC + "key: {event_id: string(255)}\nruntime: none\n"
-PAGES = ("fastapi.md", "caller-transaction.md", "reference/sessions.md", "reference/errors.md")
+LINT_WARNINGS = "../inboxgen/diagnostics/explanations/codes/w1-lint-warnings.md"
+PAGES = ("frameworks.md", "existing-code.md", "transactions.md", LINT_WARNINGS)
 ADVICE = re.compile(r"with_for_update|\.values\(paid=")
 EXAMPLES = [
     pytest.param(code, id=f"{page}-{number}")
     for page in PAGES
     for number, code in enumerate(filter(ADVICE.search, snippets(page, "python")))
 ]
-(LOCKING_READ,) = (code for code in snippets("reference/sessions.md", "python") if "with_for_update" in code)
-(LOCKING_QUERY,) = re.findall(r"`(select\(Order\)\.with_for_update.*?)`", prose("reference/sessions.md"))
+(LOCKING_READ,) = (code for code in snippets("transactions.md", "python") if "with_for_update" in code)
+(LOCKING_QUERY,) = re.findall(r"`(select\(Order\)\.with_for_update.*?)`", prose("transactions.md"))
 EXAMPLES.append(pytest.param(f"session.flush()\nsession.scalar({LOCKING_QUERY}).paid += amount", id="query"))
 
 
@@ -158,6 +159,7 @@ def test_all_advice_to_lock_a_row_flushes_first_and_reloads():
         *ROOT.glob("templates/package/handlers/*.j2"),
         *ROOT.glob("examples/**/*.py"),
         *DOCS.rglob("*.md"),
+        *ROOT.glob("inboxgen/diagnostics/explanations/**/*.md"),
     ]
     complete = re.compile(r"session\.flush\(\).*with_for_update.*populate_existing=True", re.DOTALL)
     advice = [
@@ -166,5 +168,5 @@ def test_all_advice_to_lock_a_row_flushes_first_and_reloads():
         for section in re.split(r"^(?:#+|def) ", source.read_text(encoding="utf-8"), flags=re.MULTILINE)
         if "with_for_update" in section
     ]
-    assert len(advice) >= 9
+    assert {"rules.py", "transactions.md", "w1-lint-warnings.md"} <= {name for name, _ in advice}
     assert [name for name, section in advice if not complete.search(section)] == []

@@ -54,7 +54,7 @@ class Application:
     def documented(self, name):
         """Return what the manual's examples define under this name."""
         names = {"engine": self.engine, "sessionmaker": self.sessionmaker}
-        for block in blocks(section("reference/sessions.md", "Isolation level and tenant schema")):
+        for block in blocks(section("transactions.md", "Isolation level and connection options")):
             exec(block.text, names)
         advice = section("tenants.md", "Give each session its tenant")
         (bind,), (factory,) = re.findall("`(bind=.*?)`", advice), blocks(advice)
@@ -217,7 +217,7 @@ def test_only_the_version_check_keeps_the_newer_state(app):
 
 @pytest.mark.parametrize("form", ["none-consume", "copy-consume"])
 def test_a_factory_passes_the_key_to_the_handler(app):
-    advice = section("reference/sessions.md", "Session factories")
+    advice = section("transactions.md", "Passing a session or a factory")
     factory, lookup = re.search(r"`(lambda: SessionLocal.*?)`.* read `(.*?)`", advice).groups()
     sessions = app.sessionmaker(app.engine)
     seen = []

@@ -42,7 +42,7 @@ def add_entry(session, message):
 
 
 def test_the_guides_factory_reaches_all_of_the_inboxs_tables(package, engine, monkeypatch, capsys):
-    (source,) = (code for code in snippets("reference/sessions.md", "python") if "binds=" in code)
+    (source,) = (code for code in snippets("transactions.md", "python") if "binds=" in code)
     names = {"sessionmaker": sessionmaker, "Base": Base, "engine": engine}
     names |= {"AuditBase": flask_shop.Post, "audit_engine": sa.create_engine("sqlite://")}
     exec(source.replace("orders_inbox", package.__name__), names)

@@ -1,7 +1,6 @@
-"""The mistakes that docs/reference/guards.md describes, for test_documented_guards.py.
+"""Mistakes that the guards reject or miss, with their results, for test_documented_guards.py.
 
-To add one, quote the passage of guards.md that describes it. If only the runtime guards against it, also quote
-its entry under "Fewer guards" in inboxgen/diagnostics/explanations/standalone.md.
+If only the runtime guards against one, quote its entry under "Fewer guards" in `inboxgen explain standalone`.
 """
 
 from collections.abc import Callable
@@ -40,15 +39,14 @@ class Mistake:
     name: str
     on: str
     deliver: Callable[[Counter], DeliveryResult]
-    described: str  # a quotation from guards.md
     listed: str = ""  # a quotation from "Fewer guards", if only the runtime guards against the mistake
     result: DeliveryResult = REJECTED
     standalone_result: DeliveryResult | None = None  # if it differs
     alters_database: bool = False
 
 
-def on(databases, name, deliver, *quotations, **options):
-    return [Mistake(name, database, deliver, *quotations, **options) for database in databases]
+def on(databases, name, deliver, **options):
+    return [Mistake(name, database, deliver, **options) for database in databases]
 
 
 def by(handler, driver=None):
@@ -254,106 +252,90 @@ def canceling_the_wait_for_a_standby(counter):
         return delivery.result(TIMEOUT)
 
 
-# Quotations from guards.md.
-ENDS = "commits, rolls back or closes the transaction"
-SQL = "executes SQL that ends the transaction"
-CATCHES = "catches a database error and continues"
-DDL = "the guards also reject DDL, `LOCK TABLES` and `EXECUTE`"
-ESCAPES = "cannot reject a commit by a stored procedure"
-CONTINUES = "The guards keep later SQLAlchemy statements from being committed without the marker"
-HELD = "rejects every commit"
-# Quotations from "Fewer guards".
+# A quotation from "Fewer guards".
 REDIRECTS = "A statement that changes the connection's schema or role"
 
 
 def in_sql():
     for sql in ("COMMIT", "ROLLBACK"):  # tests/runtime/claims/hold/ending_sql.py has the other statements.
-        yield from on(ENGINES, sql, by(sending_raw(sql)), SQL)
-    yield from on(MYSQL_DIALECTS, "DDL", by(sending_raw("DROP TABLE IF EXISTS absent")), DDL)
-    yield from on(MYSQL_DIALECTS, "EXECUTE", by(after_applying(executing_a_prepared_commit)), DDL)
+        yield from on(ENGINES, sql, by(sending_raw(sql)))
+    yield from on(MYSQL_DIALECTS, "DDL", by(sending_raw("DROP TABLE IF EXISTS absent")))
+    yield from on(MYSQL_DIALECTS, "EXECUTE", by(after_applying(executing_a_prepared_commit)))
     for database, redirections in statements.REDIRECTING_STATEMENTS.items():
         for sql in redirections:
-            described = "changes the connection's schema or role" if "ROLE" in sql else "reject `USE`"
-            if "set_config" in sql:
-                described = "Elsewhere they are allowed after a claim"
-            yield Mistake(sql, database, by(sending_raw(sql)), described, REDIRECTS)
+            yield Mistake(sql, database, by(sending_raw(sql)), listed=REDIRECTS)
 
 
 def through_sqlalchemy():
     for way, handler in handlers.COMMITS.items():
-        yield from on(ENGINES, f"commit: {way}", by(handler), ENDS)
+        yield from on(ENGINES, f"commit: {way}", by(handler))
     for way, handler in handlers.ROLLBACKS.items():
-        yield from on(ENGINES, f"rollback: {way}", by(handler), ENDS)
-    yield from on(ENGINES, "before_commit hook", commit_listeners.committing_before_the_commit, ENDS)
+        yield from on(ENGINES, f"rollback: {way}", by(handler))
+    yield from on(ENGINES, "before_commit hook", commit_listeners.committing_before_the_commit)
     closes = partial(on_a_shared_connection, shared_connections.close_other_session)
-    yield Mistake("shared connection, close", "sqlite", closes, ENDS)
+    yield Mistake("shared connection, close", "sqlite", closes)
     commits = partial(on_a_shared_connection, shared_connections.commit_from_other_session)
-    yield Mistake("shared connection, commit", "sqlite", commits, ENDS, result=rolled_back("LookupError"))
+    yield Mistake("shared connection, commit", "sqlite", commits, result=rolled_back("LookupError"))
     for way, handler in handlers.SWALLOWS.items():
-        yield from on(ENGINES, f"caught error: {way}", by(handler), CATCHES)
-    yield Mistake("caught error: raw cursor", "postgresql", by(handlers.swallow_unseen), CATCHES)
-    yield from on(ENGINES, "overlap", overlapping, "while another is running")
+        yield from on(ENGINES, f"caught error: {way}", by(handler))
+    yield Mistake("caught error: raw cursor", "postgresql", by(handlers.swallow_unseen))
+    yield from on(ENGINES, "overlap", overlapping)
     catches = by(after_applying(catching_an_error_in_a_later_row))
-    yield Mistake("caught error: later row", "sqlite", catches, "only when you fetch a row", result=APPLIED)
+    yield Mistake("caught error: later row", "sqlite", catches, result=APPLIED)
 
 
 def through_the_driver():
     commits = by(failing_after(committing_on_the_driver))
-    yield from on(("sqlite", "postgresql"), "raw commit", commits, HELD)
-    yield Mistake("executescript", "sqlite", by(after_applying(running_a_script)), HELD)
-    yield from on(MYSQL_DIALECTS, "raw commit", commits, ESCAPES, result=WITHOUT_MARKER)
+    yield from on(("sqlite", "postgresql"), "raw commit", commits)
+    yield Mistake("executescript", "sqlite", by(after_applying(running_a_script)))
+    yield from on(MYSQL_DIALECTS, "raw commit", commits, result=WITHOUT_MARKER)
     fails, succeeds = (partial(in_a_procedure, "COMMIT", handler) for handler in (failing_after, after_applying))
-    yield from on(MYSQL_DIALECTS, "procedure commits, failure", fails, ESCAPES, result=WITHOUT_MARKER)
-    yield from on(MYSQL_DIALECTS, "procedure commits", succeeds, "If the work then succeeds", result=APPLIED)
+    yield from on(MYSQL_DIALECTS, "procedure commits, failure", fails, result=WITHOUT_MARKER)
+    yield from on(MYSQL_DIALECTS, "procedure commits", succeeds, result=APPLIED)
     for sql in ("ROLLBACK", "BEGIN ROLLBACK; SELECT 'failed'; END"):
-        yield from on(MYSQL_DIALECTS, f"procedure: {sql}", partial(in_a_procedure, sql, writing_after), CONTINUES)
+        yield from on(MYSQL_DIALECTS, f"procedure: {sql}", partial(in_a_procedure, sql, writing_after))
     rolls_back = writing_after(lambda session: driver_of(session).rollback())
-    yield from on(ENGINES, "raw rollback", by(rolls_back), CONTINUES)
-    yield from on(ENGINES, "raw ROLLBACK", by(writing_after(raw_driver.roll_back_by_statement)), CONTINUES)
-    yield Mistake("ON CONFLICT ROLLBACK", "sqlite", by(writing_after(raw_driver.roll_back_by_conflict)), CONTINUES)
+    yield from on(ENGINES, "raw rollback", by(rolls_back))
+    yield from on(ENGINES, "raw ROLLBACK", by(writing_after(raw_driver.roll_back_by_statement)))
+    yield Mistake("ON CONFLICT ROLLBACK", "sqlite", by(writing_after(raw_driver.roll_back_by_conflict)))
     for driver in ("pg8000", "mysqlclient"):
-        yield Mistake(driver, DRIVERS[driver][0], by(rolls_back, driver), CONTINUES)
+        yield Mistake(driver, DRIVERS[driver][0], by(rolls_back, driver))
     restarts = by(writing_after(raw_driver.ROLLBACKS["method, select"]))
-    yield Mistake("raw rollback, query", "postgresql", restarts, CONTINUES)
+    yield Mistake("raw rollback, query", "postgresql", restarts)
     copy_only = DeliveryResult("AtomicityError", credits=1, markers=1)
-    yield from on(ENGINES, "raw rollback, copy", rolling_back_for_a_copy, CONTINUES, result=copy_only)
+    yield from on(ENGINES, "raw rollback, copy", rolling_back_for_a_copy, result=copy_only)
     chains = by(writing_after(partial(raw_driver.execute_raw, sql="ROLLBACK AND CHAIN")), "psycopg2")
-    yield Mistake("psycopg2", "postgresql", chains, CONTINUES)
-    described = "rolls back, writes and commits"
-    yield from on(SERVERS, "raw restart", by(restarting_on_the_driver), described, result=WITHOUT_MARKER)
+    yield Mistake("psycopg2", "postgresql", chains)
+    yield from on(SERVERS, "raw restart", by(restarting_on_the_driver), result=WITHOUT_MARKER)
 
 
 def ruled_out_by_the_hold():
-    yield Mistake("CLOSE ALL", "postgresql", by(sending_raw("CLOSE ALL")), "`CLOSE ALL`")
+    yield Mistake("CLOSE ALL", "postgresql", by(sending_raw("CLOSE ALL")))
     freezes = by(after_applying(copying_frozen_rows), "psycopg")
-    yield Mistake("FREEZE", "postgresql", freezes, "FREEZE", result=rolled_back("InvalidTransactionState"))
+    yield Mistake("FREEZE", "postgresql", freezes, result=rolled_back("InvalidTransactionState"))
     saves = by(after_applying(partial(raw_driver.execute_raw, sql="SAVEPOINT own")))
-    yield Mistake(
-        "raw SAVEPOINT", "sqlite", saves, "A savepoint or `DROP TABLE`", result=rolled_back("OperationalError")
-    )
-    yield from on(MYSQL_DIALECTS, "marker deleted", by(deleting_the_marker), "Deleting the transaction's first marker")
+    yield Mistake("raw SAVEPOINT", "sqlite", saves, result=rolled_back("OperationalError"))
+    yield from on(MYSQL_DIALECTS, "marker deleted", by(deleting_the_marker))
 
 
 def around_the_handler():
-    yield from on(ENGINES, "second database", with_a_second_database, "writes through a second engine")
-    yield from on(ENGINES, "late options", by(setting_options), "passes `session.connection()` options")
+    yield from on(ENGINES, "second database", with_a_second_database)
+    yield from on(ENGINES, "late options", by(setting_options))
     leaves, commits = (partial(writing_in_another_session, commits=commits) for commits in (False, True))
-    described = "uncommitted writes in another session"
-    yield from on(SERVERS, "other session", leaves, described)
-    yield from on(SERVERS, "other session commits", commits, "committed in another session", result=APPLIED)
-    yield from on(ENGINES, "AUTOCOMMIT", in_autocommit_mode, "`AUTOCOMMIT` mode")
-    yield Mistake("ATTACH", "sqlite", with_wal_and_attach, "in WAL mode", alters_database=True)
-    yield from on(MYSQL_DIALECTS, "MEMORY", without_innodb, "does not use InnoDB", alters_database=True)
-    yield from on(ENGINES, "open transaction", shared_connections.session_with_earlier_work, "already in a transaction")
+    yield from on(SERVERS, "other session", leaves)
+    yield from on(SERVERS, "other session commits", commits, result=APPLIED)
+    yield from on(ENGINES, "AUTOCOMMIT", in_autocommit_mode)
+    yield Mistake("ATTACH", "sqlite", with_wal_and_attach, alters_database=True)
+    yield from on(MYSQL_DIALECTS, "MEMORY", without_innodb, alters_database=True)
+    yield from on(ENGINES, "open transaction", shared_connections.session_with_earlier_work)
     raised = rolled_back("LookupError")
-    yield from on(ENGINES, "failed commit", hiding_a_failed_commit, "hides failed commits", standalone_result=raised)
+    yield from on(ENGINES, "failed commit", hiding_a_failed_commit, standalone_result=raised)
     results = {"result": raised, "standalone_result": rolled_back("OSError")}
-    yield from on(ENGINES, "failed rollback", with_a_failing_rollback, "A failed rollback", **results)
-    yield Mistake("commit listener", "postgresql", commit_listeners.hidden_at_commit, "must not swallow an error")
-    yield from on(ENGINES, "signal", catching_an_interruption, "If it interrupts a driver call")
+    yield from on(ENGINES, "failed rollback", with_a_failing_rollback, **results)
+    yield Mistake("commit listener", "postgresql", commit_listeners.hidden_at_commit)
+    yield from on(ENGINES, "signal", catching_an_interruption)
     unconfirmed = DeliveryResult("OperationalError", credits=1, markers=1)
-    described = "canceling a `COMMIT` that waits"
-    yield Mistake("standby", "postgresql", canceling_the_wait_for_a_standby, described, result=unconfirmed)
+    yield Mistake("standby", "postgresql", canceling_the_wait_for_a_standby, result=unconfirmed)
 
 
 MISTAKES = [*through_sqlalchemy(), *in_sql(), *through_the_driver(), *ruled_out_by_the_hold(), *around_the_handler()]

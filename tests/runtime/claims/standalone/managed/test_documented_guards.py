@@ -1,4 +1,4 @@
-"""Each mistake in docs/reference/guards.md has its documented result in both packages, unless "Fewer guards" lists it.
+"""Each mistake has the same result in both packages, unless "Fewer guards" in `explain standalone` lists it.
 
 The cases use `consume_*` and the sync API. tests/runtime/claims/hold has those of `claim_*`.
 """
@@ -12,31 +12,12 @@ from sqlalchemy import NullPool, create_engine
 from tests.runtime.claims.standalone.managed.conftest import standalone
 from tests.runtime.claims.standalone.managed.mistakes import MISTAKES
 from tests.support.generated import generated
-from tests.support.pages import read_page, whole_section
+from tests.support.pages import whole_section
 
 ITEM = r"^ *(?:- |\| )"  # the start of a list item or a table row
 
-# Each other section of guards.md than "What the guards reject", with its number of list items and table rows.
-OTHER_SECTIONS = {
-    "The hold": 14,  # tests/runtime/claims/hold/test_late_statements.py has the cases for late statements.
-    "Commits in another session": 3,
-    "Commits that bypass SQLAlchemy": 4,
-    "Statements after the transaction has ended": 0,
-    "An error while rows are fetched": 0,
-    "A failed commit or rollback": 0,
-    "A canceled wait for a standby": 2,
-    "A transaction left open in a scoped session": 0,
-    "Exceptions raised by signals": 0,
-    "Your own listeners": 0,
-}
-SECTIONS_WITHOUT_A_CASE = {
-    "What the guards cannot prevent": 0,  # only a heading
-    "Concurrent updates": 0,  # Neither package has a guard.
-    "Cleanup after an error": 4,  # tests/runtime/claims/hold/test_cleanup.py runs both packages.
-    "Event listeners": 8,  # This describes no mistake.
-    "Unread replies on pg8000": 0,  # test_each_package_recovers_pg8000 runs both packages, in separate processes.
-}
-# This needs a failover, and is not a mistake in guards.md.
+FEWER_GUARDS = whole_section("../inboxgen/diagnostics/explanations/standalone.md", "Fewer guards")
+# This needs a failover, and is not a mistake in the application.
 ENTRIES_WITHOUT_A_CASE = ("Staying on a read-only server after a failover",)
 
 
@@ -58,7 +39,6 @@ def absent(quotations, text):
     return {quotation for quotation in quotations if quotation not in one_line(text)}
 
 
-DESCRIBED = {mistake.described for mistake in MISTAKES}
 LISTED = {mistake.listed for mistake in MISTAKES if mistake.listed}
 
 
@@ -79,28 +59,10 @@ def test_a_mistake_has_its_documented_result(mistake, full_counter_on, full_isol
         assert result == (mistake.standalone_result or mistake.result)
 
 
-def test_each_rejected_mistake_has_a_case():
-    assert unquoted(passages(whole_section("reference/guards.md", "What the guards reject")), DESCRIBED) == []
-
-
-def test_each_other_section_has_a_case():
-    """If a number has changed, add a case for each new mistake before you update it."""
-    page = read_page("reference/guards.md")
-    _, *pieces = re.split(
-        r"^#+ (.+)\n", page.replace(whole_section("reference/guards.md", "What the guards reject"), ""), flags=re.M
-    )
-    sections = dict(zip(pieces[::2], pieces[1::2], strict=True))
-    del sections["Guards and their limits"]
-    sizes = {heading: len(re.findall(ITEM, text, re.MULTILINE)) for heading, text in sections.items()}
-    assert sizes == OTHER_SECTIONS | SECTIONS_WITHOUT_A_CASE
-    assert unquoted([sections[heading] for heading in OTHER_SECTIONS], DESCRIBED) == []
-
-
 def test_each_entry_under_fewer_guards_has_a_case():
-    _introduction, _, entries = whole_section("reference/standalone.md", "Fewer guards").partition("\n\n###")
+    _introduction, _, entries = FEWER_GUARDS.partition("\n\n###")
     assert unquoted(passages(f"###{entries}"), {*LISTED, *ENTRIES_WITHOUT_A_CASE}) == []
 
 
-def test_the_pages_have_the_quoted_passages():
-    assert absent(DESCRIBED, read_page("reference/guards.md")) == set()
-    assert absent({*LISTED, *ENTRIES_WITHOUT_A_CASE}, whole_section("reference/standalone.md", "Fewer guards")) == set()
+def test_the_explanation_has_the_quoted_passages():
+    assert absent({*LISTED, *ENTRIES_WITHOUT_A_CASE}, FEWER_GUARDS) == set()
