@@ -18,7 +18,7 @@ from tests.product.docs.running_worker import worker
 from tests.product.docs.terminal import Terminal
 from tests.support.pages import blocks, read_page, section
 
-PAGE = "external-effects.md"
+PAGE = "side-effects.md"
 EXPLANATION = "../inboxgen/diagnostics/explanations/external.md"
 # A payment's id selects the API's first answer to it. Any other request succeeds.
 FAILS_AFTER_CHARGING = ("dropped", "timeout", "504", "303")
@@ -79,7 +79,7 @@ def api(monkeypatch):
 def terminal(api, tmp_path):
     """Provide the guide's project, up to its handler."""
     pytest.importorskip("pika")
-    spec, setup, handler, _ = blocks(section(PAGE, "The handler"))
+    spec, setup, handler, _ = blocks(section(PAGE, "External effects"))
     terminal = Terminal(tmp_path)
     # The default limit would take minutes of backoff to reach.
     terminal.write(spec.text.replace("dead_letters: true", "dead_letters: {max_failures: 2}"))
@@ -89,7 +89,7 @@ def terminal(api, tmp_path):
 
 
 def test_each_payment_is_charged_once_after_an_outage(target, api, terminal):
-    start = blocks(section(PAGE, "The handler"))[-1].text.replace("run card", f"run card={target.name}")
+    start = blocks(section(PAGE, "External effects"))[-1].text.replace("run card", f"run card={target.name}")
     replay_unsent, list_rest, drop, replay = (
         block.text for block in blocks(section(PAGE, "Recover from an outage of the API"))
     )

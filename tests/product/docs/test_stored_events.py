@@ -26,7 +26,7 @@ dialects: [postgresql, mysql, sqlite]
 key: {event_id: string(255)}
 consumers: [credit]
 """
-((_, JOB),) = blocks(section("slow-work.md", "If the work is slow"))
+((_, JOB),) = blocks(section("side-effects.md", "Slow handlers"))
 SERVERS = [pytest.param(name, marks=pytest.mark.tier("slow")) for name in ("postgresql", "mysql")]
 on_every_database = pytest.mark.parametrize("engine", [*SERVERS, "sqlite"], indirect=True)
 on_sqlite = pytest.mark.parametrize("engine", ["sqlite"], indirect=True)
