@@ -1,4 +1,9 @@
-"""Check the code between a claim and its commit, and the response that follows."""
+"""Check the code between a claim and its commit, and the response that follows.
+
+The commit is `session.commit()`, the end of a `begin()` block or of the application's own context manager that commits,
+or the end of a FastAPI endpoint whose session comes from a `Depends` generator that commits. A commit or rollback that
+a `begin()` block rejects at run time is not reported.
+"""
 
 import ast
 from collections.abc import Collection, Iterator

@@ -1,4 +1,8 @@
-"""Find the calls that may run the application's code, but that the tracer could not follow."""
+"""Find the calls that may run the application's code, but that the tracer could not follow.
+
+The list omits libraries, and packages that are not in the project. On an object of unknown type, it also omits a method
+named like a built-in type's, a logger's or a query's, such as `get` or `info`, unless that receives the session.
+"""
 
 import ast
 import re

@@ -12,11 +12,12 @@ import pytest
 import inboxgen.testing
 from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
-from tests.support.pages import ROOT, blocks, section, snippets
+from tests.support.pages import ROOT, blocks, section, whole_section
 
 MODULE = Path(inboxgen.testing.__file__)
-STEPS = ("1. Write the spec", "2. Generate the code and the table", "3. Claim each message")
-STANDALONE_ROUTE = "".join(section("standalone.md", step) for step in STEPS)
+STEPS = ("1. Generate the inbox", "2. Claim each message")
+STANDALONE_ROUTE = "".join(section("existing-code.md", step) for step in STEPS)
+GUIDE = blocks(whole_section("testing.md", "The route test"))
 ROUTES = (
     """\
 # Add to shop/db.py
@@ -146,7 +147,7 @@ def test_the_databases_are_in_memory():
     assert db.engine.url.database in (None, ":memory:")
 """,
 )
-(COMMAND,) = (text.strip() for text in snippets("route-test.md", "sh") if "pytest" in text)
+(COMMAND,) = (text.strip() for language, text in GUIDE if language == "sh" and "pytest" in text)
 CLAIM = "claim_credit(session, MessageKey(event_id=event_id))"
 
 
@@ -159,7 +160,7 @@ def followed(tmp_path_factory):
     write_application(terminal.directory)
     for block in blocks(STANDALONE_ROUTE)[:-1]:  # ROUTES replaces the last block.
         terminal.follow(block._replace(text=block.text.replace("[sqlite]", "[sqlite, postgresql]")))
-    for text in (*ROUTES, *snippets("route-test.md", "python"), *snippets("reference/route-test.md", "python")):
+    for text in (*ROUTES, *(text for language, text in GUIDE if language == "python")):
         terminal.write(text)
     return terminal.directory
 
@@ -217,7 +218,7 @@ def test_the_flask_test_finds_a_repeated_send(terminal):
 
 @pytest.mark.tier("slow")
 def test_the_copied_module_works_without_inboxgen(terminal):
-    (command,) = (text for text in snippets("reference/route-test.md", "sh") if text.startswith("cp "))
+    (command,) = (text for _, text in GUIDE if text.startswith("cp "))
     terminal.run(command)
     (terminal.directory / "tests/__init__.py").touch()  # Otherwise this repository's tests have that name.
     test = terminal.directory / "tests/routes/test_flask.py"
@@ -230,13 +231,13 @@ def test_the_copied_module_works_without_inboxgen(terminal):
 @pytest.mark.tier("slow")
 def test_the_guide_shows_the_examples_real_failure():
     output = subprocess.check_output([sys.executable, ROOT / "examples/route_test/run.py"], text=True)
-    (failure,) = snippets("route-test.md", "text")
+    (failure,) = (text for language, text in GUIDE if language == "text")
     assert f"by hand:\n{failure}" in output
     assert output.endswith("with the inbox:\nall 17 schedules passed\n")
 
 
-def test_the_reference_lists_every_name_for_skip():
-    table = section("reference/route-test.md", "Faults")
+def test_the_guide_lists_every_name_for_skip():
+    table = section("testing.md", "Faults")
     assert re.findall(r"^\| `(.+?)` \|", table, re.MULTILINE) == inboxgen.testing._SKIP_NAMES
 
 

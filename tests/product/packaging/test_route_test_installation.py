@@ -13,7 +13,7 @@ from tests.product.packaging.tools import COMMIT, PYPROJECT
 from tests.support.other_versions import oldest_python
 from tests.support.pages import section, snippets
 
-GUIDE_COMMANDS = "".join(snippets("route-test.md", "sh") + snippets("reference/route-test.md", "sh")).splitlines()
+GUIDE_COMMANDS = "".join(snippets("testing.md", "sh")).splitlines()
 OLDEST_SQLALCHEMY = "sqlalchemy==2.0.0"
 ROUTE_TEST = """
 from uuid import uuid4
@@ -103,7 +103,7 @@ def test_the_guides_command_adds_only_the_module(in_project, installer, source, 
 
 def test_it_finds_a_loss_with_the_oldest_sqlalchemy(in_project, tmp_path):
     in_project(guide_command("uv", "CHECKOUT"))
-    (import_line,) = re.findall(r"from inboxgen_testing import .+", section("route-test.md", "A whole test"))
+    (import_line,) = re.findall(r"from inboxgen_testing import .+", section("testing.md", "A whole test"))
     (tmp_path / "route.py").write_text(import_line + ROUTE_TEST)
     report = in_project(".venv/bin/python route.py")
     assert re.search(r"LOST \[error\] .* INSERT INTO payment", report)
