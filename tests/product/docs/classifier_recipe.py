@@ -1,4 +1,4 @@
-"""Load the recipe from the classifier's guide, and check it on any database."""
+"""Load the example under "Catch a duplicate" in api.md, and check it on any database."""
 
 import sys
 from contextlib import contextmanager
@@ -11,7 +11,7 @@ from sqlalchemy import text
 from sqlalchemy.exc import IntegrityError
 
 from inboxgen.testing import assert_applied_once
-from tests.support.pages import snippets
+from tests.support.pages import blocks, section
 
 SPEC = """
 inbox: orders
@@ -31,12 +31,12 @@ SPECS = {
 
 @contextmanager
 def loaded_recipe(package, url):
-    """Import the page's first example, with `package` as its `orders_inbox`."""
+    """Import the example, with `package` as its `orders_inbox`."""
     recipe = ModuleType("payments")
     with pytest.MonkeyPatch.context() as patch:
         patch.setitem(sys.modules, "orders_inbox", package)
         patch.setenv("DATABASE_URL", url.render_as_string(hide_password=False))
-        code = snippets("classifier.md", "python")[0]
+        code = blocks(section("api.md", "Catch a duplicate"))[0].text
         exec(code.replace('message_id=message["id"]', 'message_id=id_type(message["id"])'), vars(recipe))
     recipe.id_type = get_type_hints(package.MessageKey)["message_id"]  # A reader converts the id to the key's type.
     try:

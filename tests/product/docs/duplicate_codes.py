@@ -1,10 +1,15 @@
-"""Render the manual's table of duplicate codes from the definitions that both classifiers use."""
+"""Render the manual's table of duplicate codes from the definitions that both classifiers use.
+
+Run this module to update docs/api.md.
+"""
 
 import re
 
 from inboxgen.runtime.claims import sqlite
 from inboxgen.targets.package.classifier import UNIQUE_VIOLATIONS
+from tests.support.pages import DOCS, read_page
 
+PAGE = "api.md"
 HEADER = "| Database | Codes | How the error names the key | Notes |\n|---|---|---|---|\n"
 (SQLITE_PRIMARY_CODE,) = {code & 0xFF for code in sqlite.UNIQUE_VIOLATIONS}
 
@@ -45,5 +50,13 @@ def with_current_table(page):
     """Return the page with new rows under the table's header."""
     table = HEADER + "".join(map(table_row, UNIQUE_VIOLATIONS))
     page, count = re.subn(re.escape(HEADER) + r"(\|.*\n)*", lambda _: table, page)
-    assert count == 1, f"docs/classifier.md must have exactly one table with this header:\n{HEADER}"
+    assert count == 1, f"docs/api.md must have exactly one table with this header:\n{HEADER}"
     return page
+
+
+def render():
+    return with_current_table(read_page(PAGE))
+
+
+if __name__ == "__main__":
+    (DOCS / PAGE).write_bytes(render().encode())

@@ -136,7 +136,7 @@ def test_the_documented_loop_does_not_count_a_live_lease(harness_on):
 
 
 def test_the_references_example_answers_the_broker(harness_on):
-    page = (ROOT / "docs/reference/runtime-api.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/api.md").read_text(encoding="utf-8")
     (code,) = re.findall(r"```python\n(from orders_inbox import Unfinished.*?)```", page, re.DOTALL)
 
     def answer(harness):
