@@ -1,20 +1,32 @@
-"""Read the explanations. Each topic has a Markdown file, and each diagnostic code a section of the manual."""
+"""Read the explanations.
+
+Each topic has a file in explanations/. Each diagnostic code has a section, `## CODE: title`, in its group's file in
+explanations/codes/. The text is printed as it is, so a link to the manual has the page's path in the repository.
+"""
 
 import re
 from functools import cache
 from importlib.resources import files
+from importlib.resources.abc import Traversable
 
-from inboxgen.diagnostics import manual
-
-_TOPICS = files("inboxgen.diagnostics") / "explanations"
+_EXPLANATIONS = files("inboxgen.diagnostics") / "explanations"
 _CODE_SECTION = re.compile(r"^#(# ([A-Z]\d+): .*?\n)(?=\n## |\Z)", re.MULTILINE | re.DOTALL)
+
+
+def _read(folder: Traversable) -> dict[str, str]:
+    pages = sorted((page for page in folder.iterdir() if page.name.endswith(".md")), key=lambda page: page.name)
+    return {page.name.removesuffix(".md"): page.read_text(encoding="utf-8") for page in pages}
+
+
+def code_groups() -> list[str]:
+    """Return the text of each group of diagnostic codes: a heading, and a section for each code."""
+    return list(_read(_EXPLANATIONS / "codes").values())
 
 
 @cache
 def _pages() -> dict[str, str]:
-    topics = (page for page in _TOPICS.iterdir() if page.name.endswith(".md"))
-    pages = {code: text for text, code in _CODE_SECTION.findall(manual.read("docs/reference/errors.md"))}
-    return pages | {page.name.removesuffix(".md"): page.read_text(encoding="utf-8") for page in topics}
+    pages = {code: text for group in code_groups() for text, code in _CODE_SECTION.findall(group)}
+    return pages | _read(_EXPLANATIONS)
 
 
 def codes() -> tuple[str, ...]:

@@ -8,7 +8,7 @@ from inboxgen.cli.starter.completion import missing_settings
 from inboxgen.spec import load
 from tests.support.pages import DOCS, ROOT, blocks
 
-PAGES = sorted([ROOT / "README.md", *DOCS.rglob("*.md"), *ROOT.glob("inboxgen/diagnostics/explanations/*.md")])
+PAGES = sorted([ROOT / "README.md", *DOCS.rglob("*.md"), *ROOT.glob("inboxgen/diagnostics/explanations/**/*.md")])
 
 
 def whole_specs():

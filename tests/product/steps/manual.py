@@ -5,7 +5,6 @@ import re
 from tests.support.pages import DOCS, FENCED_BLOCK, ROOT, blocks
 
 EXPLANATIONS = ROOT / "inboxgen/diagnostics/explanations"
-COMMAND_HELP = (DOCS / "reference/cli.md", DOCS / "reference/runtime-cli.md")
 RISKY_COMMAND = re.compile(
     r"""
     (?:\balembic|\bflask\ db)\ (?:\S+\ )*?(?:downgrade|stamp)\b.*
@@ -28,10 +27,9 @@ def risky_commands(markdown):
 
 def documented_commands():
     """Return each (page, command) of the README, the manual and `inboxgen explain`."""
-    pages = (ROOT / "README.md", *DOCS.rglob("*.md"), *EXPLANATIONS.glob("*.md"))
+    pages = (ROOT / "README.md", *DOCS.rglob("*.md"), *EXPLANATIONS.rglob("*.md"))
     return {
-        (page.relative_to(EXPLANATIONS if page.parent == EXPLANATIONS else ROOT).as_posix(), command)
+        (page.relative_to(EXPLANATIONS if EXPLANATIONS in page.parents else ROOT).as_posix(), command)
         for page in pages
-        if page not in COMMAND_HELP
         for command in risky_commands(page.read_text(encoding="utf-8"))
     }
