@@ -10,7 +10,7 @@ _PACKAGE = Path(__file__).parents[1]
 # Only the wheel has the manual inside the package. In a checkout it is next to it.
 _ROOT = _PACKAGE / "manual" if (_PACKAGE / "manual").is_dir() else _PACKAGE.parent
 # pyproject.toml puts the same files in the wheel.
-_PAGE_PATTERNS = ("docs/**/*.md", "CHANGELOG.md", "CONTRIBUTING.md")
+_PAGE_PATTERNS = ("docs/**/*.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md")
 
 # Code can look like a heading or a link. These patterns match it first, with no group, so that it can be skipped.
 _CODE_BLOCK = r"^ *```(?s:.*?)^ *```"

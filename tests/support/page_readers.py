@@ -13,7 +13,7 @@ from pathlib import Path
 # Not imported from pages.py: tests/conftest.py imports this module, so every test would then count.
 ROOT = Path(__file__).parents[2]
 MANUAL_TESTS = ROOT / "tests/product/docs"
-PAGE = re.compile(r"docs(/[\w/.-]*)?|(README|CONTRIBUTING|CHANGELOG)\.md")
+PAGE = re.compile(r"docs(/[\w/.-]*)?|(README|ARCHITECTURE|CONTRIBUTING|CHANGELOG)\.md")
 
 
 @cache

@@ -13,7 +13,7 @@ from tests.support.page_readers import ROOT, reads_manual
         ("def test():\n    import tests.support.pages", True),
         ("from tests.product.steps.manual import GENERATED", True),
         ('PAGE = ROOT / "docs" / name', True),
-        ('PAGES = ["docs/reference/messages.md"]', True),
+        ('PAGES = ["docs/producers.md"]', True),
         ('PAGE = ROOT / "README.md"', True),
         ('assert "see docs/workers.md" in output', False),
         ("from tests.conftest import missing", False),

@@ -9,7 +9,8 @@ import pytest
 from tests.product.packaging.tools import run
 
 ROOT = Path(__file__).parents[3]
-SOURCES = ("inboxgen", "templates", "docs", "pyproject.toml", "README.md", "LICENSE", "CHANGELOG.md", "CONTRIBUTING.md")
+PAGES = ("README.md", "ARCHITECTURE.md", "CHANGELOG.md", "CONTRIBUTING.md")
+SOURCES = ("inboxgen", "templates", "docs", "pyproject.toml", "LICENSE", *PAGES)
 UV_VARIABLES_BY_PIP_SETTING = {"index-url": "UV_DEFAULT_INDEX", "cert": "SSL_CERT_FILE"}
 
 
