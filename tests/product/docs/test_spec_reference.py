@@ -5,11 +5,10 @@ import re
 import pytest
 
 from inboxgen.spec import json_schema, load
-from tests.product.docs.spec_reference import runtime_spec_sections, spec_sections
+from tests.product.docs.spec_reference import RUNTIME_KEYS_LABEL, RUNTIME_LABEL, spec_sections
 from tests.support.pages import blocks
 
 PAGE = "\n\n".join(spec_sections())
-RUNTIME_PAGE = "\n\n".join(runtime_spec_sections())
 
 
 def test_the_opening_spec_is_valid_as_shown(tmp_path):
@@ -22,16 +21,11 @@ def test_every_key_has_one_row():
     schema = json_schema()
     keys = [key for definition in (schema, *schema["$defs"].values()) for key in definition["properties"]]
     tables, _, _ = PAGE.partition("## Value types")
-    assert sorted(re.findall(r"^\| `(\w+)` ", tables + RUNTIME_PAGE, re.MULTILINE)) == sorted(keys)
+    assert sorted(re.findall(r"^\| `(\w+)` ", tables, re.MULTILINE)) == sorted(keys)
 
 
-def test_the_first_page_names_every_top_level_key():
-    # A hint advises removing any setting that this page lacks.
-    assert [key for key in json_schema()["properties"] if f"`{key}`" not in PAGE] == []
-
-
-def test_the_pages_have_no_regular_expression_or_escape():
-    assert re.findall(r".*[\\^].*", PAGE + RUNTIME_PAGE) == []
+def test_the_page_has_no_regular_expression_or_escape():
+    assert re.findall(r".*[\\^].*", PAGE) == []
 
 
 @pytest.mark.parametrize(
@@ -48,6 +42,7 @@ def test_the_pages_have_no_regular_expression_or_escape():
         ("## `outbox.publishes.NAME`\n\n", True),
     ],
 )
-def test_only_what_needs_the_runtime_is_on_its_page(start, needs_runtime):
-    assert (start in RUNTIME_PAGE) == needs_runtime
-    assert (start in PAGE) != needs_runtime
+def test_only_what_needs_the_runtime_is_labelled(start, needs_runtime):
+    (section,) = (section for section in re.split(r"(?m)^(?=#+ )", PAGE) if start in section)
+    is_labelled = RUNTIME_LABEL in section or RUNTIME_KEYS_LABEL in section.partition(start)[0]
+    assert is_labelled == needs_runtime
