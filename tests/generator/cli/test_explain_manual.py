@@ -13,7 +13,7 @@ from inboxgen.diagnostics import manual
 from tests.support.pages import DOCS, FENCED_BLOCK, ROOT, blocks
 from tests.support.printed import run_printed
 
-SECTION = "docs/reference/migrations.md#overriding-a-check"
+SECTION = "docs/migrations.md#overriding-a-check"
 
 
 def links(markdown):
@@ -34,7 +34,8 @@ def test_every_link_names_a_section_or_a_file_of_the_repository():
     texts = {page: manual.read(page) for page in manual.pages()}
     sections = {f"{page}#{anchor}" for page, text in texts.items() for anchor in manual.sections(text)}
     for target in links("".join(texts.values())) - sections - texts.keys():
-        assert target.startswith("examples/") or target.endswith(".svg")
+        assert not target.startswith("docs/") or target.endswith(".svg")
+        assert target.partition("#")[0] not in texts, f"{target} is not a section"
         assert (ROOT / target.partition("#")[0]).exists()
 
 
@@ -60,16 +61,20 @@ def test_the_printed_steps_open_their_pages(inboxgen, tmp_path, monkeypatch):
         "inbox: shop\ndialects: [sqlite]\nconsumers: [credit]\nruntime: none\ntransaction: caller\nmigrations: none\n"
     )
     steps = inboxgen("new", "shop.yaml").err + inboxgen("checklist", "shop.yaml").out
-    for page in ("docs/own-loop.md", "docs/sends.md", "docs/route-test.md"):
-        assert run_printed(steps, "inboxgen explain", page) == manual.read(page)
+    for target in ("docs/consuming.md", "docs/side-effects.md", "docs/testing.md#the-route-test"):
+        page, _, anchor = target.partition("#")
+        text = manual.read(page)
+        assert run_printed(steps, "inboxgen explain", target) == (manual.sections(text)[anchor] if anchor else text)
 
 
 @pytest.mark.parametrize(
     ("typed", "suggestion"),
     [
-        ("sends", "docs/sends.md"),
-        ("kafka.md", "docs/brokers/kafka.md"),
-        ("docs/send.md", "docs/sends.md"),
+        ("keys", "Did you mean docs/keys.md?"),
+        ("kafka.md", "Did you mean docs/kafka.md?"),
+        ("docs/key.md", "Did you mean docs/keys.md?"),
+        ("docs/brokers/kafka.md#offsets", "Did you mean docs/kafka.md?"),
+        ("changelog.md", "Did you mean CHANGELOG.md?"),
         ("manul", "manual"),
         (SECTION[:-1], SECTION),
     ],
@@ -80,16 +85,23 @@ def test_a_near_miss_gets_a_suggestion(inboxgen, typed, suggestion):
     assert suggestion in answer.err
 
 
+def test_an_unknown_page_gets_the_list_of_pages(inboxgen):
+    answer = inboxgen("explain", "docs/of-another-release.md#section")
+    assert (answer.code, answer.out) == (2, "")
+    assert "Did you mean" not in answer.err
+    assert re.findall(r"(?m)^  (\S+)$", answer.err) == manual.pages()
+
+
 @pytest.mark.parametrize(
     "name",
     [
-        *("", "#", ".", "..", "docs", "docs/", "docs/reference", "docs/*.md", "R406#fix"),
-        *("docs/../README.md", "docs/site_hooks.py", "pyproject.toml"),
-        pytest.param(str(DOCS / "sends.md"), id="absolute"),
+        *("", "#", ".", "..", "docs", "docs/", "docs/*.md", "R406#fix"),
+        *("docs/../README.md", "docs/throughput.svg", "pyproject.toml"),
+        pytest.param(str(DOCS / "keys.md"), id="absolute"),
         pytest.param(f"docs/{'x' * 10_000}.md", id="long"),
         pytest.param("docs/\0.md", id="null"),
         pytest.param("docs/\udcff.md", id="surrogate"),
-        pytest.param("docs/sends.md#\udcff", id="surrogate in the anchor"),
+        pytest.param("docs/keys.md#\udcff", id="surrogate in the anchor"),
     ],
 )
 def test_any_other_argument_is_a_usage_error(inboxgen, name):
