@@ -29,6 +29,37 @@ from sqlalchemy import create_engine
 def engine():
     return create_engine(os.environ["ORDERS_INBOX_TEST_URL"])
 """
+VERDICTS = """\
+# verdicts.py
+from sqlalchemy import create_engine, text
+from sqlalchemy.exc import DBAPIError
+
+from orders_inbox import classify
+
+engine = create_engine("sqlite:///shop.db", connect_args={"timeout": 0.1})
+
+
+def attempt(sql):
+    try:
+        with engine.begin() as connection:
+            connection.execute(text(sql))
+    except DBAPIError as error:
+        return classify(error)
+    return "committed"
+
+
+columns = "message_id, consumer, received_at"
+print("same marker:", attempt(f"INSERT INTO inbox ({columns}) SELECT {columns} FROM inbox"))
+
+attempt("CREATE UNIQUE INDEX IF NOT EXISTS ix_account_id ON account (id)")
+print("same account:", attempt("INSERT INTO account VALUES (7, 0)"))
+
+credit = "UPDATE account SET balance = balance + 1 WHERE id = 7"
+with engine.begin() as other_writer:
+    other_writer.execute(text(credit))  # holds the write lock until the block ends
+    print("while locked:", attempt(credit))
+print("retry:", attempt(credit))
+"""
 REDELIVER = """\
 # redeliver.py
 import sys
@@ -47,7 +78,9 @@ print(getattr(orders_inbox, "consume_" + sys.argv[1])(sessions, key, message).ou
 def quickstart(tmp_path_factory):
     """Follow the quickstart in real new processes, which find a missing import."""
     terminal = Terminal(tmp_path_factory.mktemp("quickstart"), starts_warm=False)
-    follow(terminal, STEPS)
+    for block in blocks(STEPS):
+        if block.language != "sql":  # The table is only shown.
+            terminal.follow(block)
     return terminal
 
 
@@ -78,6 +111,13 @@ def test_the_quickstart_has_the_readmes_spec_and_installs_what_its_route_imports
     assert imported - sys.stdlib_module_names - set(installed.split()) == {"orders_inbox"}
 
 
+def test_the_quickstart_quotes_the_snapshot():
+    schema = read_page("../golden/orders/postgresql/schema.sql")
+    assert snippets("quickstart.md", "sql") == [schema[schema.index("CREATE TABLE") : schema.index("\nCOMMENT ON")]]
+    (signature,) = re.findall("def handle.*", STEPS)
+    assert signature in read_page("../golden/orders/orders_inbox/handlers/credit.py")
+
+
 @pytest.mark.tier("slow")
 def test_the_route_test_fails_as_the_quickstart_says(terminal):
     route = terminal.directory / "route.py"
@@ -90,7 +130,7 @@ def test_the_route_test_fails_as_the_quickstart_says(terminal):
 def test_rabbitmq_walkthrough(target, terminal):
     ((earlier_markers,),) = query(terminal, "SELECT COUNT(*) FROM inbox")
     target.delete()  # The worker's --declare must create the queue.
-    page, _ = split_at("runtime.md", "The runtime as a dependency")
+    page, _ = split_at("runtime.md", "Replace your own loop")
     page = substitute(page, "amqp://guest:guest@localhost", target.url)
     page = substitute(page, "run credit", f"run credit={target.name}")
     page = substitute(page, 'routing_key="credit"', f'routing_key="{target.name}"')
@@ -111,9 +151,11 @@ def test_rabbitmq_walkthrough(target, terminal):
     assert target.count(".dead") == 0
     assert query(terminal, "SELECT id FROM orders_dead_letters") == []
 
-    cleanup, _ = section("operations.md", "Clean up old rows").split("Without `--dry-run`")
-    follow(terminal, cleanup)
-    assert "\n0 markers would be deleted" in terminal.output
+    cleanup, _ = section("operations.md", "The purge command").split("Without `--dry-run`")
+    retention, regenerate, *_ = blocks(section("operations.md", "Delete old markers"))
+    for block in (retention, regenerate, *blocks(cleanup)):
+        terminal.follow(block)
+    assert re.search("(?m)^0 markers would be deleted", terminal.output)
     terminal.run("python -m orders_inbox purge")
     assert query(terminal, "SELECT COUNT(*) FROM inbox") == [(earlier_markers + 1,)]
 
@@ -123,20 +165,23 @@ def test_rabbitmq_walkthrough(target, terminal):
 def test_testing_page(postgresql_url, terminal, runtime):
     if runtime == "copy":
         terminal.write(snippets("runtime.md", "yaml")[0])
-        terminal.write(snippets("runtime.md", "python")[-1])
+        terminal.write(blocks(section("runtime.md", "4. Test the handler"))[0].text)
         terminal.run("inboxgen new orders.yaml")
     url = postgresql_url.set(drivername="postgresql+psycopg")
     with create_engine(url, poolclass=NullPool).begin() as connection:
         connection.exec_driver_sql("CREATE TABLE account (id INTEGER PRIMARY KEY, balance INTEGER)")
     documented_url = "postgresql+psycopg://postgres@localhost/test"
     actual_url = url.render_as_string(hide_password=False)
-    commands, fixture = split_at("testing.md", "Routes and callbacks under a rollback fixture")
-    follow(terminal, substitute(commands, documented_url, actual_url))
+    commands, _ = split_at("testing.md", "Rollback fixtures")
+    fixture = section("testing.md", "Rollback fixtures")
+    tests, _ = split_at("testing.md", "Run the checks in CI")
+    follow(terminal, substitute(tests, documented_url, actual_url))
     assert " passed" in terminal.output
     assert "skipped" not in terminal.output
+    follow(terminal, commands.removeprefix(tests))
 
     if runtime == "none":
-        terminal.add_extras(extras_of_section("testing.md", "Routes and callbacks under a rollback fixture"))
+        terminal.add_extras(extras_of_section("testing.md", "Rollback fixtures"))
     terminal.write(ENGINE_FIXTURE + "".join(block.text for block in blocks(fixture)))
     terminal.run("python -m pytest -q tests/test_credit.py")
     assert "1 passed" in terminal.output
@@ -192,8 +237,8 @@ def test_the_applications_sessions_replace_the_variable(terminal):
 def test_migration_guide(terminal):
     markers = query(terminal, "SELECT message_id, 'shop', consumer FROM inbox ORDER BY id")
     spec = terminal.directory / "orders.yaml"
-    widening, rename = split_at("migrations.md", "Rename a consumer")
-    for block in blocks(widening + read_page("key-change.md")):
+    changes, rename = split_at("migrations.md", "Rename a consumer")
+    for block in blocks(changes):
         if block.language == "python":
             terminal.write(REDELIVER.format(message_id=markers[0][0], build_key=block.text))
         elif block.text.startswith("key:"):
@@ -215,10 +260,12 @@ def test_migration_guide(terminal):
 
 
 @pytest.mark.tier("slow")
-def test_alembic_commands_of_the_migration_tools_page(terminal):
+def test_alembic_commands_of_the_migration_guide(terminal):
     if not shutil.which("sqlite3"):
         pytest.skip("sqlite3 is not installed")
-    configure, print_sql, *_ = snippets("migration-tools.md", "sh")
+    (_, configure), (_, print_sql) = blocks(
+        section("migrations.md", "Alembic setup") + section("migrations.md", "SQL scripts")
+    )
     terminal.run(configure)
     (first_revision,) = terminal.directory.glob("migrations/versions/*_create_inbox.py")
     terminal.run(substitute(print_sql, "CURRENT_REVISION", first_revision.name.partition("_")[0]))
@@ -230,7 +277,7 @@ def test_alembic_commands_of_the_migration_tools_page(terminal):
 
 @pytest.mark.tier("slow")
 def test_retention_page(terminal):
-    follow(terminal, read_page("retention.md"))
+    follow(terminal, section("operations.md", "Delete old markers"))
     expired, recent, unprocessed, *others = query(terminal, "SELECT id FROM inbox ORDER BY id")
     with closing(sqlite3.connect(terminal.directory / "shop.db")) as connection, connection:
         connection.execute("UPDATE inbox SET received_at = datetime('now', '-40 days')")
@@ -243,9 +290,12 @@ def test_retention_page(terminal):
     assert re.search("GRANT .*DELETE", (terminal.directory / "golden/orders/postgresql/schema.sql").read_text())
 
 
-def test_the_classifier_example_shows_each_verdict_and_commits_its_retry(terminal):
-    follow(terminal, read_page("classifier.md"))
+def test_the_classifier_gives_each_verdict_and_a_retry_commits(terminal):
+    follow(terminal, section("api.md", "Catch a duplicate"))
+    terminal.write(VERDICTS)
+    terminal.run("python verdicts.py")
     assert re.findall(r"Verdict\.(\w+)", terminal.output) == ["DUPLICATE", "CONFLICT", "TRANSIENT"]
+    assert terminal.output.endswith("retry: committed\n")
     # The quickstart credited 10. The other writer and the retry each add 1.
     assert query(terminal, "SELECT balance FROM account WHERE id = 7") == [(12,)]
     assert query(terminal, "SELECT account FROM payment") == [(7,)]
