@@ -268,7 +268,7 @@ def test_the_readme_and_the_help_show_a_spec_that_the_schema_accepts(tree):
     assert yaml.safe_load(in_help) == shown
 
 
-@pytest.mark.parametrize("page", ["../README.md", "quickstart.md", "new-code.md", "standalone.md", "typed-messages.md"])
+@pytest.mark.parametrize("page", ["../README.md", "quickstart.md", "handlers.md", "existing-code.md"])
 def test_each_starting_guide_begins_with_a_spec_that_new_completes(page):
     assert "inbox" not in yaml.safe_load(snippets(page, "yaml")[0])
     # Together, the two options can create a repository's second Alembic environment.

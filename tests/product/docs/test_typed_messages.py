@@ -14,10 +14,12 @@ from pydantic import TypeAdapter, ValidationError
 from tests.product.docs.terminal import Terminal
 from tests.runtime.decoding.support import KAFKA, Package
 from tests.support.generated import generated, package_sources
-from tests.support.pages import blocks, read_page, split_at
+from tests.support.pages import blocks, section, whole_section
 
-PAGE = read_page("typed-messages.md")
-FIRST_EXAMPLE, OWN_MODEL = map(blocks, split_at("typed-messages.md", "Your own Pydantic model"))
+PAGE = whole_section("handlers.md", "Typed messages")
+FIRST_EXAMPLE = blocks(section("handlers.md", "Typed messages"))
+OWN_MODEL = section("handlers.md", "Your own Pydantic model")
+DELIVER_TWICE = "python deliver.py\npython deliver.py"
 SPEC = "inbox: orders\nruntime: none\ndialects: [sqlite]\nconsumers: {credit: {handles: OrderPaid}}\nmessages:\n"
 
 
@@ -41,8 +43,11 @@ def parse(field_type, text):
 @pytest.mark.tier("slow")
 def test_the_example_skips_a_failed_payment_and_stores_nothing_for_an_invalid_one(tmp_path):
     terminal = Terminal(tmp_path)
-    for block in FIRST_EXAMPLE:
+    *steps, output = FIRST_EXAMPLE
+    for block in steps:
         terminal.follow(block)
+    terminal.run(DELIVER_TWICE)
+    terminal.follow(output)
 
     (script,) = (block.text for block in FIRST_EXAMPLE if block.text.startswith("# deliver.py"))
     second_event = script.replace("evt_1", "evt_2")
@@ -57,12 +62,15 @@ def test_the_example_skips_a_failed_payment_and_stores_nothing_for_an_invalid_on
 @pytest.mark.tier("slow")
 def test_the_example_with_an_own_model(tmp_path):
     terminal = Terminal(tmp_path)
-    _spec, generate, handler, *delivery = FIRST_EXAMPLE
-    for block in (*OWN_MODEL, generate):
+    spec, generate, handler, script, output = FIRST_EXAMPLE
+    (entry,) = re.findall("`(OrderPaid: .*?)`", OWN_MODEL)
+    for block in (spec, generate, script, *blocks(OWN_MODEL)):
         terminal.follow(block)
+    terminal.edit("orders.yaml", re.search("OrderPaid: .*", spec.text)[0], entry)
+    terminal.run("inboxgen new orders.yaml")
     terminal.write(handler.text.replace("message.couponCode", "message.coupon"))
-    for block in delivery:
-        terminal.follow(block)
+    terminal.run(DELIVER_TWICE)
+    terminal.follow(output)
 
 
 def test_a_field_is_read_by_its_name_in_the_json():
@@ -85,7 +93,7 @@ def test_a_union_takes_a_refund_for_a_payment_but_an_adapter_for_each_type_does_
         "event": {"type": "refunded", "cents": 5},
         "adapters": {"paid": TypeAdapter(classes.OrderPaid), "refunded": TypeAdapter(classes.Refunded)},
     }
-    union, by_type = re.findall(r"`((?:TypeAdapter\(|adapters\[).+?)`", PAGE)
+    by_type, union = re.findall(r"`((?:TypeAdapter\(|adapters\[).+?)`", PAGE)
     assert eval(union, names).validate_python(names["event"]) == classes.OrderPaid(cents=5)
     assert eval(by_type, names) == classes.Refunded(cents=5)
 
