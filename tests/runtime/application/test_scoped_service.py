@@ -20,7 +20,7 @@ def publish_post(message):
 
 @pytest.fixture(autouse=True)
 def recipe(shop):
-    (scoped,) = (code for code in snippets("applications.md", "python") if "service_session" in code)
+    (scoped,) = (code for code in snippets("existing-code.md", "python") if "publish_post" in code)
     names = {"db": db, "publish_post": publish_post, "service_session": shop.package.service_session}
     exec(scoped, names)
     shop.handle(names["handle"])
