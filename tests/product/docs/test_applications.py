@@ -8,9 +8,35 @@ import pytest
 
 from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
-from tests.support.pages import blocks, snippets, split_at
+from tests.support.pages import blocks, section, snippets
+from tests.support.printed import printed_command
 
-BEFORE_THE_RELAY, _ = split_at("applications.md", "5. Start the relay")
+WITH_AN_OUTBOX = section("frameworks.md", "An application with an outbox")
+ROUTE = """\
+# shop/main.py
+from fastapi import Depends, FastAPI
+from pydantic import BaseModel, Field
+from sqlalchemy.orm import Session
+
+from shop.db import get_db
+from shop.orders_inbox import MessageKey, Paid, consume_credit
+
+app = FastAPI()
+
+
+class Event(BaseModel):
+    id: str = Field(min_length=1, max_length=255)  # MessageKey rejects other lengths
+    account: str
+    amount: int
+
+
+@app.post("/payments")
+def receive_payment(event: Event, db: Session = Depends(get_db)):
+    key = MessageKey(event_id=event.id)
+    message = Paid(account=event.account, amount=event.amount)
+    outcome = consume_credit(db, key, message).outcome
+    return {"outcome": outcome.name}
+"""
 POST_TWICE = """\
 # post_twice.py
 from fastapi.testclient import TestClient
@@ -31,8 +57,10 @@ def test_a_repeated_event_stores_one_payment_and_one_task(tmp_path):
     with closing(sqlite3.connect(tmp_path / "shop.db")) as database:
         database.execute("CREATE TABLE payment (id INTEGER PRIMARY KEY, account TEXT, amount INTEGER)")
 
-        for block in blocks(BEFORE_THE_RELAY):
+        terminal.run(printed_command(WITH_AN_OUTBOX, "inboxgen init"))
+        for block in blocks(WITH_AN_OUTBOX):
             terminal.follow(block)
+        terminal.write(ROUTE)
         terminal.write(POST_TWICE)
         terminal.run("python post_twice.py")
 
@@ -43,6 +71,7 @@ def test_a_repeated_event_stores_one_payment_and_one_task(tmp_path):
     assert json.loads(body) == {"account": "a-7", "amount": 10}
 
 
+CALLER_SPEC = "inbox: orders\ndialects: [sqlite]\ntransaction: caller\nconsumers: [credit]\nretention: 30d\n"
 ROUTE_CONTEXT = """
 from uuid import UUID, uuid4
 
@@ -89,7 +118,7 @@ with SessionLocal() as session:
 
 @pytest.mark.tier("slow")
 @pytest.mark.parametrize(
-    ("page", "runtime"), [("caller-transaction.md", "copy"), ("fastapi.md", "copy"), ("fastapi.md", "none")]
+    ("page", "runtime"), [("existing-code.md", "copy"), ("frameworks.md", "copy"), ("frameworks.md", "none")]
 )
 def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, page, runtime):
     pytest.importorskip("fastapi")
@@ -97,8 +126,7 @@ def test_a_route_that_responds_with_an_error_applies_the_retry(tmp_path, page, r
     route = route.replace("MessageKey(event_id=", "MessageKey(message_id=")  # The two guides have different keys.
     write_application(tmp_path)
     terminal = Terminal(tmp_path)
-    spec = snippets("caller-transaction.md", "yaml")[0].replace("runtime: copy", f"runtime: {runtime}")
-    terminal.write(f"# orders.yaml\n{spec}")
+    terminal.write(f"# orders.yaml\n{CALLER_SPEC}runtime: {runtime}\n")
     terminal.write(f"# main.py\n{ROUTE_CONTEXT}{route}{POST_BEFORE_AND_AFTER_THE_ORDER}")
     terminal.run("inboxgen new orders.yaml --configure; alembic upgrade head")
 

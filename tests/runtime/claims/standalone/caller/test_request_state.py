@@ -276,7 +276,7 @@ def test_the_advice_for_the_manuals_begin_listener_works(app, is_scoped):
 
 
 def deliver_injected(shop, prepare, claim_sessions, lines=()):
-    """Follow "Injected services" in docs/fastapi.md, and return the tenant that the claim had."""
+    """Follow "Injected services" in docs/frameworks.md, and return the tenant that the claim had."""
     db, session = shop.sessions(), claim_sessions()
     prepare(sync(db))
     with sync(session), sync(session).begin():
