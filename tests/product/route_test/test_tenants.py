@@ -101,7 +101,7 @@ ADVISED = {
 FACTORY_FORMS = [form for form in ADVISED if "scoped" not in form]
 HANDLER_SERVICES = [form for form in ADVISED if "service" in form]
 REMEDIES = ADVISED | {
-    "injected": Example(examples("fastapi.md", "After an earlier query")[0]),
+    "injected": Example(examples("frameworks.md", "After an earlier query")[0]),
     "flask consume": Example(SCOPED_CONSUME, SCOPED_WRITE),
 }
 SELECTIONS = {
@@ -447,7 +447,7 @@ def assert_applied_once_for_each_tenant(application, example):
 @pytest.mark.reduced_matrix("*psycopg*")
 @cases(["consume", "consume service"], with_rejected=True)
 def test_the_requests_own_session_needs_no_factory_or_listener(application, form):
-    (route,) = examples("tenants.md", "In a route, pass the request's session")
+    (route,) = examples("tenants.md", "Pass the request's session")
     application.run(lambda: assert_applied_once_for_each_tenant(application, UNADVISED[form]._replace(route=route)))
 
 
