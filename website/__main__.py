@@ -31,13 +31,15 @@ def main() -> int:
     if action == "build":
         return subprocess.call([*ZENSICAL, "build", "--strict"], cwd=PROJECT)
 
-    with subprocess.Popen([*ZENSICAL, "serve"], cwd=PROJECT) as server, suppress(KeyboardInterrupt):
+    with subprocess.Popen([*ZENSICAL, "serve"], cwd=PROJECT) as server:
         try:
             # Zensical watches only the copies.
             while server.poll() is None:
                 time.sleep(1)
                 with suppress(FileNotFoundError):  # An editor can remove a file while it saves it.
                     write_project(generated)
+        except KeyboardInterrupt:
+            return 0
         finally:
             server.terminate()
     return server.returncode
