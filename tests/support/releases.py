@@ -127,7 +127,7 @@ class Tree(Repository):
 
     @classmethod
     def copy_of(cls, released, tmp_path):
-        """Copy a released tree, and delete the lines of its spec that an error says to delete."""
+        """Copy a released tree, and delete the keys of its spec that 0.24 has removed."""
         tree = cls(shutil.copytree(released_tree(released), tmp_path / "tree"))
         if (spec := without_deleted_keys(tree.spec)) != tree.spec:
             (tree.root / SPEC).write_text(spec, encoding="utf-8", newline="")

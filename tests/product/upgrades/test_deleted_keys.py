@@ -1,4 +1,4 @@
-"""A released project whose spec has a deleted key upgrades by following the error."""
+"""A released project whose spec has a deleted key upgrades once the line that the error reports is deleted."""
 
 import re
 import shutil
@@ -6,7 +6,7 @@ import shutil
 import pytest
 
 from inboxgen.model.extras import extras_of
-from tests.support.deleted_keys import without_lines
+from tests.support.deleted_keys import DELETED_LINE, without_deleted_keys
 from tests.support.releases import COMMITS, Tree, oldest_and_latest, recorded, released_path, released_tree
 
 DELETED_KEY = re.compile("on_lock_timeout|scoped_sessions")
@@ -30,9 +30,9 @@ def test_deleting_the_reported_line_keeps_the_package_and_the_history(released, 
     files, lock = tree.files(), tree.lock
     rejected = tree.inboxgen("regenerate")
     assert (rejected.code, tree.files()) == (2, files)
-    assert re.findall("fix: (.*)", rejected.output) == ["delete this line"]
-    (line,) = re.findall(r"orders\.yaml:(\d+):", rejected.output)
-    (tree.root / "orders.yaml").write_text(without_lines(tree.spec, [int(line)]), encoding="utf-8")
+    (line,) = re.findall(r"orders\.yaml:(\d+):\d+: error\[E201\]: unknown key", rejected.output)
+    assert DELETED_LINE.match(tree.spec.splitlines(keepends=True)[int(line) - 1])
+    (tree.root / "orders.yaml").write_text(without_deleted_keys(tree.spec), encoding="utf-8")
     assert [tree.inboxgen(command).code for command in ("regenerate", "check")] == [0, 0]
     assert (tree.lock.head, tree.lock.standalone) == (lock.head, True)
     assert extras_of(tree.lock.inbox) == extras_of(lock.inbox)
