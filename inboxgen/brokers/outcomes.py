@@ -18,34 +18,25 @@ class DeliveryResult(NamedTuple):
 
     Attributes:
         name: A member of the generated `Outcome`, or a description of the error.
-        feature: The `SharedContext` property that enables this result. Empty if every package has it.
     """
 
     name: str
     meaning: str
     action: Action
-    feature: str = ""
-
-    @property
-    def is_outcome(self) -> bool:
-        """Whether the result is returned rather than raised."""
-        return self.name.isupper()
 
 
 DELIVERY_RESULTS = (
     DeliveryResult("PROCESSED", "The marker and the effect are committed.", Action.ACKNOWLEDGE),
     DeliveryResult("DUPLICATE", "An earlier delivery committed them.", Action.ACKNOWLEDGE),
-    DeliveryResult("OUTDATED", "The entity is already at this version or later.", Action.ACKNOWLEDGE, "ignores_older"),
-    DeliveryResult(
-        "IGNORED", "The spec ignores the message. No marker is written.", Action.ACKNOWLEDGE, "ignores_types"
-    ),
+    DeliveryResult("OUTDATED", "The entity is already at this version or later.", Action.ACKNOWLEDGE),
+    DeliveryResult("IGNORED", "The spec ignores the message. No marker is written.", Action.ACKNOWLEDGE),
     DeliveryResult("IN_PROGRESS", "The claim timed out on a lock, or another worker has the lease.", Action.RETRY),
-    DeliveryResult("MISMATCH", "The key was already used with different content.", Action.DEAD_LETTER, "fingerprints"),
-    DeliveryResult("PARKED", "The result of an external effect is unknown.", Action.DEAD_LETTER, "claims"),
+    DeliveryResult("MISMATCH", "The key was already used with different content.", Action.DEAD_LETTER),
+    DeliveryResult("PARKED", "The result of an external effect is unknown.", Action.DEAD_LETTER),
     # If the marker is not done yet, this outcome has a `retry_after`, which takes precedence.
-    DeliveryResult("LEASE_LOST", "The handler finished after losing its claim.", Action.ACKNOWLEDGE, "external"),
+    DeliveryResult("LEASE_LOST", "The handler finished after losing its claim.", Action.ACKNOWLEDGE),
     DeliveryResult("TRANSIENT, by `classify`", "A transient database error. Not counted.", Action.BACK_OFF),
-    DeliveryResult("`NotApplied`", "The external effect did not happen. Not counted.", Action.BACK_OFF, "external"),
+    DeliveryResult("`NotApplied`", "The external effect did not happen. Not counted.", Action.BACK_OFF),
     DeliveryResult(
         "`AtomicityError` with `misconfigured` set",
         "The session, engine or table is unsafe, so the handler did not run. Not counted.",

@@ -5,9 +5,9 @@ the fork watcher, which they keep on SQLAlchemy's objects under names that start
 `inboxgen_`. A copy that expected other names or methods could silently skip a guard.
 """
 
-from typing import NoReturn
+from types import SimpleNamespace
 
-from sqlalchemy import Pool, exc
+from sqlalchemy import Pool
 
 # Increase it with any change to what the copies share.
 VERSION = 2
@@ -26,19 +26,6 @@ _MISMATCH = (
 def check_version(package: str) -> None:
     """Raise RuntimeError if an inbox with another version of the core is imported."""
     if not hasattr(Pool, _FIRST_CORE):
-        setattr(Pool, _FIRST_CORE, _FirstCore(package))
+        setattr(Pool, _FIRST_CORE, SimpleNamespace(version=VERSION))
     if getattr(getattr(Pool, _FIRST_CORE), "version", None) != VERSION:
         raise RuntimeError(_MISMATCH.format(package))
-
-
-class _FirstCore:
-    def __init__(self, package: str) -> None:
-        self.version = VERSION
-        self._package = package
-
-    def is_inherited(self, _connection: object) -> NoReturn:
-        """Stop a core without a version, which calls this before each claim.
-
-        That core treats this error as an outage, and so dead-letters no message.
-        """
-        raise exc.DisconnectionError(_MISMATCH.format(self._package))

@@ -64,7 +64,7 @@ def test_the_outcomes_page(golden: Golden) -> None:
 def test_each_outcome_has_its_documented_action(package, deliveries, monkeypatch):
     decisions = {outcome: decide(deliveries, package.Handled(outcome), monkeypatch) for outcome in package.Outcome}
     assert {outcome.name: decision.action.name for outcome, decision in decisions.items()} == {
-        end.name: end.action.name for end in DELIVERY_RESULTS if end.is_outcome
+        end.name: end.action.name for end in DELIVERY_RESULTS if end.name.isupper()
     }
 
 
@@ -104,7 +104,7 @@ def test_each_error_has_its_documented_action(package, deliveries, monkeypatch):
         "`PoisonMessage`": [package._core.deliveries.header_attempts_sync.PoisonMessage()],
         "Any other error": [ValueError("no such account"), TimeoutError()],
     }
-    assert list(rows) == [end.name for end in DELIVERY_RESULTS if not end.is_outcome]
+    assert list(rows) == [end.name for end in DELIVERY_RESULTS if not end.name.isupper()]
     for end in DELIVERY_RESULTS:
         for error in rows.get(end.name, []):
             decision = decide(deliveries, error, monkeypatch)
