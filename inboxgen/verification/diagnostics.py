@@ -1,5 +1,7 @@
 """Report drift and the results of the checks as diagnostics."""
 
+from collections.abc import Iterable
+from dataclasses import dataclass, field
 from pathlib import PurePosixPath
 
 import sqlalchemy as sa
@@ -10,10 +12,11 @@ from inboxgen.dialects.checks import all_probes
 from inboxgen.dialects.database import Database
 from inboxgen.model import Inbox
 from inboxgen.model.deployed import Deployed
+from inboxgen.runtime.operations.probe.checks import Check
+from inboxgen.runtime.operations.probe.execution import find_problems
 from inboxgen.runtime.operations.probe.texts import CONSEQUENCES, ESSENTIAL, WARNINGS
 from inboxgen.runtime.support.shell import quote
 from inboxgen.verification.drift import Difference, Drift, find_drift
-from inboxgen.verification.probing import run_probes
 
 _NOT_OURS = (
     "The definition is not the inbox's, so a revision may have mistaken another application's object for its own. "
@@ -37,6 +40,23 @@ _REPAIRS = {
         "Give that index another name. If the revision has already run, create the inbox's index as in {script}"
     ),
 }
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """A row that a check returned. `found` describes it in a sentence."""
+
+    check: str
+    found: str
+    fix: str
+
+
+@dataclass(slots=True)
+class Results:
+    """The failed checks, and the reason for each check that could not run."""
+
+    failures: list[Failure] = field(default_factory=list)
+    unknown: dict[str, str] = field(default_factory=dict)
 
 
 def verify_database(
@@ -120,3 +140,34 @@ def _describe(difference: Difference, inbox: Inbox, database: Database, spec: Lo
         f"and restore the definition in {script}"
     )
     return Diagnostic(spec, "V702", difference.description, "The generated code depends on the spec's schema", fix)
+
+
+def run_probes(connection: sa.Connection, probes: Iterable[Check], tenant: str) -> Results:
+    """Run the checks of the generated `probe` command, each in a transaction that is rolled back.
+
+    Raises DBAPIError if the connection is lost.
+    """
+    results = Results()
+    for probe in probes:
+        if probe.name == "rights" and any(failure.check == "standby" for failure in results.failures):
+            results.unknown[probe.name] = "the server is read-only"
+            continue
+        check = probe.for_tenant(tenant)
+        try:
+            problems = find_problems(connection, check)
+        except exc.DBAPIError as error:
+            if error.connection_invalidated:
+                raise
+            reason = " ".join(str(error.orig).split())
+            if probe.name != "rights":
+                results.unknown[probe.name] = reason
+                continue
+            problems = [(check, (reason,))]  # This check fails by raising an error.
+        finally:
+            connection.rollback()
+        for failed, row in problems:
+            if row[0] is None:
+                results.unknown[probe.name] = "insufficient privileges"
+            else:
+                results.failures.append(Failure(check.name, *failed.describe(row)))
+    return results

@@ -8,9 +8,9 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import IO, AnyStr
 
+from ..support import exact_json
 from ..support.command_results import CommandResult
 from ..support.text import printable
-from . import exact_json
 
 
 def escape_unencodable_output() -> None:

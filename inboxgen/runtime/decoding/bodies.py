@@ -1,15 +1,22 @@
 """Turns the bytes of a body into data, by its media type."""
 
+import re
+import zlib
 from contextlib import suppress
 from dataclasses import dataclass
 
-from .compression import decompress_gzip
-from .errors import Undecodable
+from .errors import TooLarge, Undecodable
 from .forms import Form, MultipartForm, parse_urlencoded
 from .items import Item
 from .json_text import GZIP_MAGIC, parse_json
 from .kafka_records import TombstoneBody, is_tombstone
 from .values import Value, text_if_utf8
+
+# Empty gzip members add nothing to the size, but each takes time to read.
+MAX_GZIP_MEMBERS = 10_000
+_CHUNK_BYTES = 16 * 1024  # zlib copies the input that is left after each member.
+_GZIP_FORMAT = 16 + zlib.MAX_WBITS
+_NOT_PADDING = re.compile(b"[^\0]")
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -61,3 +68,27 @@ class ByMediaType:
         if media_type.startswith("text/") or media_type.endswith("xml"):
             return text_if_utf8(content)
         return content
+
+
+def decompress_gzip(content: bytes, limit: int) -> bytes:
+    """Return the content of all gzip members, at most `limit` bytes together."""
+    output = bytearray()
+    position = 0
+    for _ in range(MAX_GZIP_MEMBERS):
+        member = zlib.decompressobj(_GZIP_FORMAT)
+        while not member.eof:
+            chunk = content[position : position + _CHUNK_BYTES]
+            if not chunk:
+                raise Undecodable("the body is not valid gzip: it is truncated")
+            try:
+                output += member.decompress(chunk, limit + 1 - len(output))
+            except zlib.error as error:
+                raise Undecodable(f"the body is not valid gzip: {error}") from None
+            if len(output) > limit:
+                raise TooLarge(f"the decompressed body has more than {limit} bytes")
+            position += len(chunk) - len(member.unused_data)
+        following = _NOT_PADDING.search(content, position)
+        if following is None:
+            return bytes(output)
+        position = following.start()
+    raise TooLarge(f"the body has more than {MAX_GZIP_MEMBERS} gzip members")

@@ -9,6 +9,7 @@ from typing import Any, cast
 from sqlalchemy import Connection
 from sqlalchemy.orm import Session, scoped_session
 
+from ..claims.api_sync import new_task_lock
 from ..claims.current_session_sync import AnySession, Factory, current_session
 from ..claims.errors import AtomicityError
 from ..claims.inbox import Inbox
@@ -17,7 +18,6 @@ from .binds import Binds
 from .detached import watch_detached, watch_merges
 from .follow_ups import FollowUps
 from .request_state import Request, RequestState
-from .turns_sync import in_turn
 from .write_log import (
     EARLY_COMMIT,
     LOST_WRITE,
@@ -27,6 +27,8 @@ from .write_log import (
     watch_commit,
     watch_service,
 )
+
+_TURN = "inboxgen_service_turn"  # On the outer session, while a service flushes it.
 
 
 class ServiceSessions:
@@ -171,3 +173,29 @@ class ServiceSessions:
     def _end(self, outer: Session, log: WriteLog) -> None:
         ended = (session for session in self._sessions)
         watch_commit(outer, log, *ended)
+
+
+@contextmanager
+def in_turn(
+    outer: Session, service: AbstractContextManager[Session]
+) -> Generator[Session, None, None]:
+    """Enter `service`, after any service that is starting on `outer` at this time.
+
+    A service starts with a flush of the outer session, and a second flush would raise.
+    `asyncio.gather` can hide that error, and the hold does not see it. So a service
+    that arrives during this flush waits until the earlier ones have ended. No other
+    service waits, because the first one may be waiting for it.
+    """
+    shared = vars(outer)
+    turn: Any = shared.get(_TURN)
+    is_first = turn is None and bool(outer.new or outer.dirty or outer.deleted)
+    if is_first:
+        turn = shared[_TURN] = new_task_lock()
+    try:
+        with turn or nullcontext(), service as inner:
+            if is_first:
+                del shared[_TURN]
+            yield inner
+    finally:
+        if is_first and shared.get(_TURN) is turn:  # The flush has failed.
+            del shared[_TURN]

@@ -20,7 +20,7 @@ from kombu import Connection, Queue
 from sqlalchemy import Engine, text
 from sqlalchemy.orm import sessionmaker
 
-from inboxgen.runtime.brokers.celery.requests import read_request
+from inboxgen.runtime.brokers.celery.tasks import read_request
 from tests.brokers.transport.celery_worker import SPEC, Tasks, messages, unreachable_backend
 from tests.brokers.transport.fault_proxy import FaultProxy
 from tests.brokers.transport.frameworks import FrameworkWorker, connections
@@ -149,7 +149,7 @@ def take(target: Tasks, engine: Engine, message: dict[str, Any], *changes: Chang
 
 @pytest.mark.parametrize(("key", "effects"), [("request.id", 1), ("__import__('uuid').uuid4().hex", 2)])
 def test_task_id_is_the_key(key: str, effects: int, engine: Engine, redis: Tasks) -> None:
-    change = Change("_core/brokers/celery/requests", '"message_id": request.id', f'"message_id": {key}')
+    change = Change("_core/brokers/celery/tasks", '"message_id": request.id', f'"message_id": {key}')
     for _ in range(2):
         take(redis, engine, {"id": "m"}, change)
     assert shop.count_credits(engine, "m") == effects
@@ -211,7 +211,7 @@ class SilentAtFirstPublish(LosesFirstPublish):
 
 
 def test_retry_replaces_a_silent_connection(engine: Engine, rabbitmq: Tasks, monkeypatch) -> None:
-    monkeypatch.setattr(f"{package(spec=SPEC).__name__}._core.brokers.celery.retry_connection.CONFIRM_SECONDS", 1)
+    monkeypatch.setattr(f"{package(spec=SPEC).__name__}._core.brokers.celery.tasks.CONFIRM_SECONDS", 1)
     server = urlsplit(RABBITMQ)
     with ThreadPoolExecutor(1) as threads, closing(SilentAtFirstPublish(server.hostname, server.port)) as proxy:
         rabbitmq.app.conf.broker_write_url = proxy.over(RABBITMQ)

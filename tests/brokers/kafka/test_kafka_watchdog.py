@@ -15,10 +15,10 @@ pytest.importorskip("confluent_kafka")
 
 PROGRAM = """
 import ctypes, io, sys, threading, time, types
-from inboxgen.runtime.brokers.kafka import groups, watchdog
+from inboxgen.runtime.brokers.kafka import groups
 
 sys.stderr = io.StringIO()
-watchdog.FROZEN_SECONDS = 2
+groups.FROZEN_SECONDS = 2
 hold_gil = ctypes.PyDLL(None).sleep
 
 def close(client_close):

@@ -727,13 +727,13 @@ def test_message_is_processed_although_its_crashes_cannot_be_counted(rabbit, mon
 
 @version_4_only
 def test_only_the_first_connection_waits_for_an_owner_queue_that_does_not_answer(rabbit, monkeypatch):
-    ownership = rabbit.module("ownership")
+    receiver = rabbit.module("receiver")
     hold = Mock(side_effect=TimeoutError)
-    monkeypatch.setattr(ownership.Client, "hold", hold)
-    monkeypatch.setattr(ownership, "_skipped_until", {})
+    monkeypatch.setattr(receiver.Client, "hold", hold)
+    monkeypatch.setattr(receiver, "_skipped_until", {})
     target = rabbit.queue(CLASSIC)
     for now, waits in ((0, 1), (59, 1), (61, 2)):
-        monkeypatch.setattr(ownership, "monotonic", Mock(return_value=now))
+        monkeypatch.setattr(receiver, "monotonic", Mock(return_value=now))
         rabbit.open(target.name)
         assert hold.call_count == waits
 

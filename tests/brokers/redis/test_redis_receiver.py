@@ -145,7 +145,7 @@ def test_dead_letter_has_its_position_and_keeps_the_producers_fields(stream, run
 @pytest.fixture
 def read(run, monkeypatch, caplog):
     """A function that reads some entries, and returns the numbers of the losses that this has logged."""
-    monkeypatch.setattr(module("_core.brokers.redis.trimming"), "_CHECK_SECONDS", 0)
+    monkeypatch.setattr(module("_core.brokers.redis.receiver"), "_TRIM_CHECK_SECONDS", 0)
 
     def read_entries(receiver, count=100):
         caplog.clear()

@@ -228,7 +228,7 @@ def test_a_package_without_scoped_sessions_runs_services(app):
 
 
 SERVICES = {"services/sessions_sync", "sessions/rebinding_sync", "services/__init__", "services/write_log"}
-SERVICES |= {"services/turns_sync", "services/detached", "services/follow_ups", "services/function_writes"}
+SERVICES |= {"services/detached", "services/follow_ups", "services/function_writes"}
 SERVICES |= {"services/listeners", "support/__init__", "support/optional_internals", "support/own_modules"}
 SERVICES |= {"services/binds", "services/request_info", "services/request_state", "support/dialects"}
 SERVICES |= {"sessions/__init__"}

@@ -5,7 +5,7 @@ from datetime import date
 
 import pytest
 
-from inboxgen.runtime.dead_letters.commands.redaction import Redactor
+from inboxgen.runtime.dead_letters.commands.views import Redactor
 from inboxgen.runtime.dead_letters.headers import read_headers, write_headers
 from tests.runtime.dead_letters.letter_states import kill
 

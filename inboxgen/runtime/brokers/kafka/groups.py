@@ -1,8 +1,11 @@
 """Reads and commits a consumer group's offsets in one topic."""
 
-from collections.abc import Callable, Iterable
+import faulthandler
+from collections.abc import Callable, Generator, Iterable
+from contextlib import contextmanager
 from datetime import datetime
 from functools import partial
+from threading import Event, Lock, Thread
 from time import sleep
 from typing import Any
 
@@ -12,7 +15,6 @@ from .checkpoints import Checkpoint
 from .retries import is_transient, retry
 from .settings import KafkaSettings
 from .topics import Topic
-from .watchdog import exiting_if_frozen
 
 _Listener = Callable[[list[TopicPartition]], None]
 _LEAVE_SECONDS = 0.1  # usually long enough for a closing client to leave its group
@@ -27,6 +29,13 @@ REBALANCE_ERRORS = (
 # If an outage interrupts the request for the topic's metadata, librdkafka does not join
 # the group until its next periodic refresh. By default, that takes five minutes.
 _DEFAULT_SETTINGS = {"topic.metadata.refresh.interval.ms": 30_000}
+
+FROZEN_SECONDS = 20
+_STDERR = 2  # sys.stderr may have been replaced by an object without a descriptor
+
+# A process has only one faulthandler timer, so simultaneous blocks share it.
+_lock = Lock()
+_blocks: set[Event] = set()
 
 
 class Group:
@@ -180,3 +189,41 @@ def _checked(results: list[TopicPartition]) -> list[TopicPartition]:
         if result.error is not None:
             raise KafkaException(result.error)
     return results
+
+
+@contextmanager
+def exiting_if_frozen() -> Generator[None, None, None]:
+    """Print all stacks and exit with code 1 if the interpreter freezes in the block.
+
+    The Kafka client can hang while it holds the GIL. No Python code can run then, not
+    even a signal handler, but faulthandler's timer can. A thread keeps resetting that
+    timer, so a call that only waits for Kafka may take any time.
+
+    The process has only one such timer, so closing a client cancels the application's
+    own `dump_traceback_later()`, or pytest's `faulthandler_timeout`.
+    """
+    ended = Event()
+    try:
+        with _lock:
+            _blocks.add(ended)
+            _reset_timer()
+        Thread(target=_keep_resetting, args=(ended,), daemon=True).start()
+        yield
+    finally:
+        ended.set()
+        with _lock:
+            _blocks.discard(ended)
+            _reset_timer()
+
+
+def _keep_resetting(ended: Event) -> None:
+    while not ended.wait(FROZEN_SECONDS / 20):
+        with _lock:
+            _reset_timer()
+
+
+def _reset_timer() -> None:
+    if _blocks:
+        faulthandler.dump_traceback_later(FROZEN_SECONDS, exit=True, file=_STDERR)
+    else:
+        faulthandler.cancel_dump_traceback_later()

@@ -12,20 +12,28 @@ alone, in a database outage, and to change its prefetch count. Before RabbitMQ 4
 node's crash does not requeue a canceled consumer's messages.
 """
 
+import re
 from collections.abc import Sequence
 from contextlib import suppress
+from logging import Logger
 from time import monotonic
+from urllib.parse import quote, unquote
 
 from ...deliveries.decisions import Decision, Unusable
-from ...worker.protocol import Message, Rejected, Subscription
+from ...worker.protocol import (
+    SEPARATE_QUEUES,
+    Message,
+    Rejected,
+    SharedSource,
+    Subscription,
+)
 from ...worker.receiver_async import Receiver
 from . import checks
-from .amqp import Content, Incoming
+from .amqp import ChannelError, Content, Incoming
 from .consumer_async import Consumer
 from .conversion import SUSPECT_HEADER
-from .flavor_async import Converter, header_size, new_client
+from .flavor_async import Client, Converter, header_size, new_client
 from .nodes import avoid_node
-from .ownership_async import claim_queue
 from .publisher_async import Publisher
 from .queues import dead_letter_queue, delay_queue
 from .settings import RabbitSettings
@@ -38,6 +46,17 @@ _DELIVERY_SECONDS = 1  # the wait for a message that is known to be in the queue
 _BATCH_LINGER_SECONDS = 0.02
 _SLOW_HANDLER_SECONDS = 5
 _HEADER_RESERVE = 2048  # bytes, for the headers that RabbitMQ adds to a copy
+
+# RabbitMQ only compares the arguments that it knows. This one can hold any text.
+_OWNER_ARGUMENT = "x-dead-letter-routing-key"
+_CURRENT_OWNER = re.compile(r"but current is '(?P<name>[^']*)'")
+_UNCHECKED = "cannot check for other consumers of %s: %s"
+# An auto-delete queue would remain if its worker stopped before subscribing.
+_EXPIRY_MILLISECONDS = 60_000
+# A classic queue does not answer while its only node is down. A worker opens its
+# connections one after the other, so only the first may wait for that timeout.
+_SKIP_SECONDS = 60
+_skipped_until: dict[str, float] = {}  # by broker URL
 
 
 class RabbitReceiver(Receiver[Incoming]):
@@ -261,3 +280,36 @@ class RabbitReceiver(Receiver[Incoming]):
     ) -> None:
         await self._publisher.publish(message, queue, copy)
         await self.acknowledge([message])
+
+
+async def claim_queue(client: Client, subscription: Subscription, log: Logger) -> None:
+    """Reserve the subscription's queue while connected, or raise SharedSource.
+
+    AMQP cannot list a queue's consumers. Instead, each worker subscribes to an empty
+    queue, `<queue>.owner`, which has the consumer's name in an argument. RabbitMQ
+    rejects a declaration with another name, and deletes that queue when its last worker
+    disconnects.
+    """
+    queue, owner = subscription.source, subscription.owner
+    if monotonic() < _skipped_until.get(subscription.url, 0):
+        log.info(_UNCHECKED, queue, "an earlier check timed out")
+        return
+    arguments = {
+        "x-queue-type": "classic",
+        "x-expires": _EXPIRY_MILLISECONDS,
+        "x-dead-letter-exchange": "",
+        _OWNER_ARGUMENT: quote(owner),
+    }
+    try:
+        await client.hold(f"{queue}.owner", arguments)
+    except TimeoutError:
+        _skipped_until[subscription.url] = monotonic() + _SKIP_SECONDS
+        log.warning(_UNCHECKED, queue, f"the node of {queue}.owner did not respond")
+    except ChannelError as error:
+        reply = str(error)
+        if f"inequivalent arg '{_OWNER_ARGUMENT}'" not in reply:
+            log.info(_UNCHECKED, queue, reply)  # the permission is optional
+            return
+        current = _CURRENT_OWNER.search(reply)  # a long reply is truncated
+        other = unquote(current["name"]) if current else "(unknown)"
+        raise SharedSource(other, owner, f"queue {queue}", SEPARATE_QUEUES) from None

@@ -9,6 +9,7 @@ first, and return it at any time.
 from argparse import Namespace
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from itertools import chain
 from typing import Any
 
@@ -19,12 +20,11 @@ from ...decoding.decoder import Decoder
 from ...operations.status.state import HoldingRequest, MarkerRow, State, Status
 from ...support.command_results import CommandError, CommandResult
 from ...support.text import printable
-from ..letter import Row
+from ..letter import Row, has_body
 from ..status import DEAD, IN_FLIGHT
 from .ending_requests import end_requests
-from .ignored import find_ignored
-from .letters import pages
-from .replay_steps import ClaimResolver
+from .letters import Letters, pages
+from .replay_steps import ClaimResolver, delivery_of
 from .selection import Selection
 from .with_letters import MessagesWithLetters
 
@@ -267,3 +267,34 @@ def _describe_claims(claims: Sequence[MarkerRow], would_be: str) -> list[str]:
 def _describe_claim(claim: MarkerRow) -> str:
     key = " ".join(f"{name}={value}" for name, value in claim.key.items())
     return printable(f"  {claim.consumer}, {key} ({claim.state})")
+
+
+def find_ignored(
+    connection: sa.Connection,
+    letters: Letters,
+    decoder: Decoder[Any],
+    ids: Sequence[int],
+) -> dict[int, str]:
+    """Return the type of each dead letter whose type was since added to `ignore`."""
+    found: dict[int, str] = {}
+    fields = letters.store.column.keys()
+    for letter_id in ids:  # One at a time, because a body can be large.
+        for row in filter(has_body, letters.select(connection, fields, [letter_id])):
+            # Keep a row that cannot be read. A user's decoder can raise any error.
+            with suppress(Exception):
+                if types := _ignored_types(letters, decoder, row):
+                    found[letter_id] = ", ".join(sorted(types))
+    return found
+
+
+def _ignored_types(letters: Letters, decoder: Decoder[Any], row: Row) -> set[str]:
+    """Return the types of the row's messages, if its consumer ignores all of them."""
+    store = letters.store
+    delivery = delivery_of(row)
+    if row["message_key"] or store.identities.shares_body(delivery.headers):
+        items = [decoder.item_of(delivery)]
+    else:  # The body may have failed before it was split.
+        items = list(decoder.items_of(delivery))
+    consumer = store.inbox.name_in_spec(row["consumer"])
+    types = [decoder.ignored_types(consumer, item) for item in items]
+    return {name for names in types for name in names} if all(types) else set()

@@ -21,11 +21,14 @@ when it began. `reason` is:
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
+from math import inf
 from secrets import token_bytes
+from time import monotonic
 from typing import Any, NamedTuple
 
 import sqlalchemy as sa
+from sqlalchemy import Connection
 
 from ...dead_letters import request_identities as identities
 from ...dead_letters.headers import stored_headers
@@ -46,10 +49,9 @@ from ...decoding.own_decoder import listing_withheld_headers
 from ...deliveries.counters import ATTEMPTS_HEADER
 from ...deliveries.rules import MAX_REQUEST_DELAY_SECONDS, backoff_seconds
 from ...support.dialects import dialect_name
-from ...support.queries import skip_uncommitted
+from ...support.queries import read_clock, skip_uncommitted
 from ...support.text import describe
 from ...worker.protocol import Message
-from .database_clock import DatabaseClock
 
 LEASE_SECONDS = 10
 # A request that has been due for longer has no worker, or too few.
@@ -59,6 +61,26 @@ MAX_ROWS = 500  # in one statement, which is within every limit on parameters
 # A poll ends with the request whose body reaches this total, so it takes at least one.
 MAX_BYTES = 8 * 2**20
 _MAX_ERROR_LENGTH = 1000
+
+_SYNCHRONIZE_SECONDS = 60
+
+
+class DatabaseClock:
+    """Tells the database's time, without a query for each reading.
+
+    The routes and the workers share that time, even if a host's clock is wrong.
+    """
+
+    def __init__(self) -> None:
+        # The database's time, and this process's monotonic time at that moment.
+        self._reading = (datetime.now(UTC), -inf)
+
+    def now(self, connection: Connection) -> datetime:
+        """Return the current time, in UTC."""
+        time, read_at = self._reading
+        if monotonic() > read_at + _SYNCHRONIZE_SECONDS:
+            time, read_at = self._reading = read_clock(connection), monotonic()
+        return time + timedelta(seconds=monotonic() - read_at)
 
 
 class Place(NamedTuple):

@@ -159,7 +159,7 @@ def test_the_route_reports_a_forgotten_worker(queued, caplog):
 
 def test_a_host_with_a_wrong_clock_does_not_delay_its_requests(queued, monkeypatch):
     server = queued(GITHUB)
-    clock = server.package.core("webhooks.queue.database_clock")
+    clock = server.package.core("webhooks.queue.table")
 
     class NextYear(datetime):
         @classmethod

@@ -1,6 +1,7 @@
 """Reads and writes JSON without rounding its numbers."""
 
 import json
+from collections.abc import Callable
 from secrets import token_hex
 from typing import Any
 
@@ -20,7 +21,9 @@ def loads(content: str | bytes) -> object:
     return json.loads(content, parse_float=Number, parse_int=Number)
 
 
-def dumps(value: object, **options: Any) -> str:
+def dumps(
+    value: object, default: Callable[[Any], str | Number] = str, **options: Any
+) -> str:
     """Serialize like `json.dumps`, but write each Number with its original digits."""
     # The encoder writes a number only from a float, so it gets a placeholder instead.
     # The placeholder is random, because a sender could put a fixed one in a string.
@@ -28,9 +31,10 @@ def dumps(value: object, **options: Any) -> str:
     numbers: list[Number] = []
 
     def encode(item: object) -> str:
-        if not isinstance(item, Number):
-            return str(item)
-        numbers.append(item)
+        encoded = item if isinstance(item, Number) else default(item)
+        if isinstance(encoded, str):
+            return encoded
+        numbers.append(encoded)
         return placeholder
 
     first, *rest = json.dumps(value, default=encode, **options).split(
