@@ -12,7 +12,7 @@ from inboxgen.lint.values import Call, Class, Function, Manager
 
 _WRITE_NEW = (
     "write `with claim_..._batch(session, pairs) as new:`, or `async with` in async code, "
-    "and do the work only for the items of `new`"
+    "and run your code only for the items of `new`"
 )
 _COMMIT_AFTER_BLOCK = (
     "write every item inside the block, and commit only after it; to commit in chunks, give each chunk its own block"

@@ -7,7 +7,7 @@ from dataclasses import replace
 from inboxgen.lint.rules import Violation, at_call
 from inboxgen.lint.values import Call, Scope
 
-TEST_RESULT = "write `if claim_...(session, key):`, and put the work under it"
+TEST_RESULT = "write `if claim_...(session, key):`, and put your code under it"
 
 
 def check_claim(claim: Call, *, is_async: bool) -> Iterator[Violation]:

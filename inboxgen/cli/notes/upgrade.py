@@ -14,7 +14,7 @@ _FIRST_WITHOUT_WARNINGS = release_numbers("0.25.0")
 _SNAPSHOT_WARNING = (
     "warning: on MySQL and MariaDB, `begin`, `consume_*` with a request's session, and the generated Flask route "
     "no longer start a new snapshot\n"
-    "  If the request has already run a query, the work does not see rows that were committed since, "
+    "  If the request has already run a query, your code does not see rows that were committed since, "
     "even after it takes a lock.\n"
     '  Before you deploy, pass isolation_level="READ COMMITTED" to create_engine. '
     "Or commit before the call, and select any tenant again.\n"

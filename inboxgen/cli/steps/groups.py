@@ -41,7 +41,7 @@ def group_steps(inbox: Inbox, plan: Plan) -> list[str]:
             f"decide where {consumer.name} starts: a new {rule.term} {group!r} will read the whole history, "
             "and process every old message",
             f"To skip those, create it before you deploy: `{command.format(group=quote(group))}`.{filters}",
-            f"If it takes over another consumer's work, stop that one with no message pending, and {takeover}.",
+            f"If it takes over another consumer's job, stop that one with no message pending, and {takeover}.",
         )
         steps.append("\n     ".join(lines))
     return steps

@@ -21,5 +21,5 @@ def isolation_steps(inbox: Inbox, plan: Plan) -> list[str]:
         return []
     return [
         'on MySQL and MariaDB only, pass isolation_level="READ COMMITTED" to create_engine, '
-        f"or a message's work can read outdated rows\n     {ISOLATION_GUIDE}"
+        f"or your code can read outdated rows\n     {ISOLATION_GUIDE}"
     ]

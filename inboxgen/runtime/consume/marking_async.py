@@ -20,7 +20,7 @@ from ..claims.errors import NO_MARKER, RefusedWithoutMarker
 from ..claims.hold_statements import UNSTREAMED
 from ..guards.guard import Guard
 from ..guards.other_commits import OtherCommits
-from ..inbox.definition import Aliased, Codec, InboxDefinition, Key, Step
+from ..inbox.definition import Aliased, Codec, InboxDefinition, Key, MarkerStatement
 from ..inbox.markers import expect_none, read_marker, store_result
 from ..inbox.outcomes import Report
 from ..sessions.factories_async import (
@@ -103,7 +103,7 @@ class Marking(Generic[_S, _R]):
         self,
         message: _M,
         handler: Callable[[_S, _M], Awaitable[_R]],
-        step: Step | None = None,
+        step: MarkerStatement | None = None,
     ) -> Report[_R]:
         """Like consume(), for a session without a transaction. It may need several."""
         attempt = await run_restartable(
@@ -186,7 +186,10 @@ class Marking(Generic[_S, _R]):
             return await self._read(begun, guard.backend.find)
 
     async def _attempt(
-        self, message: _M, handler: Callable[[_S, _M], Awaitable[_R]], step: Step | None
+        self,
+        message: _M,
+        handler: Callable[[_S, _M], Awaitable[_R]],
+        step: MarkerStatement | None,
     ) -> Report[_R] | Exception:
         """Claim the message, run `handler` and commit.
 
@@ -215,7 +218,7 @@ class Marking(Generic[_S, _R]):
         connection: AsyncConnection,
         guard: Guard,
         values: dict[str, object],
-        step: Step | None = None,
+        step: MarkerStatement | None = None,
     ) -> _Conflict | None:
         """Write the marker. Return None on success, or the conflict that stopped it."""
         if not self.consumer:

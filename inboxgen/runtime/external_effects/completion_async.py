@@ -8,7 +8,7 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.ext.asyncio import AsyncSession
 
 from ..claims.classifier import Verdict
-from ..inbox.definition import Codec, InboxDefinition, Step
+from ..inbox.definition import Codec, InboxDefinition, MarkerStatement
 from ..inbox.markers import expect_none
 from ..inbox.outcomes import Report
 from ..support.text import describe
@@ -35,7 +35,9 @@ async def complete(
     if inbox.result and not _can_store(lease, result, codec):
         codec = None
     marking = lease.marking(codec)
-    step = Step(lease.effects.statements.complete, {"inbox__token": lease.token})
+    step = MarkerStatement(
+        lease.effects.statements.complete, {"inbox__token": lease.token}
+    )
     last_reason = None
     while True:
         try:

@@ -13,7 +13,7 @@ from ..claims.database import Database
 from ..consume.marking_async import Marking
 from ..consume.restart_async import run_restartable
 from ..consume.transactions_async import transaction
-from ..inbox.definition import Codec, InboxDefinition, Key, Step
+from ..inbox.definition import Codec, InboxDefinition, Key, MarkerStatement
 from ..inbox.outcomes import Report
 from ..sessions.factories_async import Factory, as_scoped, require_factory, unscoped
 from .effects import ExternalEffects, tenant_of
@@ -80,7 +80,7 @@ class Lease:
         values: Mapping[str, str | None],
     ) -> Report[None]:
         """Execute `statement` in its own transaction. It is "processed" if it wrote."""
-        step = Step(
+        step = MarkerStatement(
             statement, {"inbox__token": self.token, "inbox__seconds": seconds, **values}
         )
         is_new_claim = statement is self.effects.statements.claim

@@ -11,7 +11,7 @@ from typing import Any, NamedTuple, Never
 import sqlalchemy as sa
 
 from ..claims.database import Database
-from ..inbox.definition import InboxDefinition, Model, Step, table_of
+from ..inbox.definition import InboxDefinition, MarkerStatement, Model, table_of
 from ..inbox.outcomes import Report
 from .marker_updates import update_marker
 
@@ -106,7 +106,7 @@ class Leases:
         is_open = marker[self.state.name] == "in progress"
         return bool(is_open) and not marker[self.leased_until.name]
 
-    def complete_released(self, inbox: InboxDefinition) -> Step:
+    def complete_released(self, inbox: InboxDefinition) -> MarkerStatement:
         """Take over a released claim, for an effect that is now in the transaction."""
         released = update_marker(inbox).where(
             self.token.is_not(None), self.is_in_progress, self.leased_until.is_(None)
@@ -116,7 +116,7 @@ class Leases:
             database: done.values({inbox.processed_at: database.now()})
             for database in inbox.databases
         }
-        return Step(statements, {})
+        return MarkerStatement(statements, {})
 
 
 def literal(state: str) -> sa.ColumnElement[Any]:

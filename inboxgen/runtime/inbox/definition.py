@@ -38,14 +38,14 @@ class Codec(Protocol[_R]):
         ...
 
 
-class Step(NamedTuple):
+class MarkerStatement(NamedTuple):
     """A statement that inserts or updates a marker in place of the usual claim."""
 
     statement: Mapping[Database, sa.Insert | sa.Update]
     values: Mapping[str, object]
 
 
-class Unfinished(Protocol):
+class LeaseReader(Protocol):
     """Reads the markers of a table that has the columns of external effects."""
 
     def columns(self, database: Database) -> Sequence[sa.ColumnElement[Any]]:
@@ -60,7 +60,7 @@ class Unfinished(Protocol):
         """Return whether the marker is a claim whose effect did not happen."""
         ...
 
-    def complete_released(self, inbox: "InboxDefinition") -> Step:
+    def complete_released(self, inbox: "InboxDefinition") -> MarkerStatement:
         """Return the step that takes over a claim whose effect did not happen."""
         ...
 
@@ -101,7 +101,7 @@ class InboxDefinition(Inbox):
         *,
         fingerprint: str | None = None,
         result: str | None = None,
-        leases: Unfinished | None = None,
+        leases: LeaseReader | None = None,
         context: Context | None = None,
         session_class: Callable[[], type[Any]] | None = None,
         renamed: Mapping[str, str] | None = None,

@@ -44,7 +44,7 @@ def audit(session):
     if session.info.pop("has_paid", False):
         session.execute(text("INSERT INTO entry VALUES ('audit')"))
 
-async def work(session):
+async def your_code(session):
     await session.execute(text("INSERT INTO entry VALUES ('payment')"))
     session.info["has_paid"] = True
     await session.commit()

@@ -21,7 +21,7 @@ PROJECT = {"pyproject.toml": '[project]\nname = "shop"\ndependencies = ["sqlalch
 
 MIGRATE = "alembic upgrade head"
 ENV = "or autogenerate drops the inbox"
-RECIPE = "wrap each message's work"
+RECIPE = "wrap your code for each message"
 HANDLER = "fill in orders_inbox/handlers/credit.py"
 REDELIVER = "make it redeliver"
 EXCLUDE = "exclude the generated code"

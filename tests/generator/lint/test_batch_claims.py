@@ -365,4 +365,4 @@ def test_a_loop_that_catches_a_whole_batchs_error_may_continue(project):
                     pass
     """
     (fix,) = lint(project, code, "sync")
-    assert fix.startswith("put the claim and the work in `with begin(session):`")
+    assert fix.startswith("put the claim and your code in `with begin(session):`")

@@ -238,7 +238,7 @@ def test_after_begin_the_outer_session_cannot_commit_in_the_block(app, uses_inne
                 injected.commit()
 
     with app.session() as session:
-        with pytest.raises(app.package.AtomicityError, match="Give the work `inner`"):
+        with pytest.raises(app.package.AtomicityError, match="Pass your code `inner`"):
             deliver(session, commits_outer=True)
         assert app.committed() == set()
         deliver(session, commits_outer=False)
@@ -261,7 +261,7 @@ def test_a_caught_refusal_stores_nothing_and_fails_the_block(app, uses_with):
                         session.rollback()
 
     # In a `with` statement, the hold has refused the commit, and fails that statement.
-    message = "before the message's work was complete" if uses_with else "Give the work `inner`"
+    message = "before the message's work was complete" if uses_with else "Pass your code `inner`"
     with app.session() as session:
         with pytest.raises(app.package.AtomicityError, match=message):
             deliver(session)
