@@ -17,7 +17,7 @@ PACKAGE = "orders_inbox_0_5"
 class ReleasedTable(Table):
     def relay(self, publisher, **options):
         outbox = replace(import_module(f"{PACKAGE}.outbox").OUTBOX, table=self.table)
-        return import_module(f"{PACKAGE}._core.outbox.relay_sync").Relay(outbox, publisher, **options)
+        return import_module(f"{PACKAGE}._core.sync.outbox.relay").Relay(outbox, publisher, **options)
 
 
 @pytest.fixture(scope="module", autouse=True)
