@@ -1,8 +1,11 @@
 """The core: the claim, the guards and the classifier, which every package has.
 
 A marker is a row that records that a consumer has processed a message, and the claim is
-its INSERT. A unique key lets only one copy of a message succeed with its claim. The
-claim then holds its transaction, so that a commit fails until the work has ended.
+its INSERT. A unique key lets only one copy of a message succeed with its claim.
+
+The marker must commit together with the handler's writes. A claim therefore puts a hold
+on its transaction: a guard that makes every commit fail until the handler has finished.
+With `claim_*`, "the handler" means the application's code that follows the claim.
 
 A package has only the modules that its spec needs. For `consume_*`, start with
 delivery_sync.py or delivery_async.py, and for `claim_*` with caller_claim.py. Then read
@@ -17,7 +20,7 @@ claim.py, and the guards, which stop:
     route_block.py          `begin` in a transaction that other code must end
     session_connections.py  a write through the session's second engine
     other_sessions.py       a handler's uncommitted writes in another open session
-    request_session.py      a commit of the caller's transaction, or a lost tenant
+    request_session.py      a commit of the caller's transaction, or a lost setting
     postgresql.py           an acknowledgement before the standby has the commit
     sqlite.py               a WAL file that could lose the commit
     forks.py                a connection that a forked process has inherited

@@ -1,4 +1,4 @@
-"""What every package needs to know about its `api`. This is not derived."""
+"""The names that depend on the spec's `api`. api_sync.py is not derived from this."""
 
 import asyncio
 from collections.abc import AsyncGenerator
@@ -16,7 +16,10 @@ _S = TypeVar("_S", bound=AsyncSession)
 
 
 def as_context(session: _S) -> AbstractAsyncContextManager[_S]:
-    """Return a faster equivalent of `async with session:`, unless it is a subclass."""
+    """Return a faster equivalent of `async with session:`.
+
+    A subclass of AsyncSession is returned as it is.
+    """
     if type(session) is AsyncSession:
         return _closed_afterwards(session)
     return cast("AbstractAsyncContextManager[_S]", session)
@@ -27,6 +30,7 @@ async def _closed_afterwards(session: _S) -> AsyncGenerator[_S, None]:
     try:
         yield session
     finally:
-        # A shield starts a task, which only the release of a connection needs.
+        # AsyncSession always shields close() from cancellation, which costs a task.
+        # That is needed only if the session has a connection to release.
         close = session.close()
         await (asyncio.shield(close) if session.in_transaction() else close)

@@ -1,4 +1,4 @@
-"""What every package needs to know about its `api`. This is not derived."""
+"""The names that depend on the spec's `api`. This module is not derived."""
 
 from contextlib import AbstractContextManager, nullcontext
 from typing import TypeVar, cast

@@ -41,8 +41,8 @@ class Fault(Enum):
 class DatabaseErrors(ABC):
     """How one database reports errors, and how it names one inbox's key in them."""
 
-    # Patterns for the inbox's statements that only this database has: the text before
-    # a table's name, and the text after it.
+    # Regular expressions that recognize the inbox's statements in this database's own
+    # syntax: the SQL before a table's name, and the SQL after it.
     before_table: ClassVar[tuple[str, ...]] = ()
     after_table: ClassVar[tuple[str, ...]] = ()
 
@@ -125,7 +125,8 @@ class Classifier:
     any schema can precede them. Every inbox inserts and selects, and `commands` has the
     start of its other statements, such as "UPDATE".
 
-    With `caller_transaction`, the transaction can contain the caller's earlier work.
+    With `caller_transaction`, the application owns the transaction, which can already
+    have failed before the current message.
     """
 
     def __init__(
@@ -146,7 +147,8 @@ class Classifier:
 
     def diagnose(self, error: BaseException) -> Fault:
         """Find the driver's exception among the causes, and return its fault."""
-        # Reading their tracebacks is slow, so that is left until no code has decided.
+        # The exceptions that may show a missing connection. That check reads their
+        # tracebacks, which is slow, so it runs only if no error code gives a fault.
         undecided: list[BaseException] = []
         statement = ""
         for cause in causes(error):
@@ -230,12 +232,16 @@ def _lacks_connection(cause: BaseException) -> bool:
         (isinstance(cause, exc.DBAPIError) and cause.connection_invalidated)
         # SQLAlchemy's TimeoutError means that the connection pool is exhausted.
         or isinstance(cause, exc.TimeoutError | exc.DisconnectionError)
-        # A block that has discarded its own connection sets a cause.
+        # If the inbox's `with` block has discarded the connection itself, it gives the
+        # error a cause. That case is not an outage.
         or (cause.__cause__ is None and follows_disconnect(cause))
         or failed_to_connect(cause)
     )
 
 
 def _lost_by_earlier_work(error: BaseException) -> bool:
-    """Detect a transaction that was already lost. A block to blame sets a cause."""
+    """Detect a transaction that had already failed before the current message.
+
+    If the message's own `with` block made it fail, that block gives the error a cause.
+    """
     return isinstance(error, exc.PendingRollbackError) and error.__cause__ is None

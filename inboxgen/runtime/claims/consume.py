@@ -18,7 +18,11 @@ class Delivery:
     """One message in a `with` statement on a session's transaction."""
 
     def __init__(self, inbox: Inbox, session: Session, *, is_given: bool) -> None:
-        """Raise unless `session` may commit. `is_given` if the caller passed it."""
+        """Raise unless the delivery may commit `session`.
+
+        `is_given` is true for the application's own session, and false for a new one
+        from a factory.
+        """
         self._given = given = GivenSession(inbox, session) if is_given else None
         self._inbox = inbox
         self._session = session
@@ -47,20 +51,22 @@ class Delivery:
             )
 
     def enter(self, session: Session) -> None:
-        """Begin the `with` statement on a given session's transaction."""
+        """Enter the transaction of the application's session, as `with` would."""
         assert self._given
         self._root = self._given.begin(session, bool(self._simulate)).__enter__()
 
     def exit(self, _session: Session, error: BaseException | None) -> None:
-        """End that statement, which commits unless there is an error."""
+        """Leave the transaction of `enter`, and commit it unless there is an error."""
         assert self._root
         if error is not None and not self._session.is_active:
-            # The statement would keep what the work has added since a failed flush.
+            # After a failed flush, __exit__ only closes the transaction. Objects that
+            # the handler has added since then would stay in the session, whose next
+            # commit would store them without the marker.
             self._session.rollback()
         self._root.__exit__(error and type(error), error, error and error.__traceback__)
 
     def connect(self, session: Session) -> Hold:
-        """Return the hold on the session's transaction, which only that may commit."""
+        """Connect, and return a hold that lets only the session itself commit."""
         given = self._given
         connection = (
             given.connect(session) if given else connection_of(self._inbox, session)
@@ -80,7 +86,7 @@ class Delivery:
         return self._is_new
 
     def other_sessions(self, *message: object, is_async: bool) -> OtherSessions:
-        """Return what watches the handler of the claimed message."""
+        """Return a context manager that detects the handler's writes elsewhere."""
         assert self._hold
         own = (self._session, self._hold)
         return OtherSessions(self._inbox, own, message, is_async=is_async)
@@ -89,14 +95,15 @@ class Delivery:
         """Let the block commit, now that the handler has returned."""
         assert self._hold and self._root
         self._hold.check()
-        # A rollback to a savepoint that precedes the claim leaves the hold untaken.
+        # A new marker always takes the hold. If the hold is no longer taken, a rollback
+        # to an earlier savepoint has removed the marker.
         if not self._root.is_active or (self._is_new and not self._hold.is_taken):
             raise AtomicityError(ENDED)
         if self._simulated:
             self._simulated.may_commit = True
 
     def explain(self, error: BaseException) -> None:
-        """Replace an error that does not show its cause."""
+        """Raise the hold's clearer error instead of `error`, if it has one."""
         if self._hold and (explained := self._hold.explain(error)):
             raise explained
 

@@ -17,7 +17,8 @@ SQLALCHEMY_VERSION = tuple(map(int, re.findall(r"\d+", sa.__version__)[:3]))
 SQLALCHEMY_FOR_ALL_DRIVERS = (2, 0, 40)
 OLDEST_SQLALCHEMY = (2, 0, 23)
 # Matches the whitespace and comments before a statement. Only MySQL has "#" comments.
-# An unfinished comment matches too, or a search would read it again from each start.
+# An unclosed comment matches up to the end of the text. Otherwise a search would scan
+# that text again from each later "/*", in quadratic time.
 #
 # Patterns for long text repeat a group as `(?>...)*+`. A plain `*` needs about 100
 # bytes for each repetition. Before Python 3.11.5, `(?:...)*+` can match wrongly:
@@ -28,7 +29,8 @@ ROUTINE = (
     rf"\A{COMMENTS}CREATE\b{COMMENTS}(?:\w+\b{COMMENTS}){{0,3}}"
     r"(?:FUNCTION|PROCEDURE|TRIGGER)\b(?>.*?\bBEGIN\b).*\bEND\b"
 )
-# In a lookup: whether the transaction has written, and so may have written the marker.
+# The label of a column in a marker's lookup. The column is true if this transaction has
+# written anything, in which case a trigger may have written the marker.
 HAS_WRITTEN = "inbox__has_written"
 # Drivers raise these for a parameter that is missing or that they cannot convert, and
 # so before they send it.
@@ -57,8 +59,9 @@ class Driver(NamedTuple):
 
     # Takes the DBAPI connection, and returns whether it commits each statement.
     autocommits: Callable[[Any], object] = lambda connection: connection.autocommit
-    # Takes the driver's own connection, if that knows the answer without a round trip.
-    # A lost connection counts as open, so that its next statement reports the outage.
+    # Takes the driver's own connection, and returns whether a transaction is open. It
+    # is None for a driver that would need a round trip to know. A lost connection
+    # counts as open, so that its next statement reports the outage.
     is_in_transaction: Callable[[Any], object] | None = None
     minimum_sqlalchemy: tuple[int, ...] = SQLALCHEMY_FOR_ALL_DRIVERS
     # Takes the DBAPI connection, and returns whether a commit would store nothing.
@@ -75,7 +78,8 @@ class Syntax(NamedTuple):
     ignored: str
     # Statements that end the transaction.
     ending: str
-    # Statements that switch the schema or the role for longer than the transaction.
+    # Statements that switch the schema or the role, with an effect that outlasts the
+    # transaction. The default pattern never matches.
     lasting: str = "(?!)"
     # A whole statement that restores a setting or frees a lock, and cannot commit.
     cleanup: str = "(?!)"
@@ -114,11 +118,13 @@ class Database:
     names: ClassVar[tuple[str, ...]]  # the values of SQLAlchemy's `dialect.name`
     known_drivers: ClassVar[Mapping[str, Driver]]
     syntax: ClassVar[Syntax]
-    # Timestamps come from the database's clock, which all instances share. These are
-    # SQL for the UTC time now, and `:inbox__seconds` from now, which is NULL for NULL.
+    # Timestamps come from the database's clock, which all instances share. `clock` is
+    # SQL for the current UTC time. `clock_plus_seconds` adds the parameter
+    # `:inbox__seconds` to it, and is NULL if that parameter is NULL.
     clock: ClassVar[str]
     clock_plus_seconds: ClassVar[str]
-    # A query whose result changes if the table name `{}` gets another meaning.
+    # A query whose result changes when the table name `{}` resolves to another table,
+    # as after a change of the search path.
     locator: ClassVar[str] = ""
     # Whether a marker is read with a lock, so that the read can time out or deadlock.
     lookup_takes_locks: ClassVar[bool] = False
@@ -147,7 +153,7 @@ class Database:
         return sa.insert(table)
 
     def lookup(self, query: sa.Select[Any], table: sa.Table) -> sa.Select[Any]:
-        """Adapt a query for markers, so that its rows can be trusted."""
+        """Add the locks or columns without which a marker proves no duplicate."""
         return query
 
     def same_text(
@@ -184,13 +190,16 @@ class Database:
         return None
 
     def locate(self, connection: sa.Connection, table: sa.Table) -> object:
-        """Identify the table that has this name now. A new object means unknown."""
+        """Return a value that identifies the table to which the name now resolves.
+
+        Without a `locator`, the value equals no other, so callers assume a change.
+        """
         if not self.locator:
             return object()
         if schema := connection.schema_for_object(table):
             return schema
         name = connection.dialect.identifier_preparer.quote(table.name)
-        # SQLAlchemy is in the middle of another statement.
+        # Use a DBAPI cursor, because SQLAlchemy is executing another statement.
         with closing(connection.connection.cursor()) as cursor:
             cursor.execute(self.locator.format(name.replace("'", "''")))
             return cursor.fetchall()
@@ -198,7 +207,10 @@ class Database:
     def check_table(
         self, connection: sa.Connection, table: sa.Table, log: Logger
     ) -> bool:
-        """Reject a table that cannot roll back. Return False to be asked again."""
+        """Raise AtomicityError if the table cannot roll back or has no unique key.
+
+        Return False if the check could not run, so that the next claim repeats it.
+        """
         return True
 
     def confirm_claim(
@@ -208,7 +220,10 @@ class Database:
         return None
 
     def replication_barrier(self, marker: sa.RowMapping) -> sa.Executable | None:
-        """Return any write to commit before trusting a marker from `lookup()`."""
+        """Return a write that makes the commit wait for a standby, if one is needed.
+
+        `marker` is a row from `lookup()`, which the standby may not have yet.
+        """
         return None
 
     def confirming_commit(self, name: str, driver: Any) -> AbstractContextManager[None]:

@@ -55,7 +55,7 @@ async def consume(
 async def _continuing(
     session: AsyncSession, delivery: Delivery
 ) -> AsyncGenerator[None, None]:
-    """Act like `session.begin()`, which rejects a session that is in a transaction."""
+    """Act like `session.begin()`, but continue a transaction that is already open."""
     await session.run_sync(delivery.enter)
     try:
         yield

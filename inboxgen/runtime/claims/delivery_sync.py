@@ -54,7 +54,7 @@ def consume(
 
 @contextmanager
 def _continuing(session: Session, delivery: Delivery) -> Generator[None, None, None]:
-    """Act like `session.begin()`, which rejects a session that is in a transaction."""
+    """Act like `session.begin()`, but continue a transaction that is already open."""
     delivery.enter(session)
     try:
         yield

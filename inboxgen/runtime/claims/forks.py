@@ -1,11 +1,12 @@
 """Keeps a forked process away from the connections that its parent has opened.
 
-Workers that shared one would commit and roll back each other's markers. The invariant:
-a child sends nothing on an inherited connection, not even to close it. Its pools open
-new ones, and a session that was open during the fork raises until it is closed.
+Workers that shared a connection would commit and roll back each other's markers. The
+invariant: a child sends nothing on an inherited connection, not even to close it. Its
+pools open new ones, and a session that was open during the fork raises until it is
+closed.
 
 This covers every pool of the process, because an inbox sees its engine only at the
-first claim. One copy of this module does the work for all inboxes.
+first claim. The first copy of this module tracks the connections for all inboxes.
 """
 
 import atexit
@@ -34,7 +35,7 @@ _kept: list[object] = []
 
 
 def watch_forks() -> None:
-    """Start to track the connections of this process, unless an inbox has."""
+    """Start to track this process's connections, unless another inbox already does."""
     if hasattr(os, "register_at_fork") and not hasattr(Pool, _WATCHER):
         setattr(Pool, _WATCHER, watcher := _Watcher())
         os.register_at_fork(after_in_child=watcher.leave_inherited)
@@ -47,7 +48,10 @@ def is_inherited(connection: Connection) -> bool:
 
 
 def may_be_inherited(sqlite_file: str) -> bool:
-    """Return False unless the file was open during a fork, even by ATTACH."""
+    """Return whether this SQLite file may have been open at a fork.
+
+    Attached files count.
+    """
     watcher = getattr(Pool, _WATCHER, None)
     if not (watcher and watcher.has_inherited_sqlite):
         return False
@@ -80,18 +84,22 @@ class _Watcher:
         self._process = os.getpid()
         self._entries: WeakSet[Any] = WeakSet()
         self._borrowers: list[Any] = []  # The pooled connections in use at the fork.
-        self._locks: dict[int, RLock] = {}  # A child would inherit a lock that is held.
+        # One lock for each process id. With a single lock, a child could inherit it
+        # while a thread of the parent holds it.
+        self._locks: dict[int, RLock] = {}
 
         event.listen(Pool, "connect", self._track)
         for entry in instances_of(*ConnectionPoolEntry.__subclasses__()):
             self._track(getattr(entry, "dbapi_connection", None), entry)
 
-        # uWSGI forks without Python's hooks, and the application can replace uWSGI's.
-        # The process is therefore also compared at each checkout, and at the exit.
+        # uWSGI forks without running Python's fork hooks, and the application can
+        # replace uWSGI's own hook. The process id is therefore also checked at each
+        # checkout, and at exit.
         if "uwsgi" in sys.modules:
             self._precede_hook(sys.modules["uwsgi"])
         atexit.register(self.leave_inherited)
-        # A `checkout` listener would run after `pool_pre_ping` and `pool_recycle`.
+        # Wrap Pool.connect, because a `checkout` listener would run too late: by then,
+        # `pool_pre_ping` or `pool_recycle` has used the inherited connection.
         pools: Any = Pool
         pools.connect = self._checking(Pool.connect)
 
@@ -129,8 +137,9 @@ class _Watcher:
         @wraps(connect)
         def checked_connect(pool: Pool) -> Any:
             self.leave_inherited()
-            # Their sessions may never close, so free their places. This waits for a
-            # lock of the pool, which a hook must not do in every child.
+            # Sessions that were open at the fork may never close, so free their slots
+            # in the pool. detach() waits for a lock of the pool, so it is called here
+            # and not in the fork hook, which runs in every child.
             while self._borrowers:
                 with suppress(IndexError):  # Another thread has taken the last one.
                     self._borrowers.pop().detach()
@@ -154,23 +163,32 @@ class _Watcher:
 
 
 def _is_private_database(dbapi_connection: Any) -> bool:
-    """Recognize SQLite in memory. A fork copies it, and a new connection lacks it."""
+    """Detect an in-memory SQLite database, which a child must keep using.
+
+    The fork gives the child its own copy, and a new connection would be empty.
+    """
     if not _comes_from("sqlite3", dbapi_connection):
         return False  # That includes aiosqlite, whose thread does not survive a fork.
     try:
         _, _, file = dbapi_connection.execute("PRAGMA database_list").fetchall()[0]
-    except Exception:  # It belongs to another thread, as in the pool for `:memory:`.
+    except Exception:
+        # sqlite3 rejects a connection that belongs to another thread, as those in
+        # SQLAlchemy's pool for `:memory:` do.
         return True
     return not file
 
 
 def _open_files() -> list[os.stat_result]:
-    """List the files of this process. An inherited connection cannot be asked."""
+    """Return the status of every file that this process has open.
+
+    A child must not query an inherited connection to learn which files it uses.
+    """
     files: list[os.stat_result] = []
     with suppress(OSError):
         for path in Path("/dev/fd").iterdir():
             if (descriptor := int(path.name)) > 2:  # FreeBSD lists only 0, 1 and 2.
-                with suppress(OSError):  # One was the listing's own.
+                # The descriptor that listed /dev/fd is closed by now.
+                with suppress(OSError):
                     files.append(os.fstat(descriptor))
     return files
 
@@ -181,9 +199,13 @@ def _comes_from(driver: str, dbapi_connection: object) -> bool:
 
 
 def _keep_forever(dbapi_connection: object) -> None:
-    """Some drivers end the server's session when the object is freed, even at exit."""
+    """Keep a connection from being freed, even at exit.
+
+    Some drivers would then end the server's session, which the parent still uses.
+    """
     _kept.append(dbapi_connection)
-    with suppress(ImportError, AttributeError):  # CPython frees that list at exit.
+    # CPython frees the list at exit, so also leak a reference to the connection.
+    with suppress(ImportError, AttributeError):
         import ctypes
 
         ctypes.pythonapi.Py_IncRef(ctypes.py_object(dbapi_connection))

@@ -1,10 +1,12 @@
-"""Holds one transaction from its first claim until it commits or rolls back.
+"""The hold, which guards one transaction from its first claim until its end.
 
 The invariant: a COMMIT that SQLAlchemy sends stores either no new marker, or the marker
-with every statement of its work. A subclass keeps other commits from storing less.
+together with every statement of the handler. Each database has a subclass, which deals
+with commits that bypass SQLAlchemy, such as the driver's or a procedure's.
 
-A hold exists from before the claim, and is taken once there is work to guard. It then
-has a witness: a cursor, savepoint or row whose absence shows a commit or a rollback.
+A hold is created before the claim. It is "taken" once there is something to guard,
+usually a new marker. A taken hold has a "witness": a cursor, savepoint or row whose
+absence shows that the transaction has been committed or rolled back.
 
 All inboxes of a process share a connection's hold, whichever copy of this module they
 have, so its public names must not depend on the spec. See shared_state.py.
@@ -63,7 +65,10 @@ def hold_of(connection: Connection) -> "Hold | None":
 
 
 class Work:
-    """A message's open work. Leaving its `with` statement closes it."""
+    """The period in which a message's claim and handler run, and no commit may.
+
+    It ends with close(), or at the end of a `with` statement on this object.
+    """
 
     def __init__(self, end: Callable[[], None]) -> None:
         self._end: Callable[[], None] | None = end
@@ -75,36 +80,43 @@ class Work:
         self.close()
 
     def close(self) -> None:
-        """Stop refusing commits for the sake of this work. A second call is safe."""
+        """Stop rejecting commits for this message. A second call is safe."""
         end, self._end = self._end, None
         if end:
             end()
 
 
 class Hold(StatementGuard):
-    """Adds the guard of the driver's commit and rollback to that of the statements.
+    """Guards the driver's commit and rollback, in addition to the statements.
 
-    The methods are in the order of a delivery. Only optional parts call some of them.
+    The methods are in the order of a delivery. Some are called only by optional
+    modules, which a package may lack.
     """
 
-    # Whether it can send statements together, where the driver allows that.
+    # Whether this class sends its own statements in one round trip with others, where
+    # the driver allows that.
     saves_round_trips: ClassVar[bool] = False
 
     def __init__(self, inbox: Inbox, connection: Connection) -> None:
         super().__init__(inbox, connection)
         self.transaction: Final = connection.get_transaction() or connection.begin()
 
-        # While any of these is open, a commit is early.
+        # A commit is early while a `Work` is open, or one of the session transactions
+        # from `commit_with` is active.
         self._open_work = 0
         self._session_transactions: WeakSet[Any] = WeakSet()
-        # Whether a delivery or a block, instead of the application, ends the work.
+        # Whether a rollback means that the handler has failed. If not, the application
+        # may have finished and committed on the driver, so CheckedHold keeps the
+        # marker.
         self._knows_end_of_work = False
         self._is_temporary = False
         self._new_id: int | None = None
         self._pooled: list[object] = []
         self._taken_at = 0  # See `Savepoints.now`.
 
-        self.intercept(connection)  # This makes it current before others can see it.
+        # Intercept first. Until then `is_current` is false, and another thread that
+        # found this hold on the connection would end it.
+        self.intercept(connection)
         self._register()
         if isinstance(self.transaction, TwoPhaseTransaction):
             event.listen(connection, "prepare_twophase", _before_prepare)
@@ -112,7 +124,7 @@ class Hold(StatementGuard):
 
     @property
     def is_taken(self) -> bool:
-        """Whether the database or a witness guards the work."""
+        """Whether the database or a witness now guards the transaction."""
         return self._state is State.TAKEN
 
     @property
@@ -122,7 +134,7 @@ class Hold(StatementGuard):
 
     @property
     def is_temporary(self) -> bool:
-        """Whether the hold will end with its first work, before its transaction."""
+        """Whether the hold ends with its first `Work`, before the transaction does."""
         return self._is_temporary
 
     @property
@@ -131,53 +143,72 @@ class Hold(StatementGuard):
         return self._new_id
 
     def work(self, *, ends_hold: bool = False) -> Work:
-        """Refuse every commit from now on, until the result is closed.
+        """Reject every commit from now on, until the returned `Work` is closed.
 
-        Every kind of call opens this before its claim, whose listeners could commit.
-        `ends_hold` is for a new hold whose work is a savepoint in another's
-        transaction. It applies unless `keep_until_commit` is called meanwhile.
+        Callers open it before the claim, during which an event listener could commit.
+        With `ends_hold`, closing it also ends the hold, unless `keep_until_commit` is
+        called meanwhile. That is for a delivery in a savepoint of a test's transaction.
         """
         self._is_temporary |= ends_hold
         self._open_work += 1
         return Work(partial(self._end_work, ends_hold))
 
     def keep_until_commit(self) -> None:
-        """Outlast a temporary hold's work, for a claim whose work has no known end."""
+        """Make a temporary hold last until the transaction ends.
+
+        `claim_*` needs that, because it cannot know when the application's code ends.
+        """
         self._is_temporary = False
 
     def commit_with(self, session_transaction: Any, *, ends_work: bool) -> None:
-        """Refuse every commit but a session's own, even one by its listeners.
+        """Reject every commit except the session's own, even one by its listeners.
 
-        With `ends_work`, a rollback instead of that commit means that the work failed.
+        With `ends_work`, a rollback instead of that commit means that the handler has
+        failed.
         """
         self._session_transactions.add(session_transaction)
         self._knows_end_of_work |= ends_work
 
     def leave_end_to_application(self) -> None:
-        """Note a session's commit. The connection's owner may commit in its own way."""
+        """Record that the session has committed, so a later rollback is no failure.
+
+        If the application owns the Connection, it may still commit on the driver.
+        """
         self._knows_end_of_work = False
 
     def fail_work(self, reason: str, since: int | None) -> None:
-        """Like `fail`, for work that has ended and must not keep an escaped marker."""
+        """Call `fail` for a `with` block of the application that has failed.
+
+        If a commit has bypassed the hold and stored the block's marker, the rollback
+        then deletes that marker. See checked_hold.py.
+        """
         self._knows_end_of_work = True
         self.fail(reason, since)
 
     def intercept(self, connection: Connection) -> None:
-        """See the commits and rollbacks of a Connection that shares the driver's."""
+        """Pass a Connection's commits and rollbacks to this hold.
+
+        With StaticPool, several Connections can share the held driver connection.
+        """
         if (pooled := connection.connection) not in self._pooled:
             self._pooled.append(pooled)
             intercept_pooled(pooled, self)
 
     def is_current(self) -> bool:
-        """Return whether the transaction, or the work that should have it, is open."""
+        """Return whether the hold still applies.
+
+        It does while its transaction is active, and also after an early end of the
+        transaction, for as long as the handler is still running.
+        """
         if not self._pooled or self.transaction.is_active:
             return bool(self._pooled)  # `end` empties it.
         return not self.connection.closed and self._has_open_work()
 
     def is_over_for(self, connection: Connection) -> bool:
-        """Return whether another Connection may now have the driver's connection.
+        """Return whether the hold has finished, and `connection` is the next user.
 
-        A pool lends it again before the previous Connection reports that it is closed.
+        A pool can lend the driver's connection again before the previous Connection
+        reports that it is closed.
         """
         has_ended = self._state in FINISHED and not self.transaction.is_active
         return has_ended and connection is not self.connection
@@ -203,25 +234,25 @@ class Hold(StatementGuard):
     def keep(
         self, inbox: Inbox, statement: Executable, row: Mapping[str, object]
     ) -> None:
-        """Guard the work of a claim that has just succeeded."""
+        """Take the hold for a claim that has just succeeded."""
         self.take()
 
     def add_companions(self, keys: Iterable[dict[str, object]]) -> None:
         """Note further markers that were inserted right after the newest claim."""
 
     def take(self) -> None:
-        """Guard the work that follows, even if it has no marker."""
+        """Guard the statements that follow, even if there is no new marker."""
         if self._state is State.OPEN:
             self._take()
             self._note_taken()
 
     def resume_after_rejection(self) -> bool:
-        """Forget a claim's unique violation. Return False if it ended the work."""
+        """Forget a claim's unique violation, and return whether SQL can still run."""
         self._failure = ""
         return True
 
     def complete_savepoint(self) -> None:
-        """Note that the work of the innermost savepoint's markers has succeeded."""
+        """Record that the application's code in the innermost savepoint succeeded."""
 
     def release(self) -> None:
         """Let the database accept a COMMIT, or raise if it would store only a part."""
@@ -231,7 +262,7 @@ class Hold(StatementGuard):
             self._note_released()
 
     def prepare(self) -> None:
-        """End before the statements with which a two-phase transaction commits."""
+        """End the hold before a two-phase transaction is prepared and committed."""
         if self._open_work:
             self.reject(self.inbox.early_commit)
         self.release()
@@ -279,12 +310,14 @@ class Hold(StatementGuard):
             raise
 
     def explain(self, error: BaseException) -> AtomicityError | None:
-        """Return what to raise instead of the work's error, after the rollback."""
+        """Return a clearer error to raise instead of `error`, after the rollback."""
         cause = (error.orig if isinstance(error, exc.DBAPIError) else None) or error
-        # The application's own exceptions can raise even when they are only printed.
+        # Check the package first. `_is_refused_commit` calls str(), which can itself
+        # raise for an exception that the application has defined.
         if package_of(cause) not in _DRIVERS or not self._is_refused_commit(cause):
             return None
-        # As a cause, SQLite's refusal would make the error TRANSIENT.
+        # Set `__context__` and not `__cause__`. SQLite rejects the commit with
+        # SQLITE_BUSY, so `classify` would follow a cause and return TRANSIENT.
         explained = AtomicityError(self.inbox.early_commit)
         explained.__context__ = error
         return explained
@@ -292,7 +325,8 @@ class Hold(StatementGuard):
     def end(self, *, keeps_transaction: bool = False) -> None:
         """Stop holding. Roll back a transaction that SQLAlchemy has left open."""
         if self._pooled and not (self._state in FINISHED or keeps_transaction):
-            with suppress(Exception):  # This follows the error of a `commit` listener.
+            # A `commit` listener has raised. A failed rollback must not hide its error.
+            with suppress(Exception):
                 self.rollback()
         while self._pooled:
             stop_intercepting(self._pooled.pop())
@@ -309,7 +343,7 @@ class Hold(StatementGuard):
             intercept_pooled(pooled, self)
 
     def before_invalidation(self) -> None:
-        """Free what would outlast the driver's connection."""
+        """Record the loss of the connection, and stop a handler that reconnects."""
         self._note_rolled_back()
         if self._has_open_work():
             # A strong reference would keep the closed driver connection alive.
@@ -319,7 +353,7 @@ class Hold(StatementGuard):
     # What differs by database.
 
     def _take(self) -> None:
-        """Create what shows later that this is still the same transaction."""
+        """Create the witness, which later shows that the transaction is intact."""
         raise NotImplementedError
 
     def _release(self) -> None:
@@ -350,7 +384,8 @@ class Hold(StatementGuard):
         earlier = self._info.setdefault(HOLD, reference)
         other = earlier()
         is_free = other in (None, self) or other.is_over_for(self.connection)
-        # CPython switches threads at a call, so none may precede the assignment.
+        # CPython can switch threads at a function call, so there must be no call
+        # between the following check of `_info` and the assignment.
         if is_free and HOLD in self._info and self._info[HOLD] is earlier:
             self._info[HOLD] = reference
         else:
@@ -363,7 +398,7 @@ class Hold(StatementGuard):
             self.end(keeps_transaction=True)
 
     def _refuse_retry(self) -> None:
-        """Stop work that has reconnected. Its new driver connection has no hold."""
+        """Stop a handler that has reconnected. Its new connection has no hold."""
         if self._has_open_work():
             self.check()
 
@@ -389,7 +424,8 @@ class Hold(StatementGuard):
             raise AtomicityError(ENDED) from error
 
     def _has_open_work(self) -> bool:
-        # A session's transaction is inactive while it sends its own COMMIT.
+        # A session's transaction is no longer active when it sends its own COMMIT, so
+        # that commit is allowed.
         is_open = any(item.is_active for item in self._session_transactions)
         return is_open or self._open_work > 0
 
@@ -419,7 +455,9 @@ def _before_twophase_rollback(connection: Connection, *_: object) -> None:
 # Keys in a dialect's attributes, which the other copies of this module see too.
 _IS_WATCHED = "inboxgen_is_watched"
 _LOCK = "inboxgen_lock"
-# An attribute of Engine: request_session.py's listener, which held statements skip.
+# The attribute of Engine that stores the statement listener of request_session.py. A
+# held transaction skips that listener to save time: no later delivery can continue the
+# transaction, so its statements need not be recorded.
 BEFORE_HOLD = "inboxgen_before_hold"
 
 
@@ -442,7 +480,7 @@ def hold_class(inbox: Inbox, dialect: Dialect) -> type[Hold]:
 
 
 def _watch_engine(connection: Connection) -> None:
-    """Add the listeners, unless an inbox has. Each engine has its own dialect."""
+    """Add the listeners once per engine. The flag is on the engine's own dialect."""
     shared = vars(connection.dialect)
     if _IS_WATCHED in shared:
         return
@@ -484,6 +522,7 @@ def _before_reuse(_driver: object, record: Any, state: Any) -> None:
     """Keep a held transaction from returning to the pool."""
     reference = record and record.info.get(HOLD)
     hold = reference and reference()
-    # If a `commit` listener has raised, SQLAlchemy skips the pool's rollback.
+    # If a `commit` listener has raised, SQLAlchemy skips the pool's rollback although
+    # the transaction is still open. `end` rolls it back.
     if hold and state.transaction_was_reset and not hold.is_current():
         hold.end()

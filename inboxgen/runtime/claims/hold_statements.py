@@ -1,7 +1,8 @@
-"""Watches the statements of a held transaction.
+"""Watches the statements of a transaction that has a hold. See hold.py.
 
 A statement must not end the transaction, or start while another one runs. After a
-failed one, only a rollback is allowed, and the cleanup of a `finally` clause.
+statement has failed, only a rollback is allowed, and cleanup such as a `finally` clause
+sends to restore a setting or free a lock.
 """
 
 from collections.abc import Callable, Generator, Mapping
@@ -41,10 +42,11 @@ _TOO_LATE = (
     "{} cannot change in the transaction that the claim has begun. Set it in a "
     "listener for the `connect` event of the engine whose sessions the inbox gets."
 )
-# An execution option of the inbox's own writes: true for a claim, else false.
+# An execution option that makes the hold record a statement's row count. It is True for
+# a claim, False for the inbox's other counted writes, and otherwise absent.
 COUNTED = "inboxgen_counted"
-# Execution options. A connection's own could ask for a server-side cursor, which on
-# PostgreSQL accepts only a query.
+# Execution options that turn off streaming for the inbox's statements. The connection's
+# options could ask for a server-side cursor, which on PostgreSQL accepts only a query.
 UNSTREAMED: dict[str, Any] = {"stream_results": False, "yield_per": None}
 _EXPECTED_ERRORS = (*PARAMETER_ERRORS, AtomicityError, exc.SQLAlchemyError)
 _LOCK_FAULTS = (Fault.RETRY, Fault.LOCK_WAIT)
@@ -56,8 +58,8 @@ Send = Callable[[str], None]
 class State(Enum):
     """The stages of a held transaction. Only the first two can alternate."""
 
-    OPEN = auto()  # Nothing in the database guards the work yet, or any longer.
-    TAKEN = auto()  # The database or a witness guards the work.
+    OPEN = auto()  # Nothing in the database guards the transaction at present.
+    TAKEN = auto()  # The database or a witness guards the transaction.
     COMMITTED = auto()
     ROLLED_BACK = auto()  # That includes a lost connection.
 
@@ -67,10 +69,11 @@ FINISHED = (State.COMMITTED, State.ROLLED_BACK)
 
 @dataclass(eq=False)
 class _Redirection:
-    """The work's changes of the connection's schema or role."""
+    """Tracks the handler's changes of the connection's schema or role."""
 
-    claimed_in: object  # What the inbox table's name referred to before the first one.
-    changed_at: int = 0  # The time of the last one. See `Savepoints.now`.
+    # The table to which the inbox table's name resolved before the first change.
+    claimed_in: object
+    changed_at: int = 0  # The time of the last change. See `Savepoints.now`.
 
 
 class RuntimeDelivery(Protocol):
@@ -106,7 +109,8 @@ class StatementGuard:
         self.deliveries: Final[list[RuntimeDelivery]] = []
 
         self._state = State.OPEN
-        # Errors are remembered, because the work can catch them.
+        # Errors are remembered, because the handler can catch them. A mistake is final.
+        # A failure is cleared by a rollback to an earlier savepoint.
         self._mistake = self._failure = ""
         self._has_seen_error = False
         # The deadlock or lock timeout that has caused `_failure`, if one has.
@@ -134,7 +138,7 @@ class StatementGuard:
 
     @property
     def failure(self) -> str:
-        """Why it cannot commit until a rollback to an earlier savepoint, if so."""
+        """Why no commit is allowed until a rollback to a savepoint, or else ""."""
         return self._failure
 
     @property
@@ -148,10 +152,12 @@ class StatementGuard:
         return self._state is State.ROLLED_BACK or self._failure == ENDED
 
     def execute(self, send: Send, cursor: Any, sql: str, context: Any) -> None:
-        """Send one of SQLAlchemy's statements, unless that could lose work."""
+        """Send one of SQLAlchemy's statements, unless that could break atomicity."""
         savepoint = parse_savepoint(sql)
         if savepoint and self.has_lost_savepoints and _is_nested_rollback(context):
-            return  # Its error would replace the one that has ended the transaction.
+            # Skip this ROLLBACK TO SAVEPOINT. It would fail, and hide the error that
+            # has ended the transaction.
+            return
         try:
             for delivery in self.deliveries:
                 delivery.check_statement(sql, _parameters_of(context))
@@ -202,11 +208,17 @@ class StatementGuard:
         return self._row_count
 
     def note_new_markers(self) -> None:
-        """Keep the work from taking a marker's id for that of an earlier INSERT."""
+        """Record that the connection's last inserted id is now a marker's.
+
+        The application's code must not mistake it for the id of its own earlier INSERT.
+        """
         self._last_id_is_markers = True
 
     def fail(self, reason: str, since: int | None = None) -> None:
-        """Allow only a rollback, of everything or to a savepoint that is set by now."""
+        """Allow only a rollback: a full one, or to a savepoint from before the failure.
+
+        `since` is the time of the failure (see `Savepoints.now`), by default now.
+        """
         since = self.savepoints.now if since is None else since
         self._failed_at = min(self._failed_at, since) if self._failure else since
         self._failure = self._failure or reason
@@ -216,7 +228,7 @@ class StatementGuard:
         self._mistake = mistake
 
     def reject(self, mistake: str) -> None:
-        """Raise AtomicityError now, and at the commit if the work catches it."""
+        """Raise AtomicityError now, and at the commit if the handler catches it."""
         self._mistake = mistake
         self._retire_after_refusal()
         raise AtomicityError(mistake)
@@ -231,7 +243,7 @@ class StatementGuard:
         )
 
     def check(self) -> None:
-        """Raise AtomicityError unless the work so far is intact. This sends nothing."""
+        """Raise AtomicityError unless the transaction is intact. This sends no SQL."""
         is_finished = self._state in FINISHED
         if reason := self._mistake or self._failure or (is_finished and ENDED):
             if self.connection.invalidated and reason == self._failure:
@@ -240,7 +252,10 @@ class StatementGuard:
             raise self.error(reason)
 
     def error(self, reason: str) -> AtomicityError:
-        """Return an AtomicityError. A caught deadlock or timeout makes it TRANSIENT."""
+        """Return an AtomicityError whose cause is any caught deadlock or lock timeout.
+
+        With such a cause, `classify` returns TRANSIENT.
+        """
         error = AtomicityError(reason)
         if self._lock_error:
             error.__cause__ = self._lock_error
@@ -269,7 +284,9 @@ class StatementGuard:
         if self._failed_at >= since:
             self._failure, self._lock_error = "", None
         if self._redirection and self._redirection.changed_at >= since:
-            self._retire(self._redirection)  # The work's last change may be undone.
+            # The rollback may have undone the statement that restored the schema or
+            # role, so the connection must not be reused.
+            self._retire(self._redirection)
 
     # What those methods share.
 
@@ -281,7 +298,7 @@ class StatementGuard:
             self._refusals += 1
             self.fail(OVERLAP)
             raise AtomicityError(OVERLAP)
-        # A rollback to a savepoint is how the work recovers.
+        # Allow a rollback to a savepoint, which is how a handler recovers from errors.
         if savepoint and savepoint.action == "rollback" and self._mistake != ENDED:
             return
         has_failed = (self._failure or self._mistake) and self._state not in FINISHED
@@ -307,7 +324,10 @@ class StatementGuard:
             self.reject(_TOO_LATE.format(setting))
 
     def _retire_after_refusal(self) -> None:
-        """Assume that the work could not restore a setting, or free a lock."""
+        """Have the pool close the connection, because a statement was rejected.
+
+        The handler may have been unable to restore a setting or to free a lock.
+        """
         if not self.database.is_local:  # Closing would delete a database in memory.
             self._retire("refusal")
 
@@ -322,15 +342,18 @@ class StatementGuard:
     def _send_redirecting(
         self, send: Send, cursor: Any, sql: str, context: Any
     ) -> None:
-        """Keep the pool from giving a later claim a connection with another inbox.
+        """Send a statement that changes the connection's schema or role.
 
-        Raising would break a caller that selects its tenant in each transaction.
+        A later claim on this connection could use another schema's inbox table, so the
+        pool closes it unless the name resolves to the original table again. Raising
+        instead would break a caller that selects its tenant in each transaction.
         """
         connection, table = self.connection, self.inbox.table
         if self._redirection is None:
             self._redirection = _Redirection(self.database.locate(connection, table))
         self._redirection.changed_at = self.savepoints.now
-        self._retire(self._redirection)  # A statement can also fail after its change.
+        # Retire the connection first, because a statement can fail after its change.
+        self._retire(self._redirection)
         self._send(send, cursor, sql, context)
         if self.database.locate(connection, table) == self._redirection.claimed_in:
             reinstate(self._info, self._redirection)
@@ -390,18 +413,19 @@ class StatementGuard:
 
 
 def _parameters_of(context: object) -> object:
-    # A context has none while it reads a sequence or a key's SQL default.
+    # An execution context has no `parameters` while it reads a sequence or a primary
+    # key's SQL default.
     return getattr(context, "parameters", ())
 
 
 @cached_by_sql
 def _use_of_last_id(sql: str) -> tuple[str | None, bool]:
-    """Return any call that reads it, and whether the statement cannot change it."""
+    """Return any call that reads the last inserted id, and whether that id stays."""
     return last_id_call(sql), not may_generate_id(sql)
 
 
 def _is_nested_rollback(context: Any) -> bool:
-    """Recognize the rollback of `begin_nested()`, unlike the application's own SQL."""
+    """Return whether SQLAlchemy, and not raw SQL, is rolling back to a savepoint."""
     return isinstance(context.invoked_statement, RollbackToSavepointClause)
 
 

@@ -64,7 +64,7 @@ class Backend(NamedTuple):
     find: sa.Select[Any]
     # The same, in the transaction of a rejected claim.
     find_in_transaction: sa.Select[Any]
-    # Selects whether that marker cannot be the work of a trigger on the claim.
+    # Selects false if a trigger on the claim's INSERT may have written that marker.
     proof: sa.Select[Any] | None
     # On SQL Server, selects @@TRANCOUNT unless the claimed marker was rolled back. It
     # also takes the marker's id.
@@ -82,7 +82,7 @@ class Inbox:
         databases: The databases in the spec.
         holds: The class of each database's hold, by its name or by a driver's.
         classifier: The classifier of their errors.
-        id: The name of a column, like `consumer`, `received_at` and `processed_at`.
+        id, consumer, received_at, processed_at: The names of those columns.
         extra: The spec's `extra_columns`, if it has any.
         lacks: For each optional part that the package lacks, the line that adds it.
     """
@@ -143,7 +143,8 @@ class Inbox:
             column == KeyParameter(column.name, required=True)
             for column in self.unique_key
         ]
-        # These also take the marker's id, and so never match another delivery's.
+        # The conditions for a marker that this delivery has inserted. They include its
+        # id, so they never match another delivery's marker with the same key.
         self._is_own = [*self.matches_key, self.table.c[id] == sa.bindparam(id)]
         self.find_own: sa.Select[Any] = sa.select(self.table.c[id]).where(*self._is_own)
         self.delete_own = sa.delete(self.table).where(*self._is_own)
@@ -264,18 +265,18 @@ class Inbox:
                 self._checked.add(connection.dialect)
 
     def check_marker(self, row: sa.RowMapping, marker: Mapping[str, object]) -> None:
-        """Let a subclass raise if a marker does not prove that its work was done."""
+        """Let a subclass raise if a marker does not prove that its message is done."""
 
     def select_markers(self, database: Database) -> sa.Select[Any]:
-        """Return a query for markers, whose rows can be trusted."""
+        """Return a query for markers, with what `Database.lookup` adds to it."""
         return database.lookup(sa.select(self.table.c[self.id]), self.table)
 
     def matches_exactly(self, database: Database) -> list[sa.ColumnElement[bool]]:
         """Return the conditions that a lookup needs in addition to `matches_key`.
 
-        Those use the index, but after a change to a column's collation they can match
-        another message's marker. The consumer is left out, because an adopted table on
-        SQL Server can have its name in another case.
+        `matches_key` uses the index, but after a change to a column's collation it can
+        match another message's marker. The consumer is left out, because an adopted
+        table on SQL Server can store its name in a different letter case.
         """
         return [
             database.same_text(column, sa.bindparam(column.name, type_=column.type))

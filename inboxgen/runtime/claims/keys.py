@@ -10,7 +10,8 @@ _NIL = UUID(int=0)
 _TEXTS = {"None", "null", "undefined", "[object Object]", str(_NIL), _NIL.hex}
 _BYTES = {text.encode() for text in _TEXTS} | {_NIL.bytes}
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
-# While a command builds a key that is already stored, the placeholders that it has met.
+# While this is set, a placeholder id is appended to the list instead of rejected. A
+# command sets it to build the key of a message that is already stored.
 ACCEPTED = ContextVar[list[object] | None]("accepted_placeholders", default=None)
 
 
@@ -34,7 +35,10 @@ class KeyChecks:
             )
 
     def only_id(self, name: str, value: str | bytes) -> None:
-        """Check a key's only field. One of several can rightly have such a value."""
+        """Reject a placeholder, such as "null", in a key that has only one field.
+
+        In a key with several fields, such a value can be legitimate.
+        """
         if isinstance(value, bytes):  # A binary id can look like a space.
             is_placeholder = value in _BYTES
         else:
@@ -125,7 +129,7 @@ class KeyChecks:
             raise ValueError(f"{name} must be a signed 64-bit integer, got {value}")
 
     def position(self, name: str, value: int) -> None:
-        """Check a partition or offset. librdkafka has sentinels, such as -1001."""
+        """Check a partition or offset, and reject librdkafka's sentinels like -1001."""
         self.exact_type(name, value, int)
         if not 0 <= value < 2**63:
             raise ValueError(f"{name} must be between 0 and 2**63 - 1, got {value}")

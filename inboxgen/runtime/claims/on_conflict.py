@@ -10,8 +10,9 @@ from sqlalchemy.ext.compiler import compiles
 def insert_if_new(table: sa.Table, key: Sequence[sa.Column[Any]]) -> sa.Insert:
     """Return an INSERT that does nothing if the unique key `key` already exists.
 
-    With on_conflict_do_nothing(), SQLAlchemy 2.0 would compile it for every message.
-    The class is new for each call, because `key` is not part of the cache key.
+    SQLAlchemy 2.0 does not cache a statement with on_conflict_do_nothing(), and would
+    compile it for every message. Each call defines a new class, because SQLAlchemy's
+    cache key includes the statement's class, but not the columns in `key`.
     """
 
     class InsertIfNew(sa.Insert):

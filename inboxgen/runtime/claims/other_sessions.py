@@ -4,8 +4,9 @@ The marker would commit without them, so the message would be lost. Only writes 
 handler's own thread or task count. The writes of a session that the handler has closed
 are not detected, because that is how a program discards them on purpose.
 
-If the writes wait in an enclosing delivery, that one fails too. It would otherwise
-commit them without their marker, and the redelivery would repeat them.
+If deliveries are nested and the writes are in the outer one's transaction, the outer
+delivery fails too. It would otherwise commit them without their marker, and the
+redelivery would repeat them.
 """
 
 import asyncio
@@ -44,21 +45,25 @@ _WRITE = re.compile(
     re.IGNORECASE | re.DOTALL,
 )
 
-# The keys identify unflushed changes by object ids. The values keep those ids in use.
+# A session's unflushed changes. Each key contains the id() of the objects involved. Its
+# value refers to those objects, so that Python cannot reuse their ids.
 _Changes = dict[tuple[object, ...], object]
-# A thread, and its task. The second is the thread again if it has no event loop.
+# The ids of a thread and of its asyncio task. Without a running event loop, both are
+# the thread's id.
 _Place = tuple[int, int]
 
-# The reference is weak because an exception from a signal handler, such as a task's
-# time limit, can skip __exit__. The watch would then hold on to every later session.
+# The `OtherSessions` of the running handler. The reference is weak because an exception
+# from a signal handler, such as a task's time limit, can skip __exit__. The object
+# would then stay active, and keep every later session alive.
 _watch: ContextVar[ref["OtherSessions"] | None] = ContextVar("watch", default=None)
 # The open transactions and where they began. SQLAlchemy has no session event for a
 # changed or deleted object, so these sessions are compared before and after a handler.
 _begun: ContextVar[tuple[tuple[_Place, ref[SessionTransaction]], ...]] = ContextVar(
     "begun", default=()
 )
-# The messages whose handlers left writes in a transaction. Such writes count again in a
-# retry, where repeating an assignment changes nothing that could be detected.
+# The messages whose handlers left writes in a transaction. A retry of such a message
+# must fail too, but its handler may assign the same values again, which a comparison of
+# the session's changes would not detect.
 _authors: WeakKeyDictionary[SessionTransaction, set[object]] = WeakKeyDictionary()
 
 
@@ -71,7 +76,8 @@ def watch_sessions() -> None:
     # events at every statement of the process, which costs several times as much.
     for name in ("do_execute", "do_executemany", "do_execute_no_params"):
         event.listen(Engine, name, _before_statement)
-    # If a route imports the package, its own session is one of these.
+    # Include the transactions that are already open. If an endpoint imports the package
+    # lazily, its own session has begun before these listeners existed.
     for transaction in instances_of(SessionTransaction):
         # Another thread may still be creating it.
         if getattr(transaction, "is_active", False) and transaction.parent is None:
@@ -81,8 +87,9 @@ def watch_sessions() -> None:
 class OtherSessions:
     """A context manager that watches every session except the delivery's own.
 
-    An async handler owns only its task. A sync handler owns its whole thread, including
-    any event loop that it starts. `own` is None for an external effect.
+    For an async handler, only code in its task counts. For a sync handler, its whole
+    thread counts, including any event loop that it starts. `own` is the delivery's
+    session and hold, or None for a handler with `effect: external`.
     """
 
     advice = "pass it to consume_*"
@@ -120,7 +127,9 @@ class OtherSessions:
         _watch.reset(self._token)
         if not self.have_uncommitted_writes():
             return
-        if self.own is not None:  # an external effect never commits with its marker
+        # An external effect never commits together with its marker, so its writes are
+        # no reason to fail an enclosing delivery.
+        if self.own is not None:
             self._fail_enclosing_deliveries()
         for session in self.earlier_changes:
             transaction = session.get_transaction()
@@ -130,7 +139,7 @@ class OtherSessions:
                 _authors.setdefault(transaction, set()).update(self.messages)
 
     def owns(self, place: _Place) -> bool:
-        """Return whether code that runs in `place` belongs to the handler."""
+        """Return whether code in this thread and task belongs to the handler."""
         return place == self.place if self.is_async else place[0] == self.place[0]
 
     def include(self, session: Session) -> None:
@@ -150,7 +159,10 @@ class OtherSessions:
             self.written.add(transaction)
 
     def reject(self, _own: Session) -> NoReturn:
-        """Undo the transactions that the handler began, which a retry would repeat."""
+        """Roll back the sessions that the handler began, and raise AtomicityError.
+
+        Otherwise their writes would remain, and a retry would repeat them.
+        """
         for session in self.begun_by_handler:
             session.rollback()
         raise AtomicityError(_UNCOMMITTED_WRITES.format(self.advice))
@@ -178,7 +190,10 @@ class OtherSessions:
 
 
 def _current_place() -> _Place:
-    """Identify the running thread and task. Children inherit context variables."""
+    """Identify the running thread and task.
+
+    A context variable cannot do that, because a child task inherits its value.
+    """
     thread = get_ident()
     try:
         loop = asyncio.get_running_loop()
@@ -210,7 +225,8 @@ def _unflushed_changes(session: Session) -> _Changes:
         changes[id(instance), "deleted"] = instance
     for instance in (*session.new, *session.dirty):
         state: Any = instance_state(instance)
-        # Other attributes, such as a composite, build new values from these each time.
+        # Compare only columns and relationships. Other attributes, such as a composite,
+        # build a new value each time, which would look like a change.
         for stored in (*state.mapper.column_attrs, *state.mapper.relationships):
             added, _, deleted = state.attrs[stored.key].history
             for value in (*added, *deleted):

@@ -10,7 +10,7 @@ from sqlalchemy.dialects import registry
 
 @cache
 def watch_pg8000() -> None:
-    """Keep every pg8000 engine in step with the server, whoever uses its pool.
+    """Make every pg8000 engine recover from an unread reply, whoever uses its pool.
 
     If pg8000 cannot encode a parameter, it leaves a reply unread. It then misreads the
     transaction status and skips BEGIN, so a marker could commit without its writes.
@@ -39,6 +39,7 @@ def _recover(context: Any) -> None:
         # Encoding failed. Keep the transaction, because the caller may catch the error.
         driver = context.connection.connection.driver_connection
         probe = driver.execute_simple("SELECT 1")
-        if not probe.rows:  # It got the unread reply, so its own is still waiting.
+        if not probe.rows:
+            # The probe has received the earlier, unread reply. Now read its own.
             driver.handle_messages(probe)
         context.is_disconnect = False

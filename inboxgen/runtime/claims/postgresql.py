@@ -31,8 +31,9 @@ from .on_conflict import insert_if_new
 # If the wait for the standby is canceled, the COMMIT succeeds with only a warning. A
 # failover could still undo it, so the message must not be acknowledged.
 
-# The warning's source function is the same in every language. Only its text is
-# available with psycopg2, and when Citus relays it from a worker node.
+# The warning is recognized by its source function, which is the same in every language.
+# psycopg2 does not report that function, and neither does Citus when it relays the
+# warning from a worker node, so the English text is matched too.
 _ROUTINE = "SyncRepWaitForLSN"
 _MESSAGE = "canceling wait for synchronous replication"
 
@@ -116,8 +117,8 @@ _IS_OLDER = sa.text("age(xmin) > 0")
 _HAS_NO_TRIGGER = sa.text(  # 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4).
     "tableoid NOT IN (SELECT tgrelid FROM pg_trigger WHERE tgtype & 7 = 7)"
 )
-# During a rename, the table's old name is a view, which has no system columns. Their
-# names then refer to this outer row.
+# During a rename, the table's old name is a view, which has no system columns. In the
+# two conditions above, `xmin` and `tableoid` then resolve to this outer row.
 _VIEW_DEFAULTS = sa.text("(SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults")
 
 # A statement can start after a semicolon, the end of a nested comment or a byte order
@@ -195,13 +196,17 @@ class PostgreSQL(Database):
     def lookup_in_transaction(
         self, lookup: sa.Select[Any], table: sa.Table
     ) -> sa.Select[Any]:
-        """Also select whether the marker needs a proof."""
+        """Also select whether this transaction has written. If so, `prove` runs."""
         return self._without_children(lookup, table).add_columns(_HAS_WRITTEN)
 
     def prove(
         self, table: sa.Table, is_marker: Sequence[sa.ColumnElement[bool]], *outer: Any
     ) -> sa.Select[Any]:
-        """Select NULL if there is no marker, once for each row of `outer`."""
+        """Return a query that is false if a trigger may have just written the marker.
+
+        It selects NULL if there is no marker. With `outer`, a batch's keys, it selects
+        one result for each key.
+        """
         is_proven = sa.or_(_IS_OLDER, _HAS_NO_TRIGGER)
         if self._distributed:  # Citus allows no triggers, and no join with a catalog.
             is_proven = sa.true()
@@ -219,7 +224,8 @@ class PostgreSQL(Database):
         """Look for set_config() of the search path or role, unless it is local."""
         if "set_config" not in sql.lower():
             return False
-        # A call that is followed by `true` may have that as its is_local argument.
+        # Any `true` after a call may be its is_local argument, so look only at the text
+        # after the last `true`.
         rest = re.split(r"\btrue\b", f"{sql} {parameters}".lower())[-1]
         return bool(re.search(r"search_path|\brole\b", rest.partition("set_config")[2]))
 
@@ -236,9 +242,10 @@ class PostgreSQL(Database):
 def require_reply_in_step(
     connection: sa.Connection, dbapi: Any, *, after: str = ""
 ) -> None:
-    """Close a pg8000 connection that reads each reply late, and raise.
+    """Close the connection and raise, if pg8000 is one reply behind the server.
 
-    It would not report a failed COMMIT. `after` is SQL that shares the round trip.
+    Such a connection would not report a failed COMMIT. `after` is SQL that is sent
+    before the check, in the same round trip.
     """
     name = "inbox_in_step"  # An adapter could change a value, but not a column's name.
     with closing(dbapi.cursor()) as cursor:
@@ -398,7 +405,7 @@ class UnconfirmedCommit(Exception):
 
 
 class Partitions(NamedTuple):
-    """The names of a partition's table and keys, which its number follows."""
+    """The name prefixes of a partition's table and keys. Its number follows each."""
 
     table: str
     keys: tuple[str, ...]

@@ -1,8 +1,9 @@
-"""PostgreSQL's hold: a cursor whose query fails.
+"""PostgreSQL's hold: a cursor whose query always fails.
 
-A COMMIT must run the query of a cursor WITH HOLD, so it fails until the cursor is
-closed. A rollback removes the cursor, so closing it then fails. On psycopg2, DECLARE
-shares the claim's round trip. psycopg has a subclass that saves more.
+PostgreSQL runs the query of a cursor WITH HOLD at COMMIT, so every COMMIT fails until
+the cursor is closed. A rollback removes the cursor, so a failing CLOSE reveals the
+rollback. On psycopg2, DECLARE shares the claim's round trip. psycopg has a subclass
+that saves more round trips.
 
 BEGIN and COMMIT never share a string with another statement. Pgpool-II sends such a
 string only to the primary, so the standby would keep the transaction's settings.
@@ -21,7 +22,8 @@ from .hold_statements import COUNTED, ENDED, UNSTREAMED, Send
 from .postgresql import error_fields, require_reply_in_step
 from .shared_state import HOLD
 
-_REFUSAL = "inbox: the work of a message must not commit"  # No setting has this name.
+# No setting has this name, so current_setting() fails with an error that quotes it.
+_REFUSAL = "inbox: the work of a message must not commit"
 DECLARE = f"DECLARE {HOLD} CURSOR WITH HOLD FOR SELECT current_setting('{_REFUSAL}')"
 CLOSE = f"CLOSE {HOLD}"
 _SHARED = (
@@ -36,7 +38,7 @@ class CursorHold(Hold):
     """Makes the server reject every commit, also the driver's and a procedure's."""
 
     saves_round_trips = True
-    _returns_rows = False  # Whether the running claim does.
+    _returns_rows = False  # Whether the claim that is being sent returns rows.
     _has_no_claim = False
 
     def claim_many(
@@ -84,7 +86,10 @@ class CursorHold(Hold):
         """Discard a connection that the error has left unusable."""
 
     def _take(self) -> None:
-        """Go through SQLAlchemy, which wraps errors and handles a lost connection."""
+        """Declare the cursor without a claim.
+
+        This goes through SQLAlchemy, which wraps errors and handles a lost connection.
+        """
         options = {COUNTED: True, **UNSTREAMED}
         self._has_no_claim = True
         try:
@@ -132,7 +137,7 @@ def _sqlstate(error: BaseException) -> str | None:
 
 
 def _explain_rejected_cursor(error: BaseException) -> None:
-    """Name the spec's key if a server or a proxy does not support the cursor."""
+    """Raise AtomicityError with the fix, if the server or a proxy rejected DECLARE."""
     if _sqlstate(error) == "42P03":  # duplicate_cursor
         raise AtomicityError(_SHARED, misconfigured=True) from error
     first_line = str(error).partition("\n")[0]  # Later lines can quote the statement.

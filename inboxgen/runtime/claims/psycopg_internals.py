@@ -1,10 +1,11 @@
 """PostgreSQL's hold on psycopg, whose pipeline saves the hold's round trips.
 
-psycopg's own pipeline() is not used, because its exit does harm. After an interruption,
-it can wait forever for a lock or a reply. It also sends a Flush, which stops the
-server's timer for idle_in_transaction_session_timeout.
+psycopg's own pipeline() is not used, because leaving it has two harmful effects. After
+an interruption, it can wait forever for a lock or a reply. It also sends a Flush, which
+stops the server's timer for idle_in_transaction_session_timeout.
 
-If one of the two private names changes, the only cost is round trips.
+This module uses psycopg's private `_pipeline` and `_sync_gen`. If either is renamed,
+the only cost is more round trips.
 """
 
 from collections.abc import Callable, Generator
@@ -43,7 +44,7 @@ class PsycopgHold(CursorHold):
         self._send_together(DECLARE, lambda: None)  # with any BEGIN
 
     def _close_and_commit(self) -> None:
-        """If CLOSE fails, the server skips a COMMIT in the same pipeline."""
+        """Send CLOSE and COMMIT together. If CLOSE fails, the server skips COMMIT."""
         if self._is_in_pipeline():
             super()._close_and_commit()
         else:
@@ -59,7 +60,8 @@ class PsycopgHold(CursorHold):
         try:
             _send_in_pipeline(sql, send_next, dialect, driver, self._is_interruption)
         finally:
-            # SQLAlchemy must see a disconnect itself, to renew its pool.
+            # Leave a closed connection to SQLAlchemy, which must detect the disconnect
+            # itself in order to replace the pool's other connections.
             if not driver.closed and self._is_in_pipeline():
                 self.connection.invalidate()
 
@@ -81,7 +83,8 @@ def _send_in_pipeline(
 
     If replies remain unread, the connection stays in pipeline mode, and must be closed.
     """
-    # A tracer or a wrapper can add a proxy, which need not forward an assignment.
+    # `driver` can be a tracer's or a wrapper's proxy, which may not forward the
+    # assignment to `_pipeline`. A bound method leads to the real connection.
     connection: Any = getattr(driver.pipeline, "__self__", None)
     if not _can_pipeline(connection, dialect):
         _execute(sql, dialect, driver)
@@ -96,7 +99,8 @@ def _send_in_pipeline(
         connection._pipeline = pipeline
         pipeline._sync_gen = _send_nothing  # psycopg would wait after its BEGIN.
         try:
-            # Prepared like any other statement, it costs the server much less.
+            # With prepare=None, psycopg prepares `sql` as it would any other statement,
+            # which saves the server much of the cost.
             _execute(sql, dialect, connection, prepare=None)
         finally:
             del pipeline._sync_gen

@@ -1,14 +1,14 @@
 """Runs a delivery in the application's own session, which stays open.
 
-The delivery continues the transaction that the session's earlier use has begun, because
-that may have selected a tenant. The invariant: if `consume_*` or the block of `begin`
-succeeds, that transaction has committed, also for a duplicate. A later delivery in the
-session raises if it would run without a setting, or a rolled-back write, of that
-transaction.
+If the session is already in a transaction, the delivery continues it, because earlier
+statements may have selected a tenant. The invariant: if `consume_*` or the block of
+`begin` succeeds, that transaction has committed, also for a duplicate. Its end discards
+its settings, and a rollback also its writes. A later delivery in the same session
+raises instead of silently running without them.
 
-The session's objects and its snapshot stay as they are. A reload would know neither the
-options of the route's query, nor what the route has decided from its result. A new
-snapshot would hide a conflicting update from the database.
+The session's objects are not reloaded, and its snapshot is kept. A reload would know
+neither the options of the query that the endpoint or task ran, nor what it has decided
+from the result. A new snapshot would hide a conflicting update from the database.
 """
 
 import re
@@ -36,11 +36,12 @@ from .sqlalchemy_internals import (
 
 require_connection_names()
 
-# Attributes that all inboxes of a process share. The first two mark a transaction that
-# belongs to a delivery, and one that began only to hold a savepoint. The last is on the
-# identity map, which close() replaces.
+# All inboxes of a process share the next three attributes.
+# Marks a session's transaction that belongs to a delivery.
 _IS_RESERVED = "inboxgen_is_reserved"
+# Marks a session's transaction that began only because of a `begin_nested()`.
 _BEGUN_BY_SAVEPOINT = "inboxgen_begun_by_savepoint"
+# Stores `GivenSession._ended_work` on the identity map, so that close() resets it.
 _ENDED_WORK = "inboxgen_ended_work"
 _BEGIN = SessionTransactionOrigin.BEGIN
 
@@ -107,7 +108,8 @@ class GivenSession:
             raise AtomicityError(_NOT_OURS_TO_END, misconfigured=True)
         self._inbox = inbox
         self._session = session
-        # The work of each transaction that a delivery has ended, or is about to end.
+        # The writes and settings (see `earlier_work`) of each transaction that a
+        # delivery in this session has ended, or is about to end.
         attributes = vars(session.identity_map)
         self._ended_work: set[str] = attributes.setdefault(_ENDED_WORK, set())
         self._is_simulated = False
@@ -144,7 +146,7 @@ class GivenSession:
         return is_ours_to_end(session)
 
     def _take_earlier_work(self) -> set[str]:
-        """Note the work that this delivery ends. Return what earlier ones ended."""
+        """Record this transaction's writes and settings, and return earlier ones'."""
         needed = set(self._ended_work)
         self._ended_work |= self._earlier_work()
         return needed
@@ -164,7 +166,8 @@ class GivenSession:
             reason = _LOST_SETTINGS.format("` and `".join(settings))
             raise AtomicityError(reason, misconfigured=True)
         if missing:
-            self._ended_work.discard(WRITE)  # It is no longer silent.
+            # Report lost writes only once. After this error, the application knows.
+            self._ended_work.discard(WRITE)
             raise AtomicityError(_LOST_WRITES, misconfigured=True)
 
 
@@ -180,21 +183,24 @@ def _has_claim(connection: Connection) -> bool:
 
 
 # --------------------------------------------------------------------------------------
-# Notes what each transaction has done that its end would undo.
+# Records each transaction's "earlier work": the writes and settings that its end would
+# undo.
 #
-# A route uses its session before it calls the inbox, so no hold has seen those
-# statements. A listener on every engine therefore notes them.
+# An endpoint or task uses its session before it calls the inbox, so no hold has seen
+# those statements. A listener on every engine therefore records them.
 
 WRITE = "write"
-UNSEEN = "unseen"  # The transaction began before the listener, so it can have any work.
-# An attribute of Engine, with each transaction's work. All inboxes of a process share
-# it, and one listener.
+# The transaction began before the listener was added, so its statements are unknown.
+UNSEEN = "unseen"
+# An attribute of Engine that maps each transaction to its earlier work. All inboxes of
+# a process share it, and one listener.
 _SHARED = "inboxgen_earlier_work"
 
-# `may_write` does not know these.
+# Statements that write nothing, although `may_write` can return True for them.
 _WRITES_NOTHING = re.compile(r"(?i)\s*(BEGIN|USE)\b[^;]*$")
-# The start of a statement that can select a tenant, without the tenant's name. A SELECT
-# without FROM only calls a function. The search for FROM ends at the next query.
+# Matches the start of a statement that can select a tenant, up to but excluding the
+# tenant's name. `SELECT f(...)` counts if it has no FROM, because it then only calls a
+# function, and set_config() always counts. The search for FROM stops at the next query.
 _SETTING = r"""
     ( USE\b
     | (?:SET(?:\s+LOCAL|\s+SESSION)?|CALL|EXEC(?:UTE)?)\s+[\w.@"]+
@@ -208,7 +214,8 @@ _SETTING_SEARCHES = (
     re.compile(rf"(?isx) ; \s* {_SETTING}"),
 )
 
-# The parts of `_HARMLESS`. In a string, a backslash can escape a quote, or not.
+# The parts of `_HARMLESS`. A string with a backslash does not match, because it depends
+# on the database whether a backslash escapes a quote.
 _VALUE = r"'[^'\\]*'|%\(\w+\)s|%s|\?|\$\d+|-?\d[\d.]*|(?:TRUE|FALSE|NULL|DEFAULT)\b"
 _LIMIT = r"(?:\w+_(?:TIMEOUT|MEM)|MAX_(?:EXECUTION|STATEMENT)_TIME)\b"
 _SET_LIMIT = rf"""(?:(?:LOCAL|SESSION)\s+|@@(?:SESSION\.)?)?
@@ -222,9 +229,9 @@ _BUILT_IN = rf"""(?:PG_CATALOG\.)?(?: SET_CONFIG\('{_LIMIT}', |
 _TYPE_OR_LABEL = r"(?:AS\s|::)\s*\w+(?:\(\d+\))?"
 _TIME_WORD = r"(?:CURRENT_(?:DATE|TIMESTAMP)|INTERVAL|AT|WITH(?:OUT)?|TIME|ZONE)\b"
 _OPERATOR = r"[,)=+|]|-(?!-)"
-# Statements that only set limits, or only call those functions. This lists every word
-# that they can have, because SQL Server needs no semicolon before another statement.
-# MySQL runs the text of a comment with a "!".
+# Matches statements that only set limits, or only call the functions above. Only the
+# listed words may occur, because on SQL Server another statement can follow without a
+# semicolon. A trailing comment must have no "!", because MySQL executes /*! ... */.
 _HARMLESS = re.compile(rf"""(?ix)(?> {COMMENTS}
     (?: SET\s+{_SET_LIMIT}(?:,\s*{_SET_LIMIT})*
       | SELECT\s(?>\s+|{_BUILT_IN}|{_VALUE}|{_TYPE_OR_LABEL}|{_TIME_WORD}|{_OPERATOR})*
@@ -232,7 +239,7 @@ _HARMLESS = re.compile(rf"""(?ix)(?> {COMMENTS}
 
 
 def watch_transactions() -> None:
-    """Start to note the work of every transaction, unless an inbox has."""
+    """Start to record every transaction's earlier work, once for all inboxes."""
     if hasattr(Engine, _SHARED):
         return
     begun = instances_of(RootTransaction, TwoPhaseTransaction)
@@ -260,7 +267,11 @@ def _note_begin_by_savepoint(_session: Session, root: SessionTransaction) -> Non
 
 
 def earlier_work(connection: Connection) -> set[str]:
-    """Return the open transaction's WRITE or UNSEEN, and its settings' names."""
+    """Return what the open transaction has done that its end would undo.
+
+    The set has the name of each setting, WRITE if the transaction may have written, and
+    UNSEEN if it began before the listener was added.
+    """
     transaction = connection.get_transaction()
     noted: Mapping[object, frozenset[str]] = getattr(Engine, _SHARED)
     work = set[str](noted.get(transaction, ()) if transaction else ())

@@ -1,7 +1,7 @@
 """The rules for the connections of a session in which a claim has run.
 
-The invariant: while the work of a new marker is open, the session sends a write only on
-a connection that has a claim. A session with one engine gets no listener.
+The invariant: while a new marker is uncommitted, the session sends a write only on a
+connection that has a claim. A session with one engine gets no listener.
 """
 
 from collections.abc import Mapping
@@ -44,7 +44,8 @@ STATEMENT_OPTIONS = {
 def watch_connections(session: Session, hold: Hold, *, has_marker: bool) -> None:
     """Apply the rules for as long as the hold and the session's transaction last."""
     before_connection_options(session, _check_options)
-    if has_marker and not session.twophase:  # Its connections commit together.
+    # A two-phase session commits all of its connections together, so it needs no check.
+    if has_marker and not session.twophase:
         root = cast("SessionTransaction", session.get_transaction())
         watch = partial(_allow_only_reads, ref(root), ref(hold))
         after_each_connection(root, watch)
@@ -55,7 +56,11 @@ def watch_connections(session: Session, hold: Hold, *, has_marker: bool) -> None
 def _check_options(
     session: Session, bind: Engine | Connection, options: Mapping[str, object]
 ) -> bool:
-    """Return whether SQLAlchemy should get the options. It applies them only once."""
+    """Return whether to pass the options of `session.connection()` to SQLAlchemy.
+
+    SQLAlchemy ignores them once the connection is open, as it is after a claim. This
+    applies the STATEMENT_OPTIONS itself, and raises if any other would be lost.
+    """
     connection, *_ = open_connections(session).get(bind, [None])
     hold = connection and hold_of(connection)
     if not hold:

@@ -26,10 +26,11 @@ _READ_OR_SAVEPOINT = re.compile(
     r"|BEGIN( DEFERRED| IMMEDIATE| EXCLUSIVE)?$"
     r"|SAVE TRAN|IF @@TRANCOUNT = 0 BEGIN TRANSACTION$"  # SQL Server's savepoints
 )
-# A WITH or a SELECT can have one. FOR UPDATE and FOR NO KEY UPDATE only lock rows.
+# A clause that makes a WITH or a SELECT write. FOR UPDATE and FOR NO KEY UPDATE only
+# lock rows.
 _WRITE_CLAUSE = re.compile(r"\b(INSERT|(?<!FOR )(?<!KEY )UPDATE|DELETE|MERGE|INTO)\b")
-# A call that reads the connection's newest id, unless the statement has generated one.
-# The first two alternatives end the search.
+# Group 1 is a call that reads the connection's last inserted id. NEXTVAL or a semicolon
+# before it matches without that group, because the SQL may then have generated the id.
 _LAST_ID = re.compile(r"NEXTVAL|;|((LASTVAL|LAST_INSERT_(ROW)?ID) ?\( ?\)|@@IDENTITY)")
 _UPDATE_OR_DELETE = re.compile(rf"(?i){COMMENTS}(UPDATE|DELETE)\b")
 _NEW_ID = re.compile(r"\b(NEXTVAL|LAST_INSERT_ID|DEFAULT|INSERT)\b")
@@ -73,8 +74,9 @@ def _words(sql: str) -> str:
 def _keyword_text(sql: str) -> str:
     """Replace each part that cannot contain a keyword with a space.
 
-    A comment or dollar quote without an end was misread, as after MySQL's escaped
-    quote. All text from there on stays, so that it is read once and hides no write.
+    If a comment or dollar quote seems to have no end, the pattern has misread the SQL,
+    as it can after MySQL's backslash-escaped quote. The rest of the text is then kept
+    as it is, so that it is scanned only once and no write in it is missed.
     """
     return _NOT_KEYWORDS.sub(lambda part: part["unclosed"] or " ", sql)
 

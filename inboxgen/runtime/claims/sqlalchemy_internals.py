@@ -24,11 +24,12 @@ class UnsupportedLibrary(RuntimeError):
 
 
 def require_names(owner: object, *names: str, library: str, purpose: str) -> None:
-    """Raise `UnsupportedLibrary` unless the object has, or the code uses, every name.
+    """Raise `UnsupportedLibrary` unless `owner` has every name.
 
-    Assigning to a renamed attribute, or overriding a renamed method, raises nothing.
-    Call this at startup, so that the error never counts as a message's failure.
-    `purpose` completes the phrase "which the inbox needs to".
+    If `owner` is a code object, its code must use the names. The check is needed
+    because assigning to a renamed attribute, or overriding a renamed method, raises
+    nothing. Call this at startup, so that the error never counts as a message's
+    failure. `purpose` completes the phrase "which the inbox needs to".
     """
     prefix = getattr(owner, "co_name", getattr(owner, "__name__", type(owner).__name__))
     missing = [f"{prefix}.{name}" for name in names if not _has_name(owner, name)]
@@ -86,24 +87,29 @@ def binds_of(session: object) -> dict[Any, Any]:
 
 
 def listen_at_any_time(target: Any, name: str, listener: Callable[..., object]) -> None:
-    """Add an object's listener once, even while a thread runs that event's others."""
+    """Add a listener once, even while another thread is dispatching that event."""
     collection = getattr(target.dispatch, name)
     if listener not in collection:
         _require(collection, "listeners")
-        if collection.listeners:  # A running loop keeps the deque that it has.
+        if collection.listeners:
+            # Replace the deque instead of changing it, because another thread may be
+            # iterating over it.
             collection.listeners = _Listeners(collection.listeners)
         event.listen(target, name, listener)
 
 
 class _Listeners(deque[object]):
-    """Each loop gets a copy, because a plain deque raises if it changes meanwhile."""
+    """A deque that iterates over a copy, so that it can change during an iteration."""
 
     def __iter__(self) -> Iterator[object]:
         return iter(list(super().__iter__()))
 
 
 def listen_first(dialect: Any, name: str, listener: Callable[..., bool]) -> None:
-    """Precede a dialect's other listeners. For its events, `insert=True` is ignored."""
+    """Add a listener that runs before the dialect's other listeners.
+
+    SQLAlchemy ignores `insert=True` for a dialect's events.
+    """
     listen_at_any_time(dialect, name, listener)
     collection = getattr(dialect.dispatch, name)
     _require(collection, "parent_listeners")
@@ -111,7 +117,7 @@ def listen_first(dialect: Any, name: str, listener: Callable[..., bool]) -> None
 
 
 class _Preceded:
-    """One listener, and then those of the dialect's class, which can still change."""
+    """Yields one listener, and then the current listeners of the dialect's class."""
 
     def __init__(self, first: object, rest: Collection[object]) -> None:
         self._first = (first,)

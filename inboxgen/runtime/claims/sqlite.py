@@ -56,7 +56,8 @@ def _sends_begin(connection: Any) -> bool:
     return is_legacy and connection.isolation_level is not None
 
 
-# Otherwise autocommit=False or a "begin" listener must have sent BEGIN by now.
+# If the driver sends no BEGIN itself, a transaction must be open by now: either through
+# autocommit=False, or from a listener for SQLAlchemy's "begin" event.
 def _sqlite3_autocommits(connection: Any) -> bool:
     return not (_sends_begin(connection) or connection.in_transaction)
 
@@ -147,7 +148,7 @@ class SQLiteHold(Hold):
     _unfinished: Any = None  # The driver's cursor.
 
     def execute(self, send: Send, cursor: Any, sql: str, context: Any) -> None:
-        """Also refuse commits after an error, which the work could catch."""
+        """Also keep rejecting commits after an error, which the handler could catch."""
         try:
             super().execute(send, cursor, sql, context)
         except Exception:
@@ -163,19 +164,24 @@ class SQLiteHold(Hold):
             self._check_wal_files()
 
     def explain(self, error: BaseException) -> AtomicityError | None:
-        """Also name the remedy if the unfinished statement has refused a definition."""
+        """Also explain that the hold keeps SQLite from redefining a function.
+
+        The same applies to an aggregate, a collation and an extension.
+        """
         if not self._is_refused_definition(error):
             return super().explain(error)
-        # As a cause, SQLite's refusal would make the error TRANSIENT.
+        # Set `__context__` and not `__cause__`. SQLite can report this as SQLITE_BUSY,
+        # so `classify` would follow a cause and return TRANSIENT.
         explained = AtomicityError(_REGISTER_EARLIER)
         explained.__context__ = error
         return explained
 
     def before_invalidation(self) -> None:
-        """Drop the cursor, with which SQLite would keep its lock after close()."""
+        """Drop the unfinished cursor, or SQLite would keep its lock after close()."""
         super().before_invalidation()
         if not self._dialect.is_async:
-            # So would an interrupted cursor that a traceback still refers to.
+            # Roll back now, because an interrupted cursor that a traceback still refers
+            # to would also keep the lock.
             with suppress(self._dialect.loaded_dbapi.Error):
                 self._rollback()
         self._unfinished = None
@@ -202,11 +208,13 @@ class SQLiteHold(Hold):
         if self.is_taken and self._unfinished is None:
             self._unfinished = self._run(UNFINISHED)
         elif savepoint and savepoint.action == "release" and not self.is_taken:
-            # Without a BEGIN, that commits. There is no new marker that it could split.
+            # In a transaction that began without BEGIN, the outermost RELEASE commits.
+            # That is harmless without a new marker, so keep `_check_driver` from
+            # reporting it as an early end of the transaction.
             self._has_begun = not self._is_idle()
 
     def _note_error(self, error: BaseException, sql: str, context: Any) -> None:
-        """Close an interrupted query's cursor now. Later, it would keep its lock."""
+        """Also close the failed statement's cursor, which could keep SQLite's lock."""
         if not self._dialect.is_async:
             with suppress(self._dialect.loaded_dbapi.Error):
                 context.cursor.close()
@@ -221,12 +229,15 @@ class SQLiteHold(Hold):
 
     def _release(self) -> None:
         self._finish()
-        # Otherwise an enclosing savepoint shows a rollback, and later ones must stay.
+        # A temporary hold keeps its witness, because RELEASE would also end all later
+        # savepoints. The savepoint that encloses the delivery reveals a rollback
+        # instead.
         if not self._is_temporary:
             self._run(RELEASE_WITNESS)
 
     def _rollback(self) -> None:
-        # Before an explicit commit, `explain` never sees the work's error.
+        # If the application calls commit() itself instead of using a `with` block, its
+        # exception never reaches `explain`. Add the advice to it as a note instead.
         error = None if self._unfinished is None else sys.exception()
         if error is not None and self._is_refused_definition(error):
             error.add_note(_REGISTER_EARLIER)
@@ -234,9 +245,11 @@ class SQLiteHold(Hold):
         super()._rollback()
 
     def _keep_earlier_savepoint(self, statement: SavepointStatement | None) -> None:
-        """Keep a RELEASE from ending our savepoint, or a transaction without BEGIN.
+        """Neutralize the RELEASE of a savepoint that is older than the witness.
 
-        RELEASE applies to the newest savepoint of its name, so this sets another one.
+        It would also release the witness, or commit a transaction that began without
+        BEGIN. RELEASE applies to the newest savepoint of a name, so this sets another
+        one with that name.
         """
         if statement is None or statement.action != "release":
             return
@@ -267,7 +280,8 @@ class SQLiteHold(Hold):
         Python has no sqlite3_db_readonly(), and trying a write would lock the file. If
         SQLite changes the format of this plan, every file counts as writable.
         """
-        # With the count, the driver does not reuse a plan from before an ATTACH.
+        # The driver caches statements by their text. The comment with the number of
+        # databases keeps it from reusing a plan from before an ATTACH.
         plan = self._rows(f"EXPLAIN BEGIN IMMEDIATE -- {count}")
         return [
             number
@@ -290,7 +304,10 @@ class SQLiteHold(Hold):
             self._unfinished = None
 
     async def _finish_async(self) -> None:
-        """Unlike the cursor's own coroutine, this keeps it out of a traceback."""
+        """Close the cursor without leaving a reference to it in a traceback.
+
+        The cursor's own coroutine could stay in one, and keep the database locked.
+        """
         await self._unfinished.close()
 
     def _rows(self, sql: str) -> Any:
@@ -299,7 +316,7 @@ class SQLiteHold(Hold):
         return self._driver.execute(sql).fetchall()
 
     def _run(self, sql: str) -> Any:
-        """Execute on the driver, as SQLAlchemy would cost many times the statement."""
+        """Execute on the driver, because SQLAlchemy would be many times slower."""
         # A traceback that held the cursor would keep its statement unfinished.
         if self._dialect.is_async:
             return wait_for(self._driver.execute(sql))
@@ -308,7 +325,9 @@ class SQLiteHold(Hold):
     def _is_refused_definition(self, error: BaseException) -> bool:
         if not isinstance(error, self._dialect.loaded_dbapi.OperationalError):
             return False
-        if str(error) == "database is locked":  # Only the caller shows what this means.
+        # create_window_function() reports this case with the text of an ordinary lock
+        # timeout, so check whether the code that raised calls that method.
+        if str(error) == "database is locked":
             *_, (caller, _) = walk_tb(error.__traceback__)
             return "create_window_function" in caller.f_code.co_names
         return _REFUSED_DEFINITION.match(str(error)) is not None
