@@ -155,7 +155,7 @@ class Classifier:
             if isinstance(cause, exc.DBAPIError):
                 undecided, statement = [], cause.statement or ""
             undecided.append(cause)
-            if self._caller_transaction and _lost_by_earlier_work(cause):
+            if self._caller_transaction and _failed_before_message(cause):
                 return Fault.RETRY
             fault = self._driver_fault(cause, statement)
             if fault is None:
@@ -239,7 +239,7 @@ def _lacks_connection(cause: BaseException) -> bool:
     )
 
 
-def _lost_by_earlier_work(error: BaseException) -> bool:
+def _failed_before_message(error: BaseException) -> bool:
     """Detect a transaction that had already failed before the current message.
 
     If the message's own `with` block made it fail, that block gives the error a cause.

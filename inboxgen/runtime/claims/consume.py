@@ -23,12 +23,12 @@ class Delivery:
         `is_given` is true for the application's own session, and false for a new one
         from a factory.
         """
-        self._given = given = GivenSession(inbox, session) if is_given else None
+        self._given_session = given = GivenSession(inbox, session) if is_given else None
         self._inbox = inbox
         self._session = session
         self._hold: Hold | None = None
         self._root: SessionTransaction | None = None
-        self._simulated: Any = None
+        self._simulation: Any = None
         self._is_new = False
         if not given and session.in_transaction():
             raise _misconfigured(
@@ -38,8 +38,8 @@ class Delivery:
         if session.twophase:
             raise _misconfigured("twophase=True is not supported")
         bind = inbox.bind_of(session)
-        self._simulate = bind.get_execution_options().get(SIMULATED_OPTION)
-        if self._simulate:
+        self._simulation_class = bind.get_execution_options().get(SIMULATED_OPTION)
+        if self._simulation_class:
             if not given:
                 session.join_transaction_mode = "create_savepoint"
         elif is_in_foreign_transaction(session, bind):
@@ -52,8 +52,9 @@ class Delivery:
 
     def enter(self, session: Session) -> None:
         """Enter the transaction of the application's session, as `with` would."""
-        assert self._given
-        self._root = self._given.begin(session, bool(self._simulate)).__enter__()
+        assert self._given_session
+        is_simulated = bool(self._simulation_class)
+        self._root = self._given_session.begin(session, is_simulated).__enter__()
 
     def exit(self, _session: Session, error: BaseException | None) -> None:
         """Leave the transaction of `enter`, and commit it unless there is an error."""
@@ -67,12 +68,12 @@ class Delivery:
 
     def connect(self, session: Session) -> Hold:
         """Connect, and return a hold that lets only the session itself commit."""
-        given = self._given
+        given = self._given_session
         connection = (
             given.connect(session) if given else connection_of(self._inbox, session)
         )
-        if self._simulate:
-            self._simulated = self._simulate(self._inbox, session, connection)
+        if self._simulation_class:
+            self._simulation = self._simulation_class(self._inbox, session, connection)
         self._root = session.get_transaction()
         self._hold = hold_on(self._inbox, connection)
         self._hold.commit_with(self._root, ends_work=True)
@@ -99,8 +100,8 @@ class Delivery:
         # to an earlier savepoint has removed the marker.
         if not self._root.is_active or (self._is_new and not self._hold.is_taken):
             raise AtomicityError(ENDED)
-        if self._simulated:
-            self._simulated.may_commit = True
+        if self._simulation:
+            self._simulation.may_commit = True
 
     def explain(self, error: BaseException) -> None:
         """Raise the hold's clearer error instead of `error`, if it has one."""
@@ -109,16 +110,17 @@ class Delivery:
 
     def confirm_commit(self) -> None:
         """Raise if the session's transaction has ended without a COMMIT."""
-        result = self._simulated or self._hold
-        if (self._is_new or self._given) and not (result and result.is_committed):
+        result = self._simulation or self._hold
+        must_commit = self._is_new or self._given_session
+        if must_commit and not (result and result.is_committed):
             raise AtomicityError(SKIPPED_COMMIT)
-        if self._given:
-            self._given.note_commit()
+        if self._given_session:
+            self._given_session.note_commit()
 
     def stop_simulating(self) -> None:
         """Stop watching a test's transaction."""
-        if self._simulated:
-            self._simulated.close()
+        if self._simulation:
+            self._simulation.close()
 
 
 def _misconfigured(reason: str) -> AtomicityError:

@@ -24,7 +24,7 @@ async def consume(
     closing: AbstractAsyncContextManager[object]
     block: AbstractAsyncContextManager[object]
     if is_given:
-        closing, block = nullcontext(), _continuing(session, delivery)
+        closing, block = nullcontext(), _begin_or_continue(session, delivery)
     else:
         closing, block = as_context(session), session.begin()
     try:
@@ -52,7 +52,7 @@ async def consume(
 
 
 @asynccontextmanager
-async def _continuing(
+async def _begin_or_continue(
     session: AsyncSession, delivery: Delivery
 ) -> AsyncGenerator[None, None]:
     """Act like `session.begin()`, but continue a transaction that is already open."""

@@ -25,7 +25,7 @@ def consume(
     closing: AbstractContextManager[object]
     block: AbstractContextManager[object]
     if is_given:
-        closing, block = nullcontext(), _continuing(session, delivery)
+        closing, block = nullcontext(), _begin_or_continue(session, delivery)
     else:
         closing, block = as_context(session), session.begin()
     try:
@@ -53,7 +53,9 @@ def consume(
 
 
 @contextmanager
-def _continuing(session: Session, delivery: Delivery) -> Generator[None, None, None]:
+def _begin_or_continue(
+    session: Session, delivery: Delivery
+) -> Generator[None, None, None]:
     """Act like `session.begin()`, but continue a transaction that is already open."""
     delivery.enter(session)
     try:

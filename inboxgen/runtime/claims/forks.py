@@ -31,14 +31,14 @@ INHERITED = (
     "to the parent. Close your sessions and connections after the last query at import."
 )
 _WATCHER = "inboxgen_forks"  # An attribute of `Pool`, which all copies see.
-_kept: list[object] = []
+_abandoned_connections: list[object] = []
 
 
 def watch_forks() -> None:
     """Start to track this process's connections, unless another inbox already does."""
     if hasattr(os, "register_at_fork") and not hasattr(Pool, _WATCHER):
         setattr(Pool, _WATCHER, watcher := _Watcher())
-        os.register_at_fork(after_in_child=watcher.leave_inherited)
+        os.register_at_fork(after_in_child=watcher.abandon_inherited_connections)
 
 
 def is_inherited(connection: Connection) -> bool:
@@ -63,7 +63,7 @@ def may_be_inherited(sqlite_file: str) -> bool:
     return True
 
 
-class _Inherited:
+class _InheritedConnection:
     """Takes the place of an inherited connection that a session still has."""
 
     def _do_nothing(self, *_: object) -> None:
@@ -97,25 +97,25 @@ class _Watcher:
         # checkout, and at exit.
         if "uwsgi" in sys.modules:
             self._precede_hook(sys.modules["uwsgi"])
-        atexit.register(self.leave_inherited)
+        atexit.register(self.abandon_inherited_connections)
         # Wrap Pool.connect, because a `checkout` listener would run too late: by then,
         # `pool_pre_ping` or `pool_recycle` has used the inherited connection.
         pools: Any = Pool
-        pools.connect = self._checking(Pool.connect)
+        pools.connect = self._with_fork_check(Pool.connect)
 
     def is_inherited(self, connection: Connection) -> bool:
         """Return whether a connection was taken from its pool before a fork."""
-        self.leave_inherited()
-        return isinstance(connection.connection.dbapi_connection, _Inherited)
+        self.abandon_inherited_connections()
+        return isinstance(connection.connection.dbapi_connection, _InheritedConnection)
 
-    def leave_inherited(self) -> None:
+    def abandon_inherited_connections(self) -> None:
         """Take every connection out of its pool and session, once after each fork."""
         if (process := os.getpid()) == self._process:
             return
         with self._locks.setdefault(process, RLock()):
             if process != self._process:
                 for entry in list(self._entries):
-                    self._leave(entry)
+                    self._abandon_connection(entry)
                 if self.has_inherited_sqlite:
                     self.inherited_files = _open_files()
                 self._process = process
@@ -128,15 +128,15 @@ class _Watcher:
         earlier = getattr(uwsgi, "post_fork_hook", lambda: None)
 
         def after_fork() -> None:
-            self.leave_inherited()
+            self.abandon_inherited_connections()
             earlier()
 
         uwsgi.post_fork_hook = after_fork
 
-    def _checking(self, connect: Callable[[Pool], Any]) -> Callable[..., Any]:
+    def _with_fork_check(self, connect: Callable[[Pool], Any]) -> Callable[..., Any]:
         @wraps(connect)
         def checked_connect(pool: Pool) -> Any:
-            self.leave_inherited()
+            self.abandon_inherited_connections()
             # Sessions that were open at the fork may never close, so free their slots
             # in the pool. detach() waits for a lock of the pool, so it is called here
             # and not in the fork hook, which runs in every child.
@@ -147,14 +147,14 @@ class _Watcher:
 
         return checked_connect
 
-    def _leave(self, entry: Any) -> None:
+    def _abandon_connection(self, entry: Any) -> None:
         if entry.dbapi_connection is None:
             return
         self.has_inherited_sqlite |= _comes_from("sqlite", entry.dbapi_connection)
         _keep_forever(entry.dbapi_connection)
         entry.dbapi_connection = None  # Its next checkout connects.
         if (pooled := borrower_of(entry)) is not None:
-            pooled.dbapi_connection = _Inherited()
+            pooled.dbapi_connection = _InheritedConnection()
             self._borrowers.append(pooled)
         reference = entry.info.pop(HOLD, None)
         if hold := reference and reference():  # A handler has forked.
@@ -203,7 +203,7 @@ def _keep_forever(dbapi_connection: object) -> None:
 
     Some drivers would then end the server's session, which the parent still uses.
     """
-    _kept.append(dbapi_connection)
+    _abandoned_connections.append(dbapi_connection)
     # CPython frees the list at exit, so also leak a reference to the connection.
     with suppress(ImportError, AttributeError):
         import ctypes

@@ -111,7 +111,7 @@ class Hold(StatementGuard):
         self._knows_end_of_work = False
         self._is_temporary = False
         self._new_id: int | None = None
-        self._pooled: list[object] = []
+        self._pool_proxies: list[object] = []  # SQLAlchemy's pooled connections.
         self._taken_at = 0  # See `Savepoints.now`.
 
         # Intercept first. Until then `is_current` is false, and another thread that
@@ -190,8 +190,8 @@ class Hold(StatementGuard):
 
         With StaticPool, several Connections can share the held driver connection.
         """
-        if (pooled := connection.connection) not in self._pooled:
-            self._pooled.append(pooled)
+        if (pooled := connection.connection) not in self._pool_proxies:
+            self._pool_proxies.append(pooled)
             intercept_pooled(pooled, self)
 
     def is_current(self) -> bool:
@@ -200,8 +200,8 @@ class Hold(StatementGuard):
         It does while its transaction is active, and also after an early end of the
         transaction, for as long as the handler is still running.
         """
-        if not self._pooled or self.transaction.is_active:
-            return bool(self._pooled)  # `end` empties it.
+        if not self._pool_proxies or self.transaction.is_active:
+            return bool(self._pool_proxies)  # `end` empties it.
         return not self.connection.closed and self._has_open_work()
 
     def is_over_for(self, connection: Connection) -> bool:
@@ -258,7 +258,7 @@ class Hold(StatementGuard):
         """Let the database accept a COMMIT, or raise if it would store only a part."""
         self._check_driver()
         if self.is_taken:
-            self._confirming(self._release)
+            self._release_or_raise(self._release)
             self._note_released()
 
     def prepare(self) -> None:
@@ -324,17 +324,17 @@ class Hold(StatementGuard):
 
     def end(self, *, keeps_transaction: bool = False) -> None:
         """Stop holding. Roll back a transaction that SQLAlchemy has left open."""
-        if self._pooled and not (self._state in FINISHED or keeps_transaction):
+        if self._pool_proxies and not (self._state in FINISHED or keeps_transaction):
             # A `commit` listener has raised. A failed rollback must not hide its error.
             with suppress(Exception):
                 self.rollback()
-        while self._pooled:
-            stop_intercepting(self._pooled.pop())
+        while self._pool_proxies:
+            stop_intercepting(self._pool_proxies.pop())
 
     @contextmanager
     def suspended(self) -> Generator[Any, None, None]:
         """Yield the pooled connection, for a transaction that is not held."""
-        pooled, reference = self._pooled[0], self._info.pop(HOLD)
+        pooled, reference = self._pool_proxies[0], self._info.pop(HOLD)
         stop_intercepting(pooled)
         try:
             yield pooled
@@ -389,7 +389,7 @@ class Hold(StatementGuard):
         if is_free and HOLD in self._info and self._info[HOLD] is earlier:
             self._info[HOLD] = reference
         else:
-            stop_intercepting(self._pooled.pop())
+            stop_intercepting(self._pool_proxies.pop())
             raise AtomicityError(IN_USE, misconfigured=True)
 
     def _end_work(self, ends_hold: bool) -> None:
@@ -414,7 +414,7 @@ class Hold(StatementGuard):
         if self._state is not State.COMMITTED:
             self._state = State.ROLLED_BACK
 
-    def _confirming(self, release: Callable[[], None]) -> None:
+    def _release_or_raise(self, release: Callable[[], None]) -> None:
         """Call `release`, whose failure means that the transaction is not intact."""
         try:
             release()

@@ -38,7 +38,7 @@ _MARKERS_ID = (
     "{} would return the marker's id, because the claim has inserted that row. Read "
     "your id before the claim, or with RETURNING."
 )
-_TOO_LATE = (
+_SETTING_TOO_LATE = (
     "{} cannot change in the transaction that the claim has begun. Set it in a "
     "listener for the `connect` event of the engine whose sessions the inbox gets."
 )
@@ -129,7 +129,7 @@ class StatementGuard:
         self._row_count = -1
         self._refusals = 0
         self._is_running = self._has_begun = False
-        self._last_id_is_markers = False
+        self._last_id_is_from_claim = False
 
     @property
     def mistake(self) -> str:
@@ -212,7 +212,7 @@ class StatementGuard:
 
         The application's code must not mistake it for the id of its own earlier INSERT.
         """
-        self._last_id_is_markers = True
+        self._last_id_is_from_claim = True
 
     def fail(self, reason: str, since: int | None = None) -> None:
         """Allow only a rollback: a full one, or to a savepoint from before the failure.
@@ -314,14 +314,14 @@ class StatementGuard:
 
     def _reject_if_too_late(self, sql: str) -> None:
         """Raise if a statement would silently mean something else after the claim."""
-        if self._last_id_is_markers:
+        if self._last_id_is_from_claim:
             call, keeps_last_id = _use_of_last_id(sql)
             if call:
                 self.reject(_MARKERS_ID.format(call))
-            self._last_id_is_markers = keeps_last_id
+            self._last_id_is_from_claim = keeps_last_id
         setting = self.database.ignored_setting(self.connection, sql)
         if setting and not self._is_idle():
-            self.reject(_TOO_LATE.format(setting))
+            self.reject(_SETTING_TOO_LATE.format(setting))
 
     def _retire_after_refusal(self) -> None:
         """Have the pool close the connection, because a statement was rejected.

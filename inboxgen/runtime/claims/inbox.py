@@ -121,7 +121,7 @@ class Inbox:
         self.holds = holds
         self._lacks = lacks or {}
         # The dialect of each engine on which the table is known to be safe.
-        self._checked: WeakSet[sa.Dialect] = WeakSet()
+        self._checked_dialects: WeakSet[sa.Dialect] = WeakSet()
 
         self.commit_advice = (
             "Run the code that commits in `with service_session(session, SessionLocal) "
@@ -145,9 +145,11 @@ class Inbox:
         ]
         # The conditions for a marker that this delivery has inserted. They include its
         # id, so they never match another delivery's marker with the same key.
-        self._is_own = [*self.matches_key, self.table.c[id] == sa.bindparam(id)]
-        self.find_own: sa.Select[Any] = sa.select(self.table.c[id]).where(*self._is_own)
-        self.delete_own = sa.delete(self.table).where(*self._is_own)
+        self._matches_own = [*self.matches_key, self.table.c[id] == sa.bindparam(id)]
+        self.find_own: sa.Select[Any] = sa.select(self.table.c[id]).where(
+            *self._matches_own
+        )
+        self.delete_own = sa.delete(self.table).where(*self._matches_own)
         self.delete_by_key = sa.delete(self.table).where(*self.matches_key)
 
         self.drivers: dict[str, Driver] = {}  # by `dialect.driver`
@@ -259,10 +261,10 @@ class Inbox:
 
     def check_table(self, connection: sa.Connection) -> None:
         """Raise AtomicityError if a rollback would not remove a marker."""
-        if connection.dialect not in self._checked:
+        if connection.dialect not in self._checked_dialects:
             database = self.backend(connection.dialect).database
             if database.check_table(connection, self.table, self.log):
-                self._checked.add(connection.dialect)
+                self._checked_dialects.add(connection.dialect)
 
     def check_marker(self, row: sa.RowMapping, marker: Mapping[str, object]) -> None:
         """Let a subclass raise if a marker does not prove that its message is done."""
@@ -298,7 +300,7 @@ class Inbox:
             find,
             database.lookup_in_transaction(find, self.table),
             database.prove(self.table, matches),
-            database.confirm_claim(*self._is_own),
+            database.confirm_claim(*self._matches_own),
         )
 
 

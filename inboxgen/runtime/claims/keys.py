@@ -7,8 +7,8 @@ from uuid import UUID
 
 # What Python, Java, JavaScript, Go and .NET write for an id that is missing.
 _NIL = UUID(int=0)
-_TEXTS = {"None", "null", "undefined", "[object Object]", str(_NIL), _NIL.hex}
-_BYTES = {text.encode() for text in _TEXTS} | {_NIL.bytes}
+_PLACEHOLDERS = {"None", "null", "undefined", "[object Object]", str(_NIL), _NIL.hex}
+_PLACEHOLDER_BYTES = {text.encode() for text in _PLACEHOLDERS} | {_NIL.bytes}
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
 # While this is set, a placeholder id is appended to the list instead of rejected. A
 # command sets it to build the key of a message that is already stored.
@@ -40,9 +40,9 @@ class KeyChecks:
         In a key with several fields, such a value can be legitimate.
         """
         if isinstance(value, bytes):  # A binary id can look like a space.
-            is_placeholder = value in _BYTES
+            is_placeholder = value in _PLACEHOLDER_BYTES
         else:
-            is_placeholder = value in _TEXTS or value.isspace()
+            is_placeholder = value in _PLACEHOLDERS or value.isspace()
         if not is_placeholder:
             return
         if (accepted := ACCEPTED.get()) is None:

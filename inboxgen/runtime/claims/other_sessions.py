@@ -50,7 +50,7 @@ _WRITE = re.compile(
 _Changes = dict[tuple[object, ...], object]
 # The ids of a thread and of its asyncio task. Without a running event loop, both are
 # the thread's id.
-_Place = tuple[int, int]
+_ThreadAndTask = tuple[int, int]
 
 # The `OtherSessions` of the running handler. The reference is weak because an exception
 # from a signal handler, such as a task's time limit, can skip __exit__. The object
@@ -58,13 +58,15 @@ _Place = tuple[int, int]
 _watch: ContextVar[ref["OtherSessions"] | None] = ContextVar("watch", default=None)
 # The open transactions and where they began. SQLAlchemy has no session event for a
 # changed or deleted object, so these sessions are compared before and after a handler.
-_begun: ContextVar[tuple[tuple[_Place, ref[SessionTransaction]], ...]] = ContextVar(
-    "begun", default=()
-)
+_open_transactions: ContextVar[
+    tuple[tuple[_ThreadAndTask, ref[SessionTransaction]], ...]
+] = ContextVar("begun", default=())
 # The messages whose handlers left writes in a transaction. A retry of such a message
 # must fail too, but its handler may assign the same values again, which a comparison of
 # the session's changes would not detect.
-_authors: WeakKeyDictionary[SessionTransaction, set[object]] = WeakKeyDictionary()
+_messages_with_writes: WeakKeyDictionary[SessionTransaction, set[object]] = (
+    WeakKeyDictionary()
+)
 
 
 @cache
@@ -107,7 +109,7 @@ class OtherSessions:
         # The consumer and key of each message that the handler is processing.
         self.messages: set[object] = set(messages)
         self.is_async = is_async
-        self.place = _current_place()
+        self.thread_and_task = _current_thread_and_task()
         self.earlier_changes: dict[Session, _Changes] = {}
         self.begun_by_handler: list[Session] = []
         self.written: set[Transaction] = set()
@@ -116,9 +118,9 @@ class OtherSessions:
         self.flush_of_earlier_changes: SessionTransaction | None = None
 
     def __enter__(self) -> Self:
-        for place, reference in _begun.get():
+        for thread_and_task, reference in _open_transactions.get():
             transaction = reference()
-            if self.owns(place) and transaction and transaction.is_active:
+            if self.owns(thread_and_task) and transaction and transaction.is_active:
                 self.include(transaction.session)
         self._token = _watch.set(ref(self))
         return self
@@ -136,11 +138,15 @@ class OtherSessions:
             if transaction and (
                 transaction in self.flushed or self._has_changed(session)
             ):
-                _authors.setdefault(transaction, set()).update(self.messages)
+                _messages_with_writes.setdefault(transaction, set()).update(
+                    self.messages
+                )
 
-    def owns(self, place: _Place) -> bool:
+    def owns(self, thread_and_task: _ThreadAndTask) -> bool:
         """Return whether code in this thread and task belongs to the handler."""
-        return place == self.place if self.is_async else place[0] == self.place[0]
+        if self.is_async:
+            return thread_and_task == self.thread_and_task
+        return thread_and_task[0] == self.thread_and_task[0]
 
     def include(self, session: Session) -> None:
         """Watch `session`, apart from the changes that it already has."""
@@ -180,8 +186,8 @@ class OtherSessions:
 
     def _has_writes(self, session: Session) -> bool:
         """Return whether this attempt or an earlier one left changes in `session`."""
-        is_author = bool(self.messages & _authors_of_changes(session))
-        return is_author or self._has_changed(session)
+        has_earlier_writes = bool(self.messages & _messages_with_writes_in(session))
+        return has_earlier_writes or self._has_changed(session)
 
     def _has_changed(self, session: Session) -> bool:
         """Return whether `session` has unflushed changes that the handler made."""
@@ -189,7 +195,7 @@ class OtherSessions:
         return bool(_unflushed_changes(session).keys() - earlier.keys())
 
 
-def _current_place() -> _Place:
+def _current_thread_and_task() -> _ThreadAndTask:
     """Identify the running thread and task.
 
     A context variable cannot do that, because a child task inherits its value.
@@ -208,13 +214,13 @@ def current_watch() -> OtherSessions | None:
     if reference is None:
         return None
     watch = reference()
-    return watch if watch and watch.owns(_current_place()) else None
+    return watch if watch and watch.owns(_current_thread_and_task()) else None
 
 
-def _authors_of_changes(session: Session) -> set[object]:
+def _messages_with_writes_in(session: Session) -> set[object]:
     """Return the messages whose handlers left writes in the open transaction."""
     transaction = session.get_transaction()
-    return _authors.get(transaction, set()) if transaction else set()
+    return _messages_with_writes.get(transaction, set()) if transaction else set()
 
 
 def _unflushed_changes(session: Session) -> _Changes:
@@ -248,7 +254,7 @@ def _before_statement(_cursor: object, sql: str, *arguments: Any) -> None:
     flush = watch.flush_of_earlier_changes
     if not transaction or transaction in watch.written or (flush and flush.is_active):
         return
-    if not (_is_write(sql) and watch.owns(_current_place())):
+    if not (_is_write(sql) and watch.owns(_current_thread_and_task())):
         return
     if watch.own and is_committed_by(watch.own, connection):
         return  # session_connections.py has the rules for its other engines.
@@ -295,12 +301,12 @@ def _after_transaction_create(
 
 def _remember(transaction: SessionTransaction) -> None:
     """Add to the open transactions, and forget those that have ended."""
-    begun = [(_current_place(), ref(transaction))]
-    for place, reference in _begun.get():
+    begun = [(_current_thread_and_task(), ref(transaction))]
+    for thread_and_task, reference in _open_transactions.get():
         earlier = reference()
         if earlier and earlier.is_active:
-            begun.append((place, reference))
-    _begun.set(tuple(begun))
+            begun.append((thread_and_task, reference))
+    _open_transactions.set(tuple(begun))
 
 
 def _before_attach(session: Session, instance: object) -> None:

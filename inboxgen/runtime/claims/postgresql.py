@@ -34,8 +34,8 @@ from .on_conflict import insert_if_new
 # The warning is recognized by its source function, which is the same in every language.
 # psycopg2 does not report that function, and neither does Citus when it relays the
 # warning from a worker node, so the English text is matched too.
-_ROUTINE = "SyncRepWaitForLSN"
-_MESSAGE = "canceling wait for synchronous replication"
+_CANCELED_WAIT_FUNCTION = "SyncRepWaitForLSN"
+_CANCELED_WAIT_TEXT = "canceling wait for synchronous replication"
 
 # Stops collecting notices.
 _Stop = Callable[[], None]
@@ -64,7 +64,7 @@ class ConfirmingCommit:
 
 
 def _is_canceled_wait(notice: str) -> bool:
-    return _ROUTINE in notice or _MESSAGE in notice
+    return _CANCELED_WAIT_FUNCTION in notice or _CANCELED_WAIT_TEXT in notice
 
 
 def _collect_from_psycopg(driver: Any, notices: list[str]) -> _Stop:

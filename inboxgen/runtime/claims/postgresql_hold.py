@@ -26,7 +26,7 @@ from .shared_state import HOLD
 _REFUSAL = "inbox: the work of a message must not commit"
 DECLARE = f"DECLARE {HOLD} CURSOR WITH HOLD FOR SELECT current_setting('{_REFUSAL}')"
 CLOSE = f"CLOSE {HOLD}"
-_SHARED = (
+_CONNECTION_IS_SHARED = (
     "another delivery's transaction is open on this connection. If workers are forked "
     "after a query, import the inbox's package before the fork."
 )
@@ -39,7 +39,7 @@ class CursorHold(Hold):
 
     saves_round_trips = True
     _returns_rows = False  # Whether the claim that is being sent returns rows.
-    _has_no_claim = False
+    _only_declares = False
 
     def claim_many(
         self, statement: Executable, arrays: Mapping[str, object]
@@ -64,7 +64,7 @@ class CursorHold(Hold):
             return self._send(send, cursor, sql, context)
         # The cursor is declared for a duplicate too. It is closed with the COMMIT.
         try:
-            if self._has_no_claim:
+            if self._only_declares:
                 self._declare()
             else:
                 self._declare_and_send(send, sql)
@@ -91,11 +91,11 @@ class CursorHold(Hold):
         This goes through SQLAlchemy, which wraps errors and handles a lost connection.
         """
         options = {COUNTED: True, **UNSTREAMED}
-        self._has_no_claim = True
+        self._only_declares = True
         try:
             self.connection.exec_driver_sql(DECLARE, execution_options=options)
         finally:
-            self._has_no_claim = False
+            self._only_declares = False
 
     def _declare(self) -> None:
         self._run(DECLARE)
@@ -139,7 +139,7 @@ def _sqlstate(error: BaseException) -> str | None:
 def _explain_rejected_cursor(error: BaseException) -> None:
     """Raise AtomicityError with the fix, if the server or a proxy rejected DECLARE."""
     if _sqlstate(error) == "42P03":  # duplicate_cursor
-        raise AtomicityError(_SHARED, misconfigured=True) from error
+        raise AtomicityError(_CONNECTION_IS_SHARED, misconfigured=True) from error
     first_line = str(error).partition("\n")[0]  # Later lines can quote the statement.
     if _sqlstate(error) != "25P02" and re.search(
         r"(?i)\b(cursors?|declare)\b", first_line

@@ -194,7 +194,7 @@ WRITE = "write"
 UNSEEN = "unseen"
 # An attribute of Engine that maps each transaction to its earlier work. All inboxes of
 # a process share it, and one listener.
-_SHARED = "inboxgen_earlier_work"
+_EARLIER_WORK = "inboxgen_earlier_work"
 
 # Statements that write nothing, although `may_write` can return True for them.
 _WRITES_NOTHING = re.compile(r"(?i)\s*(BEGIN|USE)\b[^;]*$")
@@ -214,8 +214,8 @@ _SETTING_SEARCHES = (
     re.compile(rf"(?isx) ; \s* {_SETTING}"),
 )
 
-# The parts of `_HARMLESS`. A string with a backslash does not match, because it depends
-# on the database whether a backslash escapes a quote.
+# The parts of `_SELECTS_NO_TENANT`. A string with a backslash does not match, because
+# it depends on the database whether a backslash escapes a quote.
 _VALUE = r"'[^'\\]*'|%\(\w+\)s|%s|\?|\$\d+|-?\d[\d.]*|(?:TRUE|FALSE|NULL|DEFAULT)\b"
 _LIMIT = r"(?:\w+_(?:TIMEOUT|MEM)|MAX_(?:EXECUTION|STATEMENT)_TIME)\b"
 _SET_LIMIT = rf"""(?:(?:LOCAL|SESSION)\s+|@@(?:SESSION\.)?)?
@@ -232,7 +232,7 @@ _OPERATOR = r"[,)=+|]|-(?!-)"
 # Matches statements that only set limits, or only call the functions above. Only the
 # listed words may occur, because on SQL Server another statement can follow without a
 # semicolon. A trailing comment must have no "!", because MySQL executes /*! ... */.
-_HARMLESS = re.compile(rf"""(?ix)(?> {COMMENTS}
+_SELECTS_NO_TENANT = re.compile(rf"""(?ix)(?> {COMMENTS}
     (?: SET\s+{_SET_LIMIT}(?:,\s*{_SET_LIMIT})*
       | SELECT\s(?>\s+|{_BUILT_IN}|{_VALUE}|{_TYPE_OR_LABEL}|{_TIME_WORD}|{_OPERATOR})*
     ) (?:/\*[^*!]*\*/\s*)? (?:;\s*|\Z) )+""")
@@ -240,14 +240,14 @@ _HARMLESS = re.compile(rf"""(?ix)(?> {COMMENTS}
 
 def watch_transactions() -> None:
     """Start to record every transaction's earlier work, once for all inboxes."""
-    if hasattr(Engine, _SHARED):
+    if hasattr(Engine, _EARLIER_WORK):
         return
     begun = instances_of(RootTransaction, TwoPhaseTransaction)
     any_work = frozenset({WRITE, UNSEEN})
-    setattr(Engine, _SHARED, WeakKeyDictionary(dict.fromkeys(begun, any_work)))
-    setattr(Engine, BEFORE_HOLD, _note)
+    setattr(Engine, _EARLIER_WORK, WeakKeyDictionary(dict.fromkeys(begun, any_work)))
+    setattr(Engine, BEFORE_HOLD, _note_statement)
     for name in ("do_execute", "do_executemany", "do_execute_no_params"):
-        event.listen(Engine, name, _note)
+        event.listen(Engine, name, _note_statement)
     event.listen(Session, "after_transaction_create", _note_begin_by_savepoint)
 
 
@@ -273,7 +273,7 @@ def earlier_work(connection: Connection) -> set[str]:
     UNSEEN if it began before the listener was added.
     """
     transaction = connection.get_transaction()
-    noted: Mapping[object, frozenset[str]] = getattr(Engine, _SHARED)
+    noted: Mapping[object, frozenset[str]] = getattr(Engine, _EARLIER_WORK)
     work = set[str](noted.get(transaction, ()) if transaction else ())
     defaults = connection.engine.get_execution_options()
     for name, value in connection.get_execution_options().items():
@@ -283,21 +283,21 @@ def earlier_work(connection: Connection) -> set[str]:
 
 
 @cached_by_sql
-def _work_of(sql: str) -> frozenset[str]:
+def _writes_and_settings(sql: str) -> frozenset[str]:
     if sql.startswith("INSERT ") and ";" not in sql:
         return frozenset({WRITE})  # A bulk INSERT is too long for the cache.
     starts = (start for search in _SETTING_SEARCHES for start in search.findall(sql))
     work = {" ".join(start.upper().split()) for start in starts if start}
-    if work and _HARMLESS.fullmatch(sql):
+    if work and _SELECTS_NO_TENANT.fullmatch(sql):
         work.clear()
     if may_write(sql) and not _WRITES_NOTHING.match(sql):
         work.add(WRITE)
     return frozenset(work)
 
 
-def _note(_cursor: object, sql: str, *arguments: Any) -> None:
+def _note_statement(_cursor: object, sql: str, *arguments: Any) -> None:
     connection = arguments[-1] and arguments[-1].root_connection
     transaction = connection and connection.get_transaction()
-    if transaction and (work := _work_of(sql)):
-        noted = getattr(Engine, _SHARED)
+    if transaction and (work := _writes_and_settings(sql)):
+        noted = getattr(Engine, _EARLIER_WORK)
         noted[transaction] = noted.get(transaction, work) | work

@@ -113,10 +113,12 @@ def listen_first(dialect: Any, name: str, listener: Callable[..., bool]) -> None
     listen_at_any_time(dialect, name, listener)
     collection = getattr(dialect.dispatch, name)
     _require(collection, "parent_listeners")
-    collection.parent_listeners = _Preceded(listener, collection.parent_listeners)
+    collection.parent_listeners = _PrependedListeners(
+        listener, collection.parent_listeners
+    )
 
 
-class _Preceded:
+class _PrependedListeners:
     """Yields one listener, and then the current listeners of the dialect's class."""
 
     def __init__(self, first: object, rest: Collection[object]) -> None:

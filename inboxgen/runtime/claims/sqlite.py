@@ -118,12 +118,12 @@ SET_WITNESS = f"SAVEPOINT {HOLD}"
 RELEASE_WITNESS = f"RELEASE {HOLD}"
 UNFINISHED = "PRAGMA journal_mode"
 LIST_DATABASES = "PRAGMA database_list"
-_CLAIM = "inboxgen_claim"
+_CLAIM_SAVEPOINT = "inboxgen_claim"
 _SEVERAL_FILES = (
     "database {name} has journal_mode=WAL, which commits ATTACHed files separately. "
     "Use a single file or a rollback journal, or attach the others with mode=ro."
 )
-_FORKED = (
+_OPEN_AT_FORK = (
     "a SQLite connection was open when this process was forked, which can lose its "
     "commits with journal_mode=WAL. After the last query at import, close your "
     "sessions, and call engine.dispose()."
@@ -145,7 +145,7 @@ _ON_ROWS = re.compile(rf"(?i){COMMENTS}(SELECT|INSERT|UPDATE|DELETE)\b")
 class SQLiteHold(Hold):
     """Makes SQLite reject every commit, also the driver's."""
 
-    _unfinished: Any = None  # The driver's cursor.
+    _unfinished_cursor: Any = None  # The driver's cursor that runs UNFINISHED.
 
     def execute(self, send: Send, cursor: Any, sql: str, context: Any) -> None:
         """Also keep rejecting commits after an error, which the handler could catch."""
@@ -184,29 +184,29 @@ class SQLiteHold(Hold):
             # to would also keep the lock.
             with suppress(self._dialect.loaded_dbapi.Error):
                 self._rollback()
-        self._unfinished = None
+        self._unfinished_cursor = None
 
     def _send(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
         if self.is_taken and not _is_on_rows(sql):
-            self._finish()
+            self._close_unfinished_cursor()
             self._keep_earlier_savepoint(parse_savepoint(sql))
         return super()._send(send, cursor, sql, context)
 
     def _send_claim(self, send: Send, cursor: Any, sql: str, context: Any) -> int:
         """Undo a rejected claim, because a trigger may have written its marker."""
-        self._finish()
+        self._close_unfinished_cursor()
         if not self._driver.in_transaction:  # Otherwise the RELEASE would commit.
             self._run(f"BEGIN {self._driver.isolation_level}")
-        self._run(f"SAVEPOINT {_CLAIM}")
+        self._run(f"SAVEPOINT {_CLAIM_SAVEPOINT}")
         row_count = super()._send(send, cursor, sql, context)
         if row_count == 0:
-            self._run(f"ROLLBACK TO {_CLAIM}")
-        self._run(f"RELEASE {_CLAIM}")
+            self._run(f"ROLLBACK TO {_CLAIM_SAVEPOINT}")
+        self._run(f"RELEASE {_CLAIM_SAVEPOINT}")
         return row_count
 
     def _after_statement(self, savepoint: SavepointStatement | None) -> None:
-        if self.is_taken and self._unfinished is None:
-            self._unfinished = self._run(UNFINISHED)
+        if self.is_taken and self._unfinished_cursor is None:
+            self._unfinished_cursor = self._run(UNFINISHED)
         elif savepoint and savepoint.action == "release" and not self.is_taken:
             # In a transaction that began without BEGIN, the outermost RELEASE commits.
             # That is harmless without a new marker, so keep `_check_driver` from
@@ -224,11 +224,11 @@ class SQLiteHold(Hold):
         if not self._driver.in_transaction:
             self._run(f"BEGIN {self._driver.isolation_level}")
         self._run(SET_WITNESS)
-        self._unfinished = self._run(UNFINISHED)
+        self._unfinished_cursor = self._run(UNFINISHED)
         self._has_begun = True
 
     def _release(self) -> None:
-        self._finish()
+        self._close_unfinished_cursor()
         # A temporary hold keeps its witness, because RELEASE would also end all later
         # savepoints. The savepoint that encloses the delivery reveals a rollback
         # instead.
@@ -238,10 +238,10 @@ class SQLiteHold(Hold):
     def _rollback(self) -> None:
         # If the application calls commit() itself instead of using a `with` block, its
         # exception never reaches `explain`. Add the advice to it as a note instead.
-        error = None if self._unfinished is None else sys.exception()
+        error = None if self._unfinished_cursor is None else sys.exception()
         if error is not None and self._is_refused_definition(error):
             error.add_note(_REGISTER_EARLIER)
-        self._finish()
+        self._close_unfinished_cursor()
         super()._rollback()
 
     def _keep_earlier_savepoint(self, statement: SavepointStatement | None) -> None:
@@ -272,7 +272,7 @@ class SQLiteHold(Hold):
             if len(files) > 1:
                 self._reject_wal(name, _SEVERAL_FILES.format(name=name))
             elif may_be_inherited(file):
-                self._reject_wal(name, _FORKED)
+                self._reject_wal(name, _OPEN_AT_FORK)
 
     def _read_only_databases(self, count: int) -> list[int]:
         """Return the numbers of the databases that BEGIN IMMEDIATE would only read.
@@ -295,20 +295,20 @@ class SQLiteHold(Hold):
             self._mistake = mistake
             raise AtomicityError(mistake, misconfigured=True)
 
-    def _finish(self) -> None:
-        if self._unfinished is not None:
+    def _close_unfinished_cursor(self) -> None:
+        if self._unfinished_cursor is not None:
             if self._dialect.is_async:
-                wait_for(self._finish_async())
+                wait_for(self._close_cursor_async())
             else:
-                self._unfinished.close()
-            self._unfinished = None
+                self._unfinished_cursor.close()
+            self._unfinished_cursor = None
 
-    async def _finish_async(self) -> None:
+    async def _close_cursor_async(self) -> None:
         """Close the cursor without leaving a reference to it in a traceback.
 
         The cursor's own coroutine could stay in one, and keep the database locked.
         """
-        await self._unfinished.close()
+        await self._unfinished_cursor.close()
 
     def _rows(self, sql: str) -> Any:
         if self._dialect.is_async:

@@ -9,7 +9,7 @@ import pytest
 from inboxgen.runtime.claims.mssql import SQLServer
 from inboxgen.runtime.claims.mysql import MySQL
 from inboxgen.runtime.claims.postgresql import PostgreSQL
-from inboxgen.runtime.claims.request_session import WRITE, _work_of
+from inboxgen.runtime.claims.request_session import WRITE, _writes_and_settings
 from inboxgen.runtime.claims.sql_text import may_write, parse_savepoint
 from inboxgen.runtime.claims.sqlite import SQLite
 
@@ -33,7 +33,7 @@ def test_case_with_many_branches(database, end):
 
 def test_other_patterns_on_a_case_with_many_branches():
     sql = f"UPDATE users SET score = CASE id {'WHEN 1 THEN 7 ' * REPEATS}END"
-    assert (may_write(sql), parse_savepoint(sql), _work_of(sql)) == (True, None, {WRITE})
+    assert (may_write(sql), parse_savepoint(sql), _writes_and_settings(sql)) == (True, None, {WRITE})
 
 
 @pytest.mark.parametrize(
@@ -69,11 +69,11 @@ def test_many_calls_of_set_config():
 def test_script_of_many_function_calls(comment):
     # Only MySQL has "#" comments, so a later statement that starts with one may be a write.
     expected = {"SELECT PAY", WRITE} if comment.startswith("#") else {"SELECT PAY"}
-    assert _work_of(f"SELECT pay(1); {comment}" * REPEATS + "SELECT count(a) FROM t") == expected
+    assert _writes_and_settings(f"SELECT pay(1); {comment}" * REPEATS + "SELECT count(a) FROM t") == expected
 
 
 def test_script_of_many_statements_that_are_commented_out():
-    assert _work_of("-- SET a = 1;\n" * REPEATS + "DELETE FROM t; SET b = 1") == {WRITE, "SET B"}
+    assert _writes_and_settings("-- SET a = 1;\n" * REPEATS + "DELETE FROM t; SET b = 1") == {WRITE, "SET B"}
 
 
 @pytest.mark.parametrize(
@@ -88,15 +88,15 @@ def test_script_of_many_statements_that_are_commented_out():
     ids=["statements", "settings", "padded setting", "arguments", "padded query"],
 )
 def test_long_statement_that_is_harmless_until_its_end(harmless):
-    assert not _work_of(harmless)
-    assert _work_of(f"{harmless}, @tenant := 1") - {WRITE}
+    assert not _writes_and_settings(harmless)
+    assert _writes_and_settings(f"{harmless}, @tenant := 1") - {WRITE}
 
 
 def test_values_that_look_like_comments():
     rows = ", ".join(["('12;#Ann')"] * REPEATS)
-    assert _work_of(f"INSERT INTO t VALUES {rows}") == {WRITE}
+    assert _writes_and_settings(f"INSERT INTO t VALUES {rows}") == {WRITE}
 
 
 @pytest.mark.parametrize("start", ["--", "#", "/*"])
 def test_setting_after_a_string_that_looks_like_a_comment(start):
-    assert "SET SEARCH_PATH" in _work_of(f"SELECT 'a;{start}'; SET search_path = acme")
+    assert "SET SEARCH_PATH" in _writes_and_settings(f"SELECT 'a;{start}'; SET search_path = acme")

@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy.orm import Session
 
-from inboxgen.runtime.claims.request_session import WRITE, _work_of
+from inboxgen.runtime.claims.request_session import WRITE, _writes_and_settings
 from tests.runtime.claims.hold.application import BLOCK, CONSUME, sql, write
 from tests.runtime.claims.hold.drivers import SQLITE, on
 from tests.runtime.claims.hold.requests import request
@@ -77,7 +77,7 @@ def test_a_second_call_needs_a_statement_that_only_starts_harmlessly(app, form, 
     ],
 )
 def test_other_spellings_of_harmless_statements(statement):
-    assert _work_of(statement) <= {WRITE}
+    assert _writes_and_settings(statement) <= {WRITE}
 
 
 @pytest.mark.parametrize(
@@ -103,7 +103,7 @@ def test_other_spellings_of_harmless_statements(statement):
     ],
 )
 def test_a_statement_is_harmless_only_as_a_whole(statement):
-    assert _work_of(statement) - {WRITE}
+    assert _writes_and_settings(statement) - {WRITE}
 
 
 @on("psycopg", "asyncpg", "pymysql")
