@@ -3,7 +3,11 @@
 A claim that waits blocks the loop, so no other task of that loop can commit. The
 invariant: while another task has an open claim, a claim never waits for that task's
 marker, and waits only a few seconds for any other lock. Two processes therefore cannot
-wait for each other's markers forever. The work always gets the user's own timeout.
+wait for each other's markers forever. The application's own statements always get its
+own timeout.
+
+Claims are compared by URL, schema map, consumer and key. A claim therefore also raises
+if another task has claimed the same key for a tenant that it selects by search_path.
 """
 
 import asyncio

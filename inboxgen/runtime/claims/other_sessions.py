@@ -2,7 +2,9 @@
 
 The marker would commit without them, so the message would be lost. Only writes by the
 handler's own thread or task count. The writes of a session that the handler has closed
-are not detected, because that is how a program discards them on purpose.
+are not detected, because that is how a program discards them on purpose. Nor are
+writes through a procedure, a raw or autocommit connection, or a connection that the
+sessions share.
 
 If deliveries are nested and the writes are in the outer one's transaction, the outer
 delivery fails too. It would otherwise commit them without their marker, and the

@@ -232,6 +232,7 @@ _OPERATOR = r"[,)=+|]|-(?!-)"
 # Matches statements that only set limits, or only call the functions above. Only the
 # listed words may occur, because on SQL Server another statement can follow without a
 # semicolon. A trailing comment must have no "!", because MySQL executes /*! ... */.
+# A later delivery need not repeat a timeout, a memory limit, a clock query or a lock.
 _SELECTS_NO_TENANT = re.compile(rf"""(?ix)(?> {COMMENTS}
     (?: SET\s+{_SET_LIMIT}(?:,\s*{_SET_LIMIT})*
       | SELECT\s(?>\s+|{_BUILT_IN}|{_VALUE}|{_TYPE_OR_LABEL}|{_TIME_WORD}|{_OPERATOR})*
