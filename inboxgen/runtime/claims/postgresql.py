@@ -120,6 +120,8 @@ _HAS_NO_TRIGGER = sa.text(  # 7 means FOR EACH ROW (1), BEFORE (2) and INSERT (4
 # During a rename, the table's old name is a view, which has no system columns. In the
 # two conditions above, `xmin` and `tableoid` then resolve to this outer row.
 _VIEW_DEFAULTS = sa.text("(SELECT NULL::xid AS xmin, 0::oid AS tableoid) AS defaults")
+# The literal arguments of a set_config() that outlasts the transaction.
+_LASTING_ARGUMENTS = re.compile(r"(?s)\s*\(\s*'(search_path|role)'.*,\s*false\s*\)")
 
 # A statement can start after a semicolon, the end of a nested comment or a byte order
 # mark. ROLLBACK TO a savepoint is allowed, and so is the END of a routine's body.
@@ -222,10 +224,13 @@ class PostgreSQL(Database):
 
     def is_lasting_call(self, sql: str, parameters: object) -> bool:
         """Look for set_config() of the search path or role, unless it is local."""
-        if "set_config" not in sql.lower():
+        _, *calls = sql.lower().split("set_config")
+        if not calls:
             return False
-        # Any `true` after a call may be its is_local argument, so look only at the text
-        # after the last `true`.
+        if any(_LASTING_ARGUMENTS.match(call) for call in calls if "true" not in call):
+            return True
+        # The arguments can also be parameters. Any `true` after a call may then be its
+        # is_local argument, so look only at the text after the last `true`.
         rest = re.split(r"\btrue\b", f"{sql} {parameters}".lower())[-1]
         return bool(re.search(r"search_path|\brole\b", rest.partition("set_config")[2]))
 

@@ -14,6 +14,7 @@ REDIRECTING_STATEMENTS = {
         "SELECT 1, set_config('search_path', 'other', false)",
         "SELECT * FROM set_config('role', 'pg_monitor', false)",
         "SELECT pg_catalog.set_config('search_path', '', FALSE)",
+        "SELECT set_config('search_path', 'other', false), set_config('app.tenant', 'a', true)",
     ],
     "mariadb": ["USE mysql", "/* there */ use mysql"],
     "mysql": ["USE mysql"],
@@ -39,6 +40,7 @@ ALLOWED = {
         "SET LOCAL search_path TO public",
         "SELECT set_config('search_path', 'public', true)",
         "SELECT set_config('app.tenant', 'a', false)",
+        "SELECT set_config('app.role', 'a', false), set_config('search_path', 'public', true)",
     ],
     "sqlite": [
         'SELECT 1 AS "; commit"',
