@@ -1,4 +1,4 @@
-"""Read the manual. A page's name is its path in the repository, such as docs/sends.md."""
+"""Read the manual. A page's name is its path in the repository, such as docs/side-effects.md."""
 
 import posixpath
 import re

@@ -1,4 +1,4 @@
-"""The message formats of well-known producers. docs/reference/messages.md gives the sources.
+"""The message formats of well-known producers. docs/producers.md gives the sources.
 
 Changing a key path changes what a duplicate is, so every existing tree would have to confirm it (R624).
 """

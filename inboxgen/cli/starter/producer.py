@@ -45,7 +45,7 @@ _WORKER_COMMENT = (
 )
 _STARTER = """\
 # The `{name}` inbox deduplicates {preset.title} messages.
-# Run `inboxgen new` on this file after each edit. For the keys, start at inboxgen's docs/reference/spec.md.
+# Run `inboxgen new` on this file after each edit. For the keys, start at inboxgen's docs/spec.md.
 inbox: {name}
 
 # The databases of production and of your tests: postgresql, mssql, sqlite, mysql, mariadb.

@@ -19,7 +19,7 @@ def shortened_id_steps(plan: Plan) -> list[str]:
         "the previous release cut off their end, so a resend would now be applied twice"
         "\n     Stop the producers, drain the stream, replay the dead letters, and stop the old workers. "
         "Then rename each shortened marker to the full id of the entry that was applied. Do not delete it."
-        "\n     See `inboxgen explain docs/upgrading.md#redis-and-nats`"
+        "\n     See `inboxgen explain docs/upgrading.md#shortened-ids-on-redis`"
     ]
 
 

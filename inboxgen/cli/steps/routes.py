@@ -20,7 +20,7 @@ def tenant_advice(inbox: Inbox) -> str:
         verify = f"import `verify` from {inbox.module}.verify"
     return (
         f"{verify}\n     Write `secrets_of({', '.join(inbox.url_parameters)})`, which returns that tenant's secrets. "
-        "See `inboxgen explain docs/brokers/webhooks.md`."
+        "See `inboxgen explain docs/webhooks.md`."
     )
 
 

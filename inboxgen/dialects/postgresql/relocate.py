@@ -104,6 +104,6 @@ def _abort_bypass(table: str) -> str:
     is_secured = f"(SELECT relrowsecurity FROM pg_class WHERE oid = {text(table)}::regclass)"
     message = (
         "Before PostgreSQL 15, the view that a rename needs would bypass row-level security. "
-        "Upgrade the server, or see inboxgen explain docs/reference/migrations.md."
+        "Upgrade the server, or see inboxgen explain docs/migrations.md."
     )
     return block(refuse_if(f"{_SERVER_VERSION} < 150000\nAND {is_secured}", message))

@@ -131,7 +131,7 @@ _OPEN_AT_FORK = (
 _REGISTER_EARLIER = (
     "after a claim, SQLite cannot replace a function, aggregate or collation, or load "
     "an extension again. Register it once, in a listener for the engine's `connect` "
-    "event. See `inboxgen explain docs/reference/databases.md`."
+    "event. See `inboxgen explain docs/databases.md`."
 )
 # The last one is the error of an extension.
 _REFUSED_DEFINITION = re.compile(

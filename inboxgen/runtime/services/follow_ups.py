@@ -24,7 +24,8 @@ _MARK = "allowed_in_services"  # An attribute that users set on a listener.
 _EARLY_LISTENER = (
     "the after_commit listener {name} would run at a service's commit, before anything "
     "is stored, and again in a retry. If it sends anything, make it hand that work to "
-    f"session.info[{OUTER!r}] where that key exists, as docs/services.md shows. "
+    f"session.info[{OUTER!r}] where that key exists, as "
+    "docs/existing-code.md#code-that-commits shows. "
     "Then, or if it has no effect outside the session, write "
     f"`{{name}}.{_MARK} = True`."
 )

@@ -94,7 +94,7 @@ class ServiceSessions:
             raise TypeError(
                 "factory must return a new AsyncSession, but this one has run a query. "
                 "If your services already hold it, keep passing it, and follow "
-                "docs/fastapi.md#after-an-earlier-query, which keeps any tenant. "
+                "docs/frameworks.md#after-an-earlier-query, which keeps any tenant. "
                 "Otherwise, remove the query from the factory. A service shares the "
                 "claim's connection, so select any tenant there."
             )

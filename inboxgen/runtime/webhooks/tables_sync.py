@@ -22,6 +22,9 @@ def check_tables(inbox: InboxDefinition, sessions: Factory, log: Logger) -> bool
     """Log any problem, and return False if the database did not respond in time.
 
     Nothing is raised: the application's other routes may work without the inbox.
+    There is no check if all sessions share one connection, with `schema: per-tenant`,
+    in a mounted FastAPI sub-application, or on Flask with `app.context`. Flask's
+    commands run it too, so the `flask db upgrade` that creates a table logs it first.
     """
     try:
         # This imports the factory. Another thread could not, while this one is still

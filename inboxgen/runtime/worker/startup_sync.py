@@ -1,5 +1,13 @@
 # Derived from the `_async` module of the same name in inboxgen. Do not edit.
-"""Lets a worker or a relay wait for its database and broker, alive but not ready."""
+"""Lets a worker or a relay wait for its database and broker, alive but not ready.
+
+It waits if a server is down, starting or silent, if its name does not resolve, if the
+database does not exist yet, or if the relay finds it read-only. It usually also waits
+after a rejected login or a failed TLS handshake, which clients do not reliably
+distinguish from an outage. A signal ends the command with code 0. Handlers and
+sender.py are imported once the database answers, so earlier log lines have no timestamp
+or level, unless the session factory's module sets up logging.
+"""
 
 from argparse import Namespace
 from collections.abc import Callable

@@ -11,6 +11,6 @@ def for_field_name(name: str, rename: str) -> str:
     if "." in name or not 0 < len(name) <= _MAX_PRINTED_LENGTH:
         return (
             "if the JSON has this name, use your own Pydantic model, because a renamed field would not get its value: "
-            f"see `inboxgen explain docs/typed-messages.md`; otherwise, {rename}"
+            f"see `inboxgen explain docs/handlers.md#typed-messages`; otherwise, {rename}"
         )
     return f"{rename}, and set `{yaml_line('from', name)}`"

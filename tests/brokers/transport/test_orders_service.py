@@ -1,4 +1,4 @@
-"""The demo in docs/brokers/rabbitmq.md."""
+"""The demo in docs/rabbitmq.md."""
 
 import subprocess
 import sys

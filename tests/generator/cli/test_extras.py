@@ -103,7 +103,7 @@ def test_steps_and_lint_say_how_to_get_service_session(tmp_path, extras):
     assert re.findall(r"extras: \[.*?\]", warning) == expected
     # The printed recipe calls only what the package has. The guide gives the `extras` line.
     assert ("service_session(" in steps) == (extras == "service_session")
-    assert ("inboxgen explain docs/services.md" in steps) == (extras != "service_session")
+    assert ("inboxgen explain docs/existing-code.md#code-that-commits" in steps) == (extras != "service_session")
 
 
 @pytest.mark.parametrize(

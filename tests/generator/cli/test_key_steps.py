@@ -116,7 +116,7 @@ def test_amend_compares_with_the_code_that_it_replaces(tmp_path):
         (
             {"app.py": "from flask_alembic import Alembic\nalembic = Alembic()\n", "db/script.py.mako": ""},
             "",
-            "pass settle_inbox=inbox as shown by `inboxgen explain docs/reference/migrations.md#overriding-a-check`",
+            "pass settle_inbox=inbox as shown by `inboxgen explain docs/migrations.md#overriding-a-check`",
         ),
     ],
     ids=["SQL files", "Flask-Migrate", "Flask-Alembic"],

@@ -94,4 +94,4 @@ def test_steps_show_the_call_of_one_consumer(runtime: str, prefix: str, tmp_path
 @pytest.mark.parametrize("transaction", ["caller", "managed"])
 def test_steps_link_the_guide_to_consumer_loops(transaction: str, tmp_path: Path) -> None:
     steps = next_steps(Repository(tmp_path).new(f"{TWO_CONSUMERS}transaction: {transaction}\nruntime: none\n"))
-    assert steps.count("docs/own-loop.md") == 1
+    assert steps.count("docs/consuming.md") == 1

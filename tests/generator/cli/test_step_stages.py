@@ -28,7 +28,7 @@ EXCLUDE = "exclude the generated code"
 ISOLATION = 'isolation_level="READ COMMITTED"'
 PURGE = "schedule "
 ALERT = "alert when `python -m orders_inbox dead-letters check` fails"
-SENDS = "docs/sends.md"
+SENDS = "docs/side-effects.md"
 TEST = "run pytest"
 ROUTE_TEST = "assert_applied_once"
 LINT = "inboxgen lint"
@@ -120,7 +120,7 @@ def test_only_the_run_that_adds_mysql_advises_read_committed(tree):
 def test_the_checklist_asks_for_an_alert_on_dead_letters(tree, settings, needs_function):
     assert ALERT not in tree.generate(spec=f"{SPEC}{settings}dead_letters: {{max_failures: 5}}\n")
     checklist = tree.checklist()
-    assert (ALERT in checklist, "docs/brokers/sqs.md#" in checklist) == (True, needs_function)
+    assert (ALERT in checklist, "docs/other-brokers.md#run-commands" in checklist) == (True, needs_function)
 
 
 def test_only_the_run_that_adds_dead_letters_asks_for_their_alert(tree):

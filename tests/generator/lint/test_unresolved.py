@@ -10,7 +10,7 @@ DISPATCH = "HANDLERS = {}\ndef handle(session, message):\n    HANDLERS[message['
 NOTE = f"""\
 note: these calls could not be followed, so their code was not checked:
   {HANDLER}:3:5: `HANDLERS[...]` receives the session
-  to check it, run your endpoint or task with `assert_applied_once`; see `inboxgen explain docs/route-test.md`
+  to check it, use `assert_applied_once`; see `inboxgen explain docs/testing.md#the-route-test`
 """
 
 

@@ -1,10 +1,12 @@
 """The first `new` completes a spec that has no `inbox`."""
 
 import errno
+import io
 import json
 import re
 import subprocess
 import sys
+import tokenize
 from textwrap import indent
 
 import jsonschema
@@ -79,6 +81,12 @@ for copy in range(2):
     assert (done.stdout, done.stderr) == ("applied\n", "")
 
 
+def code_lines(source):
+    """Count the lines with a name or an operator. A limit on all lines would discourage comments."""
+    tokens = tokenize.generate_tokens(io.StringIO(source).readline)
+    return len({token.start[0] for token in tokens if token.type in (tokenize.NAME, tokenize.OP)})
+
+
 def test_four_settings_give_a_small_package_in_the_application(tmp_path, sqlite_url):
     tree = application(tmp_path / "shop", sqlite_url)
     write(tree.root, ASYNC_PROJECT)
@@ -91,7 +99,7 @@ def test_four_settings_give_a_small_package_in_the_application(tmp_path, sqlite_
     assert "async def handle" in files["src/shop/orders_inbox/handlers/shipping.py"]
     lines = {path: text.count("\n") for path, text in files.items() if "/orders_inbox/" in path}
     assert sum(count for path, count in lines.items() if "/_core/" not in path) < 350
-    assert sum(lines.values()) < 4800
+    assert sum(code_lines(files[path]) for path in lines if path.endswith(".py")) < 3000
     assert "UNIQUE NONCLUSTERED ([message_id], [consumer])" in files["golden/orders/mssql/schema.sql"]
 
     # Later runs detect nothing.

@@ -7,9 +7,9 @@ NAMES = {
     formats.INBOX: "[inbox name](#value-types)",
     formats.CONSUMER: "[consumer name](#value-types)",
     formats.NAME: "[name](#value-types)",
-    formats.KEY_TYPE: "[key type](OLD/keys.md#message-keys)",
+    formats.KEY_TYPE: "[key type](keys.md#message-keys)",
     formats.EXTRA_TYPE: "`string(N)`",
-    formats.FIELD_TYPE: "[field type](OLD/typed-messages.md#field-types)",
+    formats.FIELD_TYPE: "[field type](handlers.md#field-types)",
     formats.APP_OBJECT: "`MODULE:NAME`",
     formats.FLASK_APP: "`MODULE:NAME`, with optional arguments",
     formats.PARSER: "`MODULE:NAME`",
@@ -17,7 +17,7 @@ NAMES = {
     formats.LIFETIME: f"[duration](#value-types) or `{formats.FOREVER}`",
     formats.PYTHON: '`"3.11"` or later',
     formats.EPOCH: "[epoch](#value-types)",
-    formats.PATH: "[path](OLD/reference/messages.md#paths)",
+    formats.PATH: "[path](producers.md#paths)",
     formats.SIZE: "[size](#value-types)",
 }
 

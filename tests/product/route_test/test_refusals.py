@@ -122,7 +122,7 @@ def test_sqlite_in_memory(shop, pool):
             return connection.scalar(sa.select(sa.func.count(credits.c.id)))
 
     for options in ({}, {"effects": effects}):
-        with pytest.raises(CannotTest, match=r'Use a file .* "Use a database file" in docs/route-test\.md'):
+        with pytest.raises(CannotTest, match=r"Use a file .* docs/testing\.md#use-a-database-file"):
             shop.check_route(in_session(engine), **options)
 
 

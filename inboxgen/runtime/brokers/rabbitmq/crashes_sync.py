@@ -6,6 +6,10 @@ cannot be changed while it is in its queue. During an isolated attempt, the work
 therefore holds an unacknowledged note that names the message. After a crash, RabbitMQ
 returns the note to its queue. The next worker moves it to the message's counter, which
 is a queue of its own with one entry for each crash.
+
+A counter expires after a day without use. The worker uses the delivery count instead if
+it may not create these queues or publish to them. It also does so if RabbitMQ might
+drop the message at a delivery limit, unless --prefetch is above 1.
 """
 
 from contextlib import suppress

@@ -7,6 +7,10 @@ both, and the inbox detects the duplicate.
 
 A prefetched message is also released through a copy. RabbitMQ would flag a requeued one
 as redelivered, which no worker can distinguish from the result of a crash.
+
+The worker cancels its consumer for a slow handler or batch, for a message that must run
+alone, in a database outage, and to change its prefetch count. Before RabbitMQ 4.3, a
+node's crash does not requeue a canceled consumer's messages.
 """
 
 import re

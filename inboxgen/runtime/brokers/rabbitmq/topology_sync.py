@@ -1,5 +1,9 @@
 # Derived from the `_async` module of the same name in inboxgen. Do not edit.
-"""Creates a consumer's missing queues, and reads the arguments of existing ones."""
+"""Creates a consumer's missing queues, and reads the arguments of existing ones.
+
+The arguments are read from RabbitMQ's error messages, which have a limited length. So
+they may be unreadable if the queue's name has more than about 140 bytes.
+"""
 
 import re
 from typing import Any

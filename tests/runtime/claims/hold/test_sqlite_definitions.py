@@ -12,7 +12,7 @@ from tests.runtime.claims.hold.application import BLOCK, EXPLICIT, GUARDED_FORMS
 from tests.runtime.claims.hold.drivers import SQLITE, on
 from tests.support.pages import snippets
 
-REMEDY = "in a listener for the engine's `connect` event. See `inboxgen explain docs/reference/databases.md`"
+REMEDY = "in a listener for the engine's `connect` event. See `inboxgen explain docs/databases.md`"
 EXTENSION = """
 #include <sqlite3ext.h>
 SQLITE_EXTENSION_INIT1

@@ -6,9 +6,9 @@ A marker row records each message, in the same transaction as the message's writ
     with begin(session):
         if claim_credit(session, key):
             with service_session(session, SessionLocal) as inner:
-                work(inner)
+                your_code(inner)
 
-Omit `service_session` unless the work commits or rolls back by itself.
+Omit `service_session` unless your code commits or rolls back by itself.
 `SessionLocal` is your scoped session, or else your sessionmaker.
 
 The folder _core/ is copied from inboxgen. To review it, start with

@@ -7,11 +7,11 @@
 
 Acknowledge the message only after `begin` has committed, even if it is a duplicate.
 
-Inside the block, wrap any work that commits or rolls back by itself. `SessionLocal` is
+Inside the block, wrap any code that commits or rolls back by itself. `SessionLocal` is
 your scoped session, or else your sessionmaker:
 
     with service_session(session, SessionLocal) as inner:
-        work(inner)
+        your_code(inner)
 """
 
 from . import faults as faults

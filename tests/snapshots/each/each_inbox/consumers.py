@@ -119,9 +119,9 @@ async def consume_ledger(
 ) -> Handled:
     """Run the ledger handler, unless it has already processed the message.
 
-    Pass your session if you have one, as in a route. It stays open. Its earlier writes
-    are committed too, even for a duplicate, or rolled back if this raises. Otherwise,
-    pass a session factory.
+    Pass your session if you have one, as in an endpoint. It stays open. Its earlier
+    writes are committed too, even for a duplicate, or rolled back if this raises.
+    Otherwise, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.

@@ -87,9 +87,9 @@ def consume_credit(
 ) -> Handled:
     """Run the credit handler, unless it has already processed the message.
 
-    Pass your session if you have one, as in a route. It stays open. Its earlier writes
-    are committed too, even for a duplicate, or rolled back if this raises. Otherwise,
-    pass a session factory.
+    Pass your session if you have one, as in an endpoint. It stays open. Its earlier
+    writes are committed too, even for a duplicate, or rolled back if this raises.
+    Otherwise, pass a session factory.
 
     Acknowledge the message if this returns.
     Dead-letter it on an Unfinished whose `retry_after` is None.

@@ -38,9 +38,9 @@ def consume_credit(
 ) -> Handled:
     """Run the credit handler, unless it has already processed the message.
 
-    Pass your session if you have one, as in a route. It stays open. Its earlier writes
-    are committed too, even for a duplicate, or rolled back if this raises. Otherwise,
-    pass a session factory.
+    Pass your session if you have one, as in an endpoint. It stays open. Its earlier
+    writes are committed too, even for a duplicate, or rolled back if this raises.
+    Otherwise, pass a session factory.
 
     Acknowledge the message if this returns.
     Dead-letter it on PermanentFailure, on RefusedWithoutMarker, and on an
@@ -69,9 +69,9 @@ def consume_email(
 ) -> Handled:
     """Run the email handler, unless it has already processed the message.
 
-    Pass your session if you have one, as in a route. It stays open. Its earlier writes
-    are committed too, even for a duplicate, or rolled back if this raises. Otherwise,
-    pass a session factory.
+    Pass your session if you have one, as in an endpoint. It stays open. Its earlier
+    writes are committed too, even for a duplicate, or rolled back if this raises.
+    Otherwise, pass a session factory.
 
     Acknowledge the message if this returns.
     Dead-letter it on PermanentFailure, on RefusedWithoutMarker, and on an

@@ -6,9 +6,9 @@ A marker row records each message, in the same transaction as the message's writ
     with begin(session):
         if claim_credit(session, key):
             with service_session(session, SessionLocal) as inner:
-                work(inner)
+                your_code(inner)
 
-Omit `service_session` unless the work commits or rolls back by itself.
+Omit `service_session` unless your code commits or rolls back by itself.
 `SessionLocal` is your scoped session, or else your sessionmaker.
 
 The folder _core/ is copied from inboxgen. To review it, start with
@@ -69,7 +69,7 @@ def service_session(
 ) -> AbstractContextManager[Session]:
     """Open a session whose commits and rollbacks affect only a savepoint in `session`.
 
-    A service that gives up must raise, because its rollback keeps the marker. It must not
+    Code that gives up must raise, because its rollback keeps the marker. It must not
     send mail or jobs, because `session` can still roll back.
 
     `factory` creates the new session.

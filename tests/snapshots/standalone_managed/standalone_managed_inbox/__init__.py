@@ -52,9 +52,9 @@ async def consume_credit(
 ) -> Handled:
     """Run the credit handler and commit, unless the message is a duplicate.
 
-    Pass your session if you have one, as in a route. It stays open. Its earlier writes
-    are committed too, even for a duplicate, or rolled back if this raises. Otherwise,
-    pass a session factory.
+    Pass your session if you have one, as in an endpoint. It stays open. Its earlier
+    writes are committed too, even for a duplicate, or rolled back if this raises.
+    Otherwise, pass a session factory.
 
     Acknowledge the message if this returns. If it raises, ask for a redelivery.
     """
@@ -77,7 +77,7 @@ def service_session(
 ) -> AbstractAsyncContextManager[AsyncSession]:
     """Open a session whose commits and rollbacks affect only a savepoint in `session`.
 
-    A service that gives up must raise, because its rollback keeps the marker. It must not
+    Code that gives up must raise, because its rollback keeps the marker. It must not
     send mail or jobs, because `session` can still roll back.
 
     `factory` creates the new session, and is required unless `session` is scoped. A

@@ -15,6 +15,6 @@ def handle(message: Mapping[str, object], claim: Claim) -> None:
     After any other exception, the result is unknown.
     The message can then be retried too (`on_unknown: retry`).
 
-    To get a typed message, see `inboxgen explain docs/typed-messages.md`.
+    To get a typed message, see `inboxgen explain docs/handlers.md#typed-messages`.
     """
     raise NotApplied("email does not handle its messages yet")

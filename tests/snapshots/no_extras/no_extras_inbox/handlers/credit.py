@@ -18,6 +18,6 @@ def handle(session: Session, message: Mapping[str, object]) -> None:
     (`SET paid = paid + :amount`). Or call `session.flush()`, and then read the
     row with `with_for_update=True, populate_existing=True`.
 
-    To get a typed message, see `inboxgen explain docs/typed-messages.md`.
+    To get a typed message, see `inboxgen explain docs/handlers.md#typed-messages`.
     """
     raise NotImplementedError("credit does not handle its messages yet")

@@ -20,6 +20,6 @@ def handle(session: Session, message: Mapping[str, object]) -> None:
 
     On SQLite, every other writer waits until this returns.
 
-    To get a typed message, see `inboxgen explain docs/typed-messages.md`.
+    To get a typed message, see `inboxgen explain docs/handlers.md#typed-messages`.
     """
     raise NotImplementedError("email does not handle its messages yet")

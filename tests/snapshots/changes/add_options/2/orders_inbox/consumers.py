@@ -102,9 +102,9 @@ def consume_billing(
 ) -> Handled[messages.Receipt]:
     """Run the billing handler, unless it has already processed the message.
 
-    Pass your session if you have one, as in a route. It stays open. Its earlier writes
-    are committed too, even for a duplicate, or rolled back if this raises. Otherwise,
-    pass a session factory.
+    Pass your session if you have one, as in an endpoint. It stays open. Its earlier
+    writes are committed too, even for a duplicate, or rolled back if this raises.
+    Otherwise, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.
@@ -147,9 +147,9 @@ def consume_credit(
 ) -> Handled[None]:
     """Run the credit handler, unless it has already processed the message.
 
-    Pass your session if you have one, as in a route. It stays open. Its earlier writes
-    are committed too, even for a duplicate, or rolled back if this raises. Otherwise,
-    pass a session factory.
+    Pass your session if you have one, as in an endpoint. It stays open. Its earlier
+    writes are committed too, even for a duplicate, or rolled back if this raises.
+    Otherwise, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.
@@ -192,9 +192,9 @@ def consume_email(
 ) -> Handled[object]:
     """Run the email handler, unless it has already processed the message.
 
-    Pass your session if you have one, as in a route. It stays open. Its earlier writes
-    are committed too, even for a duplicate, or rolled back if this raises. Otherwise,
-    pass a session factory.
+    Pass your session if you have one, as in an endpoint. It stays open. Its earlier
+    writes are committed too, even for a duplicate, or rolled back if this raises.
+    Otherwise, pass a session factory.
 
     Acknowledge the message if this returns.
     If it raises, pass the exception to record_failure() for the next step.

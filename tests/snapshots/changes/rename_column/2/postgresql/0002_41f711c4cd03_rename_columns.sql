@@ -34,8 +34,7 @@ DO $$ BEGIN
     AND (SELECT relrowsecurity FROM pg_class WHERE oid = '"inbox_next"'::regclass) THEN
         RAISE 'Before PostgreSQL 15, the view that a rename needs '
               'would bypass row-level security. Upgrade the server, '
-              'or see inboxgen explain '
-              'docs/reference/migrations.md.';
+              'or see inboxgen explain docs/migrations.md.';
     END IF;
 END $$;
 

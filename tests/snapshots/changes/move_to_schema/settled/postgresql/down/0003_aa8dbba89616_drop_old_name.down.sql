@@ -17,8 +17,7 @@ DO $$ BEGIN
         AND (SELECT relrowsecurity FROM pg_class WHERE oid = '"messaging"."inbox"'::regclass) THEN
             RAISE 'Before PostgreSQL 15, the view that a rename needs '
                   'would bypass row-level security. Upgrade the server, '
-                  'or see inboxgen explain '
-                  'docs/reference/migrations.md.';
+                  'or see inboxgen explain docs/migrations.md.';
         END IF;
         CREATE VIEW "inbox" AS
         SELECT "id", "message_id", "consumer", "received_at", "processed_at" FROM "messaging"."inbox";
