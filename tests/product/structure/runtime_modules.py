@@ -4,6 +4,35 @@ import ast
 
 from inboxgen.targets.package.core import RUNTIME
 
+# The runtime's folders, from the top layer down.
+LAYERS = (
+    "brokers",
+    "webhooks",
+    "outbox",
+    "worker",
+    "dead_letters",
+    "deliveries",
+    "operations",
+    "testing",
+    "batches",
+    "ignore_older",
+    "external_effects",
+    "telemetry",
+    "decoding",
+    "cli",
+    "caller",
+    "application",
+    "consume",
+    "guards",
+    "callbacks",
+    "services",
+    "sessions",
+    "engines",
+    "inbox",
+    "tables",
+    "support",
+    "claims",
+)
 MODULES = {
     path.relative_to(RUNTIME).as_posix(): ast.parse(path.read_text(encoding="utf-8"))
     for path in sorted(RUNTIME.rglob("*.py"))

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.product.structure.test_layers import LAYERS
+from tests.product.structure.runtime_modules import LAYERS
 from tests.support.pages import ROOT
 
 PAGES = ("ARCHITECTURE.md", "CONTRIBUTING.md")

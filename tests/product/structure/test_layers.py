@@ -3,37 +3,7 @@
 from graphlib import TopologicalSorter
 from pathlib import Path
 
-from tests.product.structure.runtime_modules import MODULES, imports
-
-# From the top down.
-LAYERS = (
-    "brokers",
-    "webhooks",
-    "outbox",
-    "worker",
-    "dead_letters",
-    "deliveries",
-    "operations",
-    "testing",
-    "batches",
-    "ignore_older",
-    "external_effects",
-    "telemetry",
-    "decoding",
-    "cli",
-    "caller",
-    "application",
-    "consume",
-    "guards",
-    "callbacks",
-    "services",
-    "sessions",
-    "engines",
-    "inbox",
-    "tables",
-    "support",
-    "claims",
-)
+from tests.product.structure.runtime_modules import LAYERS, MODULES, imports
 
 
 def imported_files(name):
