@@ -27,7 +27,8 @@ def test_only_the_first_run_warns_and_its_command_shows_the_steps(tmp_path, comm
     assert upgrades(answer) == [named]
     (warning,) = (line for line in answer.output.splitlines() if "this is an upgrade" in line)
     page = run_printed(warning, "inboxgen explain", cwd=tree.root)
-    assert re.findall("(?m)^## (.*)", page) == ["Steps", f"From {PREVIOUS}", "From earlier releases"]
+    headings = re.findall("(?m)^## (.*)", page)
+    assert headings == ["Steps", f"From {PREVIOUS}", "Stored data", "Go back to an earlier release"]
     assert upgrades(tree.inboxgen(*command)) == []
     assert upgrades(tree.new(f"{tree.spec}# An edit.\n")) == []
 
