@@ -5,7 +5,7 @@ A marker row records each message, in the same transaction as the message's writ
 Write your code in handlers/, and pass each delivery to a `consume_*` function.
 
 The folder _core/ is copied from inboxgen. To review it, start with
-_core/claims.py, which says where the claim and each guard are.
+_core/claims/__init__.py, which says where the claim and each guard are.
 
 To get an optional part, write its line in the spec, and regenerate:
 

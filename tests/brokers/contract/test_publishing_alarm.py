@@ -12,7 +12,6 @@ import pytest
 from celery.exceptions import Retry
 from sqlalchemy import create_engine
 
-from inboxgen.runtime.brokers.celery import retry_connection
 from inboxgen.runtime.brokers.celery import tasks as celery_tasks
 from inboxgen.runtime.brokers.celery.relay import publisher as celery
 from inboxgen.runtime.brokers.celery.relay.app import default_app
@@ -66,14 +65,14 @@ class Connection(BlockingPublisher):
 
 @pytest.fixture(autouse=True)
 def short_timeouts(monkeypatch):
-    for module in ("pika_client", "aio_pika_client", "celery"):
-        monkeypatch.setattr(f"inboxgen.runtime.outbox.brokers.{module}.CONFIRM_SECONDS", CONFIRM_SECONDS)
+    for module in ("rabbitmq.relay.pika_client", "rabbitmq.relay.aio_pika_client", "celery.relay.publisher"):
+        monkeypatch.setattr(f"inboxgen.runtime.brokers.{module}.CONFIRM_SECONDS", CONFIRM_SECONDS)
     monkeypatch.setattr("inboxgen.runtime.brokers.rabbitmq.relay.alarm.HEARTBEAT_SECONDS", HEARTBEAT_SECONDS)
     for option in ("read_timeout", "write_timeout"):
         monkeypatch.setitem(celery._TRANSPORT_OPTIONS, option, CONFIRM_SECONDS)
     monkeypatch.setitem(celery._TRANSPORT_OPTIONS, "heartbeat", HEARTBEAT_SECONDS)
-    monkeypatch.setattr(retry_connection, "CONFIRM_SECONDS", CONFIRM_SECONDS)
-    monkeypatch.setattr(retry_connection, "HEARTBEAT_SECONDS", HEARTBEAT_SECONDS)
+    monkeypatch.setattr(celery_tasks, "CONFIRM_SECONDS", CONFIRM_SECONDS)
+    monkeypatch.setattr(celery_tasks, "HEARTBEAT_SECONDS", HEARTBEAT_SECONDS)
 
 
 @contextmanager

@@ -24,7 +24,7 @@ def publisher(adapter, source):
 def short_timeouts(adapter):
     client = "aio_pika_client" if adapter.api == "async" else "pika_client"
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(f"inboxgen.runtime.outbox.brokers.{client}.CONFIRM_SECONDS", 0.3)
+        patch.setattr(f"inboxgen.runtime.brokers.rabbitmq.relay.{client}.CONFIRM_SECONDS", 0.3)
         patch.setattr(f"inboxgen.runtime.brokers.rabbitmq.{client}._CLOSE_SECONDS", 0.1)
         patch.setattr("inboxgen.runtime.brokers.rabbitmq.aio_pika_client._ABANDON_SECONDS", 2)
         yield

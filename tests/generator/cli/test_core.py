@@ -51,7 +51,7 @@ def test_only_needed_modules_are_copied():
 def test_imports_of_submodules_and_inside_functions_are_followed():
     copies = core_files({"a/b.py": "def load():\n    from .._core.claims import keys\n"})
     modules = [path for path in copies if path.endswith(".py")]
-    assert modules == ["_core/__init__.py", "_core/claims.py", "_core/claims/keys.py"]
+    assert modules == ["_core/__init__.py", "_core/claims/__init__.py", "_core/claims/keys.py"]
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from jinja2 import Environment
 
-from inboxgen.targets.rendering import compiled, render
+from inboxgen.targets.rendering import render
 from tests.support.alembic_projects import make_inbox
 
 TEMPLATE = "package/handlers/__init__.py.j2"
@@ -40,7 +40,7 @@ def test_template_is_compiled_once_per_generator_version(
 ) -> None:
     assert rendered() == rendered()
     assert compilations == [TEMPLATE]
-    monkeypatch.setattr(compiled, "generator_hash", lambda: "another")
+    monkeypatch.setattr(render, "generator_hash", lambda: "another")
     rendered()
     assert compilations == [TEMPLATE] * 2
 

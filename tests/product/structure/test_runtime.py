@@ -10,6 +10,7 @@ from inboxgen.runtime.claims import shared_state
 from inboxgen.runtime.claims.hold import Hold
 from inboxgen.runtime.dead_letters.attempts.stored_names import STORED_MODULES
 from inboxgen.runtime.guards.call_stack import WRITERS
+from inboxgen.targets.package.core import RUNTIME
 from tests.product.structure.runtime_modules import MODULES, imports
 from tests.support import derive_sync
 
@@ -28,6 +29,13 @@ def test_no_package_imports_its_submodules():
         if name.endswith("__init__.py"):
             own_prefix = "." + name.removesuffix("__init__.py").replace("/", ".")
             assert [found for found in imports(name) if found.startswith(own_prefix)] == [], name
+
+
+def test_the_files_that_generated_comments_name_exist():
+    templates = (RUNTIME.parents[1] / "templates").rglob("*.j2")
+    named = {name for path in templates for name in re.findall(r"_core/([\w/]+\.py)", path.read_text(encoding="utf-8"))}
+    assert named
+    assert named - MODULES.keys() == set()
 
 
 def top_level_definitions(*kinds):

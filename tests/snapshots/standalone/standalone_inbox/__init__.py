@@ -12,7 +12,7 @@ Omit `service_session` unless your code commits or rolls back by itself.
 `SessionLocal` is your scoped session, or else your sessionmaker.
 
 The folder _core/ is copied from inboxgen. To review it, start with
-_core/claims.py, which says where the claim and each guard are.
+_core/claims/__init__.py, which says where the claim and each guard are.
 """
 
 from collections.abc import Callable
