@@ -82,10 +82,10 @@ def __getattr__(name):
     return engine
 """
 SYNC_WORDS = {
+    "_async import": "_sync import",
     "async ": "",
     "await ": "",
     "aclosing": "closing",
-    ".aio.": ".sync.",
     ".ext.asyncio": "",
     "create_async_engine": "create_engine",
     ".sync_engine": "",

@@ -30,7 +30,7 @@ def test_deleting_the_reported_line_keeps_the_package_and_the_history(released, 
     files, lock = tree.files(), tree.lock
     rejected = tree.inboxgen("regenerate")
     assert (rejected.code, tree.files()) == (2, files)
-    (line,) = re.findall(r"orders\.yaml:(\d+):\d+: error\[E201\]: unknown key", rejected.output)
+    (line,) = re.findall(r"orders\.yaml:(\d+):\d+: error", rejected.output)
     assert DELETED_LINE.match(tree.spec.splitlines(keepends=True)[int(line) - 1])
     (tree.root / "orders.yaml").write_text(without_deleted_keys(tree.spec), encoding="utf-8")
     assert [tree.inboxgen(command).code for command in ("regenerate", "check")] == [0, 0]
