@@ -38,6 +38,13 @@ def import_release_020():
     return "shop_020"
 
 
+# The names that release 0.20 has for the modules that an operator uses.
+MODULES_OF_020 = {
+    "_core.cli.command": "_core.commands.command",
+    "_core.consume.own_work_sync": "_core.sync.maintenance",
+}
+
+
 class WatchedShop(OperatedShop):
     """It records which attempts begin, and can run an actor with release 0.20, which erases no error."""
 
@@ -52,7 +59,7 @@ class WatchedShop(OperatedShop):
 
     def module(self, name):
         if getattr(self.current, "is_020", False):
-            return import_module(f"{self._package_020}.{name}")
+            return import_module(f"{self._package_020}.{MODULES_OF_020.get(name, name)}")
         return super().module(name)
 
     def fail_before_the_race(self, error, *, is_dead):
