@@ -3,9 +3,12 @@
 import atexit
 import os
 import shutil
+import sys
 import tempfile
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
+from urllib.parse import quote
 
 ROOT_VARIABLE = "INBOXGEN_TEST_SHARED_ROOT"
 
@@ -23,13 +26,31 @@ def shared_folder(name: str, build: Callable[[Path], None]) -> Path:
     """Return the folder `name`, which `build` fills on first use. Callers must not modify it."""
     folder = shared_root() / name
     if not folder.exists():
-        staging = Path(tempfile.mkdtemp(prefix=".staging-", dir=shared_root()))
-        build(staging)
-        folder.parent.mkdir(exist_ok=True)
-        try:
-            staging.rename(folder)
-        except OSError:
-            # Another worker may have finished the same folder first.
+        with _exclusive(name):
             if not folder.exists():
-                raise
+                _build_atomically(folder, build)
     return folder
+
+
+@contextmanager
+def _exclusive(name: str) -> Iterator[None]:
+    """Make other workers wait, instead of building the same folder. On Windows, they build it too."""
+    with (shared_root() / f".lock-{quote(name, safe='')}").open("w") as lock:
+        if sys.platform != "win32":
+            import fcntl
+
+            # Unlike the lock of `flock`, this one does not pass to a process that `build` forks.
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+        yield
+
+
+def _build_atomically(folder: Path, build: Callable[[Path], None]) -> None:
+    staging = Path(tempfile.mkdtemp(prefix=".staging-", dir=shared_root()))
+    build(staging)
+    folder.parent.mkdir(exist_ok=True)
+    try:
+        staging.rename(folder)
+    except OSError:
+        # Another thread, or a worker on Windows, may have finished the same folder first.
+        if not folder.exists():
+            raise
