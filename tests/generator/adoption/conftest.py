@@ -8,10 +8,14 @@ from tests.runtime.operations.conftest import call
 __all__ = ["call", "inboxgen", "url"]
 
 
-@pytest.fixture
-def adopt(inboxgen, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)  # `--standalone` inspects the project in the working directory.
+@pytest.fixture(autouse=True)
+def _outside_the_checkout(tmp_path, monkeypatch):
+    """`adopt` reads every module of the project in the working directory."""
+    monkeypatch.chdir(tmp_path)
 
+
+@pytest.fixture
+def adopt(inboxgen, tmp_path):
     def run(script, dialect, *arguments):
         file = tmp_path / "table.sql"
         file.write_bytes(script.encode() if isinstance(script, str) else script)
@@ -21,9 +25,7 @@ def adopt(inboxgen, tmp_path, monkeypatch):
 
 
 @pytest.fixture
-def adopt_live(inboxgen, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)  # `--standalone` inspects the project in the working directory.
-
+def adopt_live(inboxgen):
     def run(url, table, *arguments):
         return inboxgen("adopt", "--url", url_text(url), "--table", table, *arguments)
 
