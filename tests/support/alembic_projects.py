@@ -41,6 +41,7 @@ from inboxgen.targets.package.core import core_files
 from inboxgen.targets.revision.module import Destination, revision_file, revision_name
 from tests.support.forks import call, command_lines
 from tests.support.stop_reason import stop_reason
+from tests.support.warm_start import warm
 
 ORDER = "Migrate first: the generated code needs the table. There is no old replica yet."
 # The length of the check that stops autogenerate, with its imports, which every revision has.
@@ -180,7 +181,7 @@ def run_python(
     done = subprocess.run(
         [sys.executable, "-c", script, *arguments],
         cwd=root,
-        env={**inherited, **paths, **(env or {})},
+        env=warm({**inherited, **paths, **(env or {})}),
         capture_output=True,
         text=True,
         timeout=60,

@@ -18,6 +18,7 @@ import pytest
 from tests.brokers.own_loop.harness import AFTER_THE_FAILURE, KILLED_BEFORE_COMMIT, ForkingService, event
 from tests.brokers.transport.servers import server_url
 from tests.support.pages import section
+from tests.support.warm_start import warm
 
 pika = pytest.importorskip("pika")
 pytest.importorskip("redis")
@@ -104,7 +105,7 @@ class Workers(ForkingService):
             process.stdin.write(body + b"\n")
             assert process.stdout.readline() == b"sent\n", self.log()[-4000:]
 
-        options = {"cwd": self._script.parent, "env": self._variables, "bufsize": 0}
+        options = {"cwd": self._script.parent, "env": warm(self._variables), "bufsize": 0}
         pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
         with (
             self._log.open("ab") as log,
