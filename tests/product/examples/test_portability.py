@@ -1,4 +1,4 @@
-"""Generated code uses a name that Windows lacks only behind a check."""
+"""The generator and generated code use a name that Windows lacks only behind a check."""
 
 import ast
 import asyncio
@@ -9,6 +9,8 @@ import pytest
 
 from inboxgen.runtime.worker.flavor_async import stop_on_signal
 from tests.product.examples.selection import covering_modules
+from tests.support.library import RUNTIME
+from tests.support.pages import ROOT
 from tests.support.trees import EXAMPLES, tree
 
 UNIX_ONLY = re.compile(
@@ -44,6 +46,8 @@ def unguarded_names(node):
             checks = [node.test]
         case ast.Try():
             checks = [handler.type for handler in node.handlers if handler.type]
+        case ast.BoolOp(op=ast.And(), values=[first, *_]) if ast.unparse(first) == "os.name == 'posix'":
+            return
     if any(GUARD.search(ast.unparse(check)) for check in checks):
         children = [child for child in children if child not in node.body]
     yield from filter(UNIX_ONLY.fullmatch, names)
@@ -61,6 +65,11 @@ def test_detection(code):
 
 def test_no_unconditional_unix_name():
     files = covering_modules(map(tree, EXAMPLES))
+    assert [(file, name) for file in files for name in unguarded_names(ast.parse(file.read_bytes()))] == []
+
+
+def test_no_unconditional_unix_name_in_the_generator():
+    files = (file for file in (ROOT / "inboxgen").rglob("*.py") if not file.is_relative_to(RUNTIME))
     assert [(file, name) for file in files for name in unguarded_names(ast.parse(file.read_bytes()))] == []
 
 
