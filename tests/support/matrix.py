@@ -1,11 +1,11 @@
-"""Run each scenario of a parametrized test once on each kind of database, instead of on every driver and package.
+"""Run each scenario of a parametrized test on a few setups, instead of on every database, driver and package.
 
 A parameter is part of a test's *setup* if its values name only databases, drivers, APIs and kinds of package, such as
 "asyncpg" or "mysql sync". The other parameters are its *scenario*. A test runs only enough cases for:
 
-- Each scenario on each kind of database, with each API, and with each kind of package. MySQL and MariaDB are one kind,
-  unless the test has no other.
-- Each of its drivers.
+- Each of its scenarios, and each of its drivers.
+- In the folders of `ON_EACH_DATABASE`, each scenario on each kind of database, with each API, and with each kind of
+  package. MySQL and MariaDB are one kind, unless the test has no other.
 
 The setups take turns within a module. The choice depends only on the module's cases.
 
@@ -26,6 +26,16 @@ from functools import cache
 import pytest
 
 FULL_MATRIX = os.environ.get("INBOXGEN_TEST_FULL_MATRIX") == "1"
+
+# These tests are about transactions, locks, DDL and stored data, where one scenario can fail on only one database.
+ON_EACH_DATABASE = (
+    "tests/databases/",
+    "tests/generator/changes/",
+    "tests/product/interleavings/",
+    "tests/product/upgrades/",
+    "tests/runtime/claims/",
+    "tests/runtime/guards/",
+)
 
 DRIVERS = {
     "postgresql": {"asyncpg", "pg8000", "psycopg", "psycopg2"},
@@ -59,14 +69,17 @@ def redundant_cases(items: Iterable[pytest.Function]) -> set[pytest.Function]:
     for (module, _), cases in tests.items():
         cases.sort(key=lambda case: case.name)
         rows = [case.callspec.params for case in cases]
-        needs = value_needs(rows) if cases[0].get_closest_marker("reduced_matrix") else scenario_needs(rows)
+        if cases[0].get_closest_marker("reduced_matrix"):
+            needs = value_needs(rows)
+        else:
+            needs = scenario_needs(rows, on_each_database=module.nodeid.startswith(ON_EACH_DATABASE))
         required = [index for index, case in enumerate(cases) if _is_required(case)]
         chosen = choose(rows, needs, turns[module], required)
         redundant.update(case for index, case in enumerate(cases) if index not in chosen)
     return redundant
 
 
-def scenario_needs(rows: Sequence[Parameters]) -> list[list[Need]]:
+def scenario_needs(rows: Sequence[Parameters], *, on_each_database: bool = True) -> list[list[Need]]:
     """List what each case contributes to the ordinary rule."""
     setup = [name for name in rows[0] if name not in _ALWAYS_SCENARIO and all(_setup_words(row[name]) for row in rows)]
     kinds = {_KIND_OF.get(word) for row in rows for name in setup for word in _setup_words(row[name])}
@@ -80,7 +93,8 @@ def scenario_needs(rows: Sequence[Parameters]) -> list[list[Need]]:
         is_async = any(word in ASYNC_WORDS for _, word in words)
         package = tuple(word for _, word in words if word in PACKAGE_WORDS)
         drivers = frozenset(word for _, word in words if word in _DRIVER_WORDS)
-        for_scenario = [(scenario, databases, is_on_mysql), (scenario, is_async), (scenario, package)]
+        on_each = [(scenario, databases, is_on_mysql), (scenario, is_async), (scenario, package)]
+        for_scenario = on_each if on_each_database else [(scenario,)]
         # psycopg is both a sync and an async driver.
         needs.append([*for_scenario, ("driver", drivers, bool(drivers) and is_async)])
     return needs

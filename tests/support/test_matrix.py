@@ -1,9 +1,11 @@
 """Which cases of a parametrized test run outside the full matrix."""
 
 from collections import Counter
+from functools import partial
 from itertools import product
 
-from tests.support.matrix import choose, scenario_needs, value_needs
+from tests.support.matrix import ON_EACH_DATABASE, choose, scenario_needs, value_needs
+from tests.support.pages import ROOT
 
 DRIVERS = ("psycopg", "psycopg2", "asyncpg", "sqlite3", "aiosqlite", "pymysql", "asyncmy-on-mysql")
 DATABASES = ("postgresql", "sqlite", "mysql", "mariadb")
@@ -34,6 +36,23 @@ def test_mysql_and_mariadb_take_turns_within_a_module():
     turns = Counter()
     assert chosen(turns=turns, on=DATABASES) == [("postgresql",), ("sqlite",), ("mysql",)]
     assert chosen(turns=turns, on=DATABASES) == [("postgresql",), ("sqlite",), ("mariadb",)]
+
+
+def test_in_other_folders_each_scenario_runs_once_and_the_databases_take_turns():
+    once, turns = partial(scenario_needs, on_each_database=False), Counter()
+    first = chosen(once, turns, command=("list", "drop"), on=DATABASES)
+    second = chosen(once, turns, on=DATABASES)
+    assert [*first, *second] == [("list", "postgresql"), ("drop", "sqlite"), ("mysql",)]
+
+
+def test_in_other_folders_a_test_still_runs_on_each_of_its_drivers():
+    cases = chosen(partial(scenario_needs, on_each_database=False), command=("list", "drop"), driver=DRIVERS)
+    assert sorted(driver for _, driver in cases) == sorted(DRIVERS)
+    assert {command for command, _ in cases} == {"list", "drop"}
+
+
+def test_the_listed_folders_exist():
+    assert [folder for folder in ON_EACH_DATABASE if not (ROOT / folder).is_dir()] == []
 
 
 def test_a_test_of_only_mysql_and_mariadb_runs_on_both():
