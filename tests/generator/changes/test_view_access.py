@@ -93,6 +93,7 @@ def migrate(tree: Tree, url: URL, client: str, direction: str, span: str) -> Non
 
 @pytest.mark.parametrize("client", ["alembic", "printed", "file"])
 @pytest.mark.parametrize("edit", EDITS)
+@pytest.mark.reduced_matrix
 def test_each_view_has_the_access_rules_of_its_table(edit: str, client: str, roles: Roles, tmp_path: Path) -> None:
     tree = deployed(roles, tmp_path, SPEC)
     if has_option := value(roles.owner, HAS_OPTION):  # An older server aborts the rename of such a table.

@@ -115,7 +115,7 @@ def assert_deduplicates(repository, layout, output):
     assert run_command("python deliver.py", cwd=project).split() == ["handled", "PROCESSED", "DUPLICATE"]
 
 
-@pytest.mark.reduced_matrix("*-old ini-init", "*-current ini-hand-written")
+@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("route", ["init", "hand-written"])
 @pytest.mark.parametrize("ini", SCRIPT_LOCATIONS)
 @pytest.mark.parametrize("name", LAYOUTS)

@@ -89,7 +89,7 @@ def purge(tree, url, call, tenant=""):
     return output_of(tree, f"{SETUP}from orders_inbox import purge\nprint(finish({call}).rows)", url, tenant)
 
 
-@pytest.mark.reduced_matrix("none-*")
+@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("api", ["sync", "async"])
 @pytest.mark.parametrize("runtime", ["none", "copy"])
 def test_a_schema_for_each_tenant(tmp_path, url, runtime, api):

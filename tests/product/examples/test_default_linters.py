@@ -79,6 +79,7 @@ def test_ruff(project, target, options):
     assert Repository(project).files() == before
 
 
+@pytest.mark.tier("matrix")  # The next test runs it in strict mode.
 def test_mypy(project):
     assert_passes(project, "mypy", "--enable-error-code=truthy-bool", ".")
 
@@ -96,9 +97,11 @@ def test_each_combination_of_extras(mypy_cache, tmp_path):
         assert answer.code == 0, answer.output
     assert len(list(tmp_path.glob("*_inbox"))) == 16
     assert_passes(tmp_path, "mypy", "--strict", f"--cache-dir={mypy_cache}", ".")
-    assert_passes(tmp_path, "flake8", "--extend-ignore=E501")
+    # `test_flake8` has checked the copied modules.
+    assert_passes(tmp_path, "flake8", "--extend-ignore=E501", "--extend-exclude=_core")
 
 
+@pytest.mark.tier("matrix")  # test_generated_code.py runs it in strict mode.
 def test_pyright(project):
     # basedpyright is stricter by default. "standard" is Pyright's own default.
     (project / "pyrightconfig.json").write_text(json.dumps({"typeCheckingMode": "standard"}))

@@ -116,7 +116,7 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
     ("released", "shares_count"),
     oldest_and_latest([(ALL_TABLES, False), *((name, True) for name in recorded_since("0.3", "all_tables"))]),
 )
-@pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
+@pytest.mark.reduced_matrix
 def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
@@ -150,7 +150,7 @@ def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path)
         ]
     ),
 )
-@pytest.mark.reduced_matrix("*_added-*")
+@pytest.mark.reduced_matrix
 def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
@@ -188,7 +188,7 @@ def test_released_key_changes_keep_the_checks_that_new_ones_lack(name, old_check
 
 
 @pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.8", "standalone_extra_column_removed")))
-@pytest.mark.reduced_matrix(f"*-{recorded('0.8', 'standalone_extra_column_removed')}", "sqlite-*")
+@pytest.mark.reduced_matrix
 def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, url, tmp_path):
     def has_region():
         columns = sa.inspect(sa.create_engine(url, poolclass=sa.NullPool)).get_columns("inbox")
@@ -225,7 +225,7 @@ def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, ur
     ),
     indirect=["url"],
 )
-@pytest.mark.reduced_matrix("*-sqlite", "*own_decoder-postgresql")
+@pytest.mark.reduced_matrix
 def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_path):
     good, dead, resent, replayed = ({"id": name} for name in ("good", "dead", "resent", "replayed"))
     keyless = {"note": "no id"}
@@ -257,7 +257,7 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
 
 @pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
 @pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.4", "webhook_own_decoder")))
-@pytest.mark.reduced_matrix(f"{recorded('0.4', 'webhook_own_decoder')}-*")
+@pytest.mark.reduced_matrix
 def test_items_that_share_a_body_are_replayed_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")
@@ -278,7 +278,7 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
 
 
 @pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.5", "outbox")))
-@pytest.mark.reduced_matrix(f"*-{recorded('0.5', 'outbox')}")
+@pytest.mark.reduced_matrix
 def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     tree.migrate(url, "upgrade head")

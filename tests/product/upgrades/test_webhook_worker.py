@@ -110,7 +110,7 @@ def test_removing_the_worker_leaves_no_request_behind(released, url, tree, by):
 
 
 @pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.23", "webhook_worker")))
-@pytest.mark.reduced_matrix("sqlite-*", "postgresql-*")
+@pytest.mark.reduced_matrix
 def test_stored_requests_are_applied_by_either_release(released, url, tree):
     old = released_tree(released)
     assert run(post, old, url, events("done")) == (204, [])

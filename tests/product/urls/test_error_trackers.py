@@ -34,6 +34,7 @@ runpy.run_module("orders_inbox", run_name="__main__")
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("unreachable", ["database", "broker"])
 @pytest.mark.parametrize(("api", "client"), [("sync", "pika"), ("async", "faststream")])
+@pytest.mark.reduced_matrix
 def test_no_variable_on_the_stack_has_a_password(tmp_path, postgresql_url, api, client, unreachable, command):
     tree = Repository(tmp_path)
     assert tree.new(SPEC.format(api=api, client=client).replace("sqlite", "postgresql"), "--init-alembic").code == 0

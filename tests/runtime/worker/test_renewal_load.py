@@ -21,6 +21,7 @@ HARMLESS = {
 
 
 @pytest.mark.parametrize("link", SLOW_LINKS)
+@pytest.mark.reduced_matrix
 def test_an_overloaded_loop_stops_receiving_until_the_failures_end(api, link, caplog):
     scenario = SLOW_LINKS[link]
     run = Simulation(api, scenario).run(300)

@@ -10,16 +10,17 @@ from tests.support.generated import Change
 from tests.support.matrix import FULL_MATRIX
 
 DRIVERS = ("sqlite3", "psycopg", "psycopg2", "asyncpg", "pymysql", "pymysql-on-mysql")
-# Each takes about 20 seconds.
+# One for each kind of database, and an async one. Each takes about 20 seconds.
 MAIN_SETUPS = (
     Setup("sqlite3", "none", beside_managed=True),
     Setup("psycopg", "none"),
-    Setup("psycopg", "copy", hold_cursor=False),
-    Setup("psycopg2", "copy"),
     Setup("asyncpg", "copy", beside_managed=True),
     Setup("pymysql", "none"),
 )
-OTHER_SETUPS = [setup for pair in product(DRIVERS, ("none", "copy")) if (setup := Setup(*pair)) not in MAIN_SETUPS]
+OTHER_SETUPS = [
+    Setup("psycopg", "copy", hold_cursor=False),
+    *(setup for pair in product(DRIVERS, ("none", "copy")) if (setup := Setup(*pair)) not in MAIN_SETUPS),
+]
 # A little below today's numbers, so that a run in which few tests reach a claim cannot pass.
 MIN_PASSED_IN_CLAIM = {"postgresql": 1150, "sqlite": 1100, "mariadb": 900, "mysql": 900}
 

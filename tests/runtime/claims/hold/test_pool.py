@@ -228,6 +228,7 @@ def test_canceled_at_each_await(app, driver, form):
 @on("psycopg", "asyncpg", "sqlite3", "aiosqlite", "pymysql")
 @each_form
 @pytest.mark.parametrize("work", [write, lambda db: (write(db), fail())], ids=["succeeds", "fails"])
+@pytest.mark.reduced_matrix
 def test_signal_handler_raises_at_each_call(app, form, work):
     app.deliver(form)
     for count in range(1, 1000):
