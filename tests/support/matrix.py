@@ -30,7 +30,6 @@ FULL_MATRIX = os.environ.get("INBOXGEN_TEST_FULL_MATRIX") == "1"
 # These tests are about transactions, locks, DDL and stored data, where one scenario can fail on only one database.
 ON_EACH_DATABASE = (
     "tests/databases/",
-    "tests/generator/changes/",
     "tests/product/interleavings/",
     "tests/product/upgrades/",
     "tests/runtime/claims/",

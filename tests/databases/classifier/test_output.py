@@ -44,6 +44,7 @@ def test_mypy(folder: Path, mypy_cache: str) -> None:
     _accepts(folder, "mypy", "--strict", "--cache-dir", mypy_cache, *SPECS)
 
 
+@pytest.mark.tier("matrix")  # tests/product/examples/ checks the classifier of each example.
 def test_basedpyright(folder: Path) -> None:
     settings = {"typeCheckingMode": "strict", "include": list(SPECS)}
     (folder / "pyrightconfig.json").write_text(json.dumps(settings), encoding="utf-8")

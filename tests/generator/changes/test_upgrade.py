@@ -21,10 +21,10 @@ PAIRS = [(name, engine) for name, case in CASES.items() for engine in case.engin
 WITH_DDL = [name for name, case in CASES.items() if case.revision or case.settled]
 
 
-# The other changes run up and down on MySQL in tests/databases/migrations/test_algorithms.py.
+# The other changes run up and down on MySQL, whose DDL is mostly MariaDB's too, in
+# tests/databases/migrations/test_algorithms.py.
 @pytest.mark.reduced_matrix(
-    "*-sqlite",
-    *(f"{name}-{engine}" for name in WITH_DDL for engine in ("postgresql", "mariadb")),
+    *(f"{name}-{engine}" for name in WITH_DDL for engine in ("postgresql", "sqlite")),
     *(f"{name}-mysql" for name in WITH_DDL if not CASES[name].revision),
     "rename_columns-mysql",
 )

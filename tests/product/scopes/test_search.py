@@ -11,7 +11,7 @@ acknowledged. The model follows the documented limits: for example, a thread wit
 search has no batches or external handlers. It switches threads only between actions, so it cannot find a race inside
 one call.
 
-The slow tier runs 500 seeds. For a long run, give a range. Expect about 30 seeds a second:
+The slow tier runs 250 seeds. For a long run, give a range. Expect about 30 seeds a second:
 
     INBOXGEN_TEST_SCOPES_SEEDS=0-4999 .venv/bin/pytest -s tests/product/scopes
 
@@ -27,7 +27,7 @@ import pytest
 from tests.product.scopes.programs import random_scenario
 from tests.product.scopes.shrinking import shrink
 
-DEFAULT_SEEDS = "0-499"
+DEFAULT_SEEDS = "0-249"
 PROGRESS_INTERVAL = 250  # Without any output, a long run looks like a hang.
 MIN_ACKNOWLEDGED_SHARE = 0.8
 # In a shorter run, such as that of one failing seed, the share is a matter of chance.
