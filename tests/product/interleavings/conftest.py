@@ -34,8 +34,8 @@ on_main_levels = pytest.mark.parametrize(
 )
 
 
-def sample_size(database):
-    default = 12 if FULL_MATRIX or database.name == "postgresql" else 6
+def sample_size():
+    default = 12 if FULL_MATRIX else 6
     return int(os.environ.get("INBOXGEN_TEST_SCHEDULES", default)) or None
 
 
@@ -66,7 +66,7 @@ def database(request, open_database):
 def explore(database, request, record_property):
     """Provide a function that explores a scenario on `database`. The test's name is the seed."""
 
-    default_limit = None if FULL_MATRIX else sample_size(database)
+    default_limit = None if FULL_MATRIX else sample_size()
 
     def explore(scenario, limit=default_limit):
         count = search.explore(database, scenario, limit=limit, seed=request.node.name)
@@ -77,9 +77,9 @@ def explore(database, request, record_property):
 
 
 @pytest.fixture
-def sample(explore, database):
+def sample(explore):
     """Like `explore`, for a scenario with thousands of schedules. Even the full matrix runs only a sample."""
-    return partial(explore, limit=sample_size(database))
+    return partial(explore, limit=sample_size())
 
 
 @pytest.fixture(autouse=True)

@@ -10,15 +10,15 @@ from tests.support.generated import Change
 from tests.support.matrix import FULL_MATRIX
 
 DRIVERS = ("sqlite3", "psycopg", "psycopg2", "asyncpg", "pymysql", "pymysql-on-mysql")
-# One for each kind of database, and an async one. Each takes about 20 seconds.
+# psycopg has a hold of its own, and pymysql stands for the other drivers. Each takes about 20 seconds.
 MAIN_SETUPS = (
-    Setup("sqlite3", "none", beside_managed=True),
     Setup("psycopg", "none"),
-    Setup("asyncpg", "copy", beside_managed=True),
     Setup("pymysql", "none"),
 )
 OTHER_SETUPS = [
     Setup("psycopg", "copy", hold_cursor=False),
+    Setup("sqlite3", "none", beside_managed=True),
+    Setup("asyncpg", "copy", beside_managed=True),
     *(setup for pair in product(DRIVERS, ("none", "copy")) if (setup := Setup(*pair)) not in MAIN_SETUPS),
 ]
 # A little below today's numbers, so that a run in which few tests reach a claim cannot pass.
