@@ -78,8 +78,8 @@ def test_required_cases_are_kept_and_meet_needs():
 
 def test_a_sample_has_a_third_of_the_cases_and_repeats_no_value_needlessly():
     rows = [{"letter": letter, "number": number} for letter, number in product("abc", (1, 2, 3))]
-    samples = [sample({index: f"{test}[{index}]" for index in range(9)}, rows) for test in ("first", "second")]
+    samples = [sample({index: f"{test}[{index}]" for index in range(9)}, rows) for test in "stuvwxyz"]
     for indexes in samples:
         assert sorted(rows[index]["letter"] for index in indexes) == ["a", "b", "c"]
         assert sorted(rows[index]["number"] for index in indexes) == [1, 2, 3]
-    assert samples[0] != samples[1]
+    assert set().union(*samples) == set(range(9))  # Different tests have different samples.

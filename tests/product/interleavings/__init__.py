@@ -14,8 +14,8 @@ To add a scenario, follow `test_caller_mode.py`:
    schedules, use `sample` instead.
 
 The slow tier runs a seeded sample of each scenario, on one or a few isolation levels: 6 schedules on each.
-`on_main_levels` limits a slow scenario to PostgreSQL's levels and one level of each other
-database. `INBOXGEN_TEST_SCHEDULES` sets the size of the sample, and 0 removes the limit.
+`on_main_levels` limits a slow scenario to PostgreSQL's levels and one level of each other database.
+`INBOXGEN_TEST_SCHEDULES` sets the size of the sample, and 0 removes the limit.
 
 A failure prints its schedule as a table, with a column for each actor. Replay it at the same level, in a test that
 fails until the fault is fixed:
