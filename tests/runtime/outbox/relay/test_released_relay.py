@@ -20,7 +20,8 @@ class ReleasedTable(Table):
         return import_module(f"{PACKAGE}._core.sync.outbox.relay").Relay(outbox, publisher, **options)
 
 
-@pytest.fixture(scope="module", autouse=True)
+# A worker can return to this module, and a second import would meet the first one's submodules.
+@pytest.fixture(scope="session", autouse=True)
 def released_package():
     spec = spec_from_file_location(PACKAGE, released_tree(recorded("0.5", "outbox")) / "orders_inbox" / "__init__.py")
     with pytest.MonkeyPatch.context() as patch:
