@@ -52,8 +52,7 @@ def pack(folder, archive):
 
 def unpack(archive, folder):
     with tarfile.open(archive) as tar:
-        # `pack` writes only regular files, and the default filter would double the time.
-        tar.extractall(folder, filter="fully_trusted")
+        tar.extractall(folder)
 
 
 def main():
