@@ -39,7 +39,6 @@ def build_wheel(root):
     ],
     ids=["golden", "migrations", "top-level module"],
 )
-@pytest.mark.sampled
 def test_the_wheel_has_the_application_and_the_inbox(tmp_path, code, settings, listed):
     pytest.importorskip("build")
     tree = repository(tmp_path, {"pyproject.toml": PYPROJECT, code: "import sqlalchemy\n"})

@@ -97,8 +97,7 @@ def test_each_combination_of_extras(mypy_cache, tmp_path):
         assert answer.code == 0, answer.output
     assert len(list(tmp_path.glob("*_inbox"))) == 16
     assert_passes(tmp_path, "mypy", "--strict", f"--cache-dir={mypy_cache}", ".")
-    # `test_flake8` has checked the copied modules.
-    assert_passes(tmp_path, "flake8", "--extend-ignore=E501", "--extend-exclude=_core")
+    assert_passes(tmp_path, "flake8", "--extend-ignore=E501")
 
 
 @pytest.mark.tier("matrix")  # test_generated_code.py runs it in strict mode.
