@@ -77,7 +77,7 @@ def comparison(request, stand_in):
         made.close()
 
 
-@pytest.mark.full_matrix
+@pytest.mark.combine("comparison", "name")
 @pytest.mark.parametrize("name", PROGRAMS)
 def test_program_is_the_same_after_a_claim(comparison, name):
     key = comparison.package.MessageKey(message_id=name)

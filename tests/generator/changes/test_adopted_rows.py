@@ -189,7 +189,6 @@ def test_the_purge_script_does_the_same(adopted, tmp_path):
     assert count(adopted, TABLE) == count(adopted, TABLE, "done_at IS NULL") == 13
 
 
-@pytest.mark.full_matrix
 def test_probe_and_why_report_unprocessed_rows(adopted, call):
     package = generated(WITH_RETENTION)
     report = call(package, adopted, "probe")

@@ -147,7 +147,6 @@ MYSQL_DRIFT = {
 }
 
 
-@pytest.mark.full_matrix
 @pytest.mark.parametrize(
     ("on", "drift"), [("postgresql", POSTGRESQL_DRIFT), ("mariadb", MYSQL_DRIFT), ("mysql", MYSQL_DRIFT)]
 )

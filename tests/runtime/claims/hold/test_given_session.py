@@ -315,7 +315,7 @@ def test_a_session_on_a_connection_must_be_the_one_that_commits_it(app, is_ours)
     assert app.stored() == (Stored("ar", 1) if is_ours else NOTHING)
 
 
-@pytest.mark.full_matrix
+@pytest.mark.combine("runtime", "mode", "form", "driver")
 @on("psycopg", "pymysql", *SQLITE)
 @each_form
 @pytest.mark.parametrize("mode", ["create_savepoint", "conditional_savepoint"])

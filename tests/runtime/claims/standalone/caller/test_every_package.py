@@ -10,7 +10,7 @@ from tests.runtime.claims.standalone.specs import ALL_EXTRAS, NO_EXTRAS
 DRIVERS = [*MAIN_DRIVERS, "pymysql", "asyncmy-on-mysql"]
 
 
-@pytest.mark.full_matrix
+@pytest.mark.combine("mode", "app", "extras")
 @pytest.mark.parametrize("runtime", ["none"])
 @pytest.mark.parametrize("extras", [NO_EXTRAS, ALL_EXTRAS], ids=["no extras", "all extras"])
 @pytest.mark.parametrize("app", DRIVERS, indirect=True)
