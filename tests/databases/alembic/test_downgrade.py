@@ -3,7 +3,6 @@
 from datetime import timedelta
 from pathlib import Path
 
-import pytest
 from sqlalchemy import URL, create_engine, inspect, text
 
 from inboxgen.dialects import DATABASES
@@ -16,6 +15,7 @@ from tests.support.alembic_projects import (
     write_init_environment,
     write_package,
 )
+from tests.support.repositories import execute
 
 WINDOW = 10_000  # seconds
 
@@ -60,23 +60,17 @@ def has_inbox(url: URL) -> bool:
         engine.dispose()
 
 
-@pytest.mark.parametrize(
-    ("received", "processed"),
-    [(0, 0), (WINDOW - 60, None), (2 * WINDOW, WINDOW - 60), (WINDOW - 60, 2 * WINDOW)],
-    ids=str,
-)
-@pytest.mark.reduced_matrix("sqlite-*", "postgresql-*", "mysql-pymysql-*")
-def test_downgrade_aborts_while_a_marker_is_within_retention(
-    tmp_path: Path, engine_url: URL, received: int, processed: int | None
-) -> None:
+def test_downgrade_aborts_while_a_marker_is_within_retention(tmp_path: Path, engine_url: URL) -> None:
     upgraded(tmp_path, engine_url, retention=Retention(timedelta(seconds=WINDOW), ""))
-    mark(engine_url, received, processed)
+    for ages in [(0, 0), (WINDOW - 60, None), (2 * WINDOW, WINDOW - 60), (WINDOW - 60, 2 * WINDOW)]:
+        execute(engine_url, "DELETE FROM inbox")
+        mark(engine_url, *ages)
 
-    completed = run(tmp_path, engine_url, "downgrade base")
+        completed = run(tmp_path, engine_url, "downgrade base")
 
-    assert "inbox holds markers within the retention period" in completed.error
-    assert "pass -x drop_inbox=inbox to Alembic" in completed.error
-    assert has_inbox(engine_url)
+        assert has_inbox(engine_url), ages
+        assert "inbox holds markers within the retention period" in completed.error, ages
+        assert "pass -x drop_inbox=inbox to Alembic" in completed.error, ages
 
 
 def test_downgrade_succeeds_when_all_markers_have_expired(tmp_path: Path, engine_url: URL) -> None:

@@ -21,10 +21,12 @@ from tests.databases.migrations.repositories import Release, repository
 from tests.databases.migrations.upgrade import prepare, run_alembic
 from tests.generator.changes.trees import ALL_TREES, named_tree
 from tests.support.forks import alembic
-from tests.support.matrix import FULL_MATRIX
 
-COLUMNS = ("add_key_column", "remove_key_column")
-PAIRS = [pair for pair in CHANGED if pair[1] in MYSQL_DIALECTS]
+# MariaDB has its own rules for changing a column's type in place. Its other DDL is mostly MySQL's.
+PAIRS = [
+    *(pair for pair in CHANGED if pair[1] == "mysql"),
+    *((name, "mariadb") for name in ("widen_key", "widen_key_by_a_byte", "ascii_to_string")),
+]
 FEW, MANY = 400, 20_000  # rows
 MEANT = re.compile(
     r"ALGORITHM=INSTANT|ALGORITHM=INPLACE, LOCK=NONE|ALGORITHM=COPY, LOCK=SHARED|(ADD|DROP) COLUMN .*, LOCK=SHARED"
@@ -96,18 +98,21 @@ def test_each_alter_states_its_algorithm(dialect: str) -> None:
 
 
 # Every revision runs up and down on MySQL here, and on the other databases in tests/generator/changes/test_upgrade.py.
-@pytest.mark.reduced_matrix("*-mysql", "widen_key*-mariadb", "ascii_to_string-mariadb")
 @pytest.mark.parametrize(("name", "where"), PAIRS, indirect=["where"], ids=str)
 def test_table_is_rebuilt_only_when_announced(name: str, where: Database) -> None:
     for command, header, rebuilt in lead(prepared(name, where, FEW), where):
         assert rebuilt == (MySQL.copy_locks in header), command
 
 
-@pytest.mark.reduced_matrix("mariadb-add_*", "mysql-remove_*-compressed*")
-@pytest.mark.parametrize("before", TABLES.values(), ids=TABLES)
-@pytest.mark.parametrize("name", COLUMNS)
-@pytest.mark.parametrize("where", MYSQL_DIALECTS, indirect=True)
-def test_column_changes_rebuild_only_tables_without_instant_ddl(name: str, before: str, where: Database) -> None:
+# Each of the two changes adds the column in one direction and drops it in the other. MySQL needs many rows, so it gets
+# only one kind of table.
+@pytest.mark.parametrize(
+    ("where", "name", "table"),
+    [*(("mariadb", "add_key_column", table) for table in TABLES), ("mysql", "remove_key_column", "compressed rows")],
+    indirect=["where"],
+)
+def test_column_changes_rebuild_only_tables_without_instant_ddl(name: str, table: str, where: Database) -> None:
+    before = TABLES[table]
     # Duplicates can only break a rebuild on MySQL, which must last long enough for one to arrive.
     case = prepared(name, where, MANY if where.engine == "mysql" and before != ORDINARY else FEW)
     where.run(before)
@@ -115,10 +120,8 @@ def test_column_changes_rebuild_only_tables_without_instant_ddl(name: str, befor
         assert rebuilt == (MySQL.column_locks in header and before != ORDINARY), command
 
 
-# Each of the two changes adds the column in one direction and drops it in the other.
-@pytest.mark.parametrize("name", COLUMNS if FULL_MATRIX else ["remove_key_column"])
 @pytest.mark.parametrize("where", ["mysql"], indirect=True)
-def test_column_changes_succeed_at_the_row_version_limit(name: str, where: Database) -> None:
+def test_column_changes_succeed_at_the_row_version_limit(where: Database) -> None:
     numbers = count()
 
     def use_up() -> None:
@@ -128,7 +131,7 @@ def test_column_changes_succeed_at_the_row_version_limit(name: str, where: Datab
         with pytest.raises(DBAPIError, match=str(USED_UP)):
             where.run(*(f"ALTER TABLE inbox {action}, ALGORITHM=INSTANT" for action in actions))
 
-    for command, header, rebuilt in lead(prepared(name, where), where, use_up):
+    for command, header, rebuilt in lead(prepared("remove_key_column", where), where, use_up):
         assert rebuilt == (MySQL.column_locks in header), command
 
 

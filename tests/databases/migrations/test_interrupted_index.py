@@ -72,7 +72,6 @@ def until(where: Database, query: str, wanted: int) -> list[int]:
     return [row[0] for row in found]
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("name", ["remove_key_column", "alternate_key_to_index"])
 @pytest.mark.parametrize("whose", ["server", "client"])
 def test_interrupted_index_build_can_be_rerun(name: str, whose: str, where: Database) -> None:

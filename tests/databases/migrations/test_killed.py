@@ -5,19 +5,17 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import missing
-from tests.databases.migrations.cases import CASES, CHANGED
+from tests.databases.migrations.cases import CASES
 from tests.databases.migrations.databases import database
 from tests.databases.migrations.killed import kill_everywhere
 from tests.databases.migrations.repositories import repository
-from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import NoServer
 
 # A revision is one transaction on SQLite; all the rest is in `tests.databases.migrations.stress`.
-SOME = [pair for pair in CHANGED if pair[1] != "sqlite" and pair[0] in ("remove_key_column", "rename_table")]
 ONE_PER_FAMILY = [("remove_key_column", "postgresql"), ("rename_table", "mariadb")]
 
 
-@pytest.mark.parametrize(("name", "engine"), SOME if FULL_MATRIX else ONE_PER_FAMILY, ids=str)
+@pytest.mark.parametrize(("name", "engine"), ONE_PER_FAMILY, ids=str)
 def test_revision_can_be_rerun_after_a_kill_at_each_statement(name: str, engine: str, tmp_path: Path) -> None:
     case = CASES[name]
     try:

@@ -23,9 +23,13 @@ table: {{name: {TABLE}}}
 consumers: [credit, email]
 """
 
+# A driver reports the errors of MySQL and MariaDB in the same way.
 each_driver = pytest.mark.parametrize(
     ("dialect", "driver"),
-    [(dialect, name) for name, driver in DRIVERS.items() for dialect in driver.dialects if dialect != Dialect.MSSQL],
+    [
+        *((driver.dialects[0], name) for name, driver in DRIVERS.items() if Dialect.MSSQL not in driver.dialects),
+        (Dialect.MARIADB, "pymysql"),
+    ],
 )
 
 
@@ -50,7 +54,6 @@ def driver_url(url, dialect, driver):
     return url.set(drivername=DRIVERS[driver].urls[dialect])
 
 
-@pytest.mark.reduced_matrix
 @each_driver
 def test_adoption_ends_with_the_problem_and_its_fix(adoption, url, driver_url, dialect, driver):
     table = create(dialect).replace("done_at", COLUMN)
@@ -64,7 +67,6 @@ def test_adoption_ends_with_the_problem_and_its_fix(adoption, url, driver_url, d
     assert fix in reason if driver == "pg8000" else reason.endswith(fix)
 
 
-@pytest.mark.reduced_matrix
 @each_driver
 def test_downgrade_ends_with_the_whole_refusal(creation, url, driver_url, driver):
     up(creation, url, "upgrade head")

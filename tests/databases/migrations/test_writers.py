@@ -9,7 +9,7 @@ import pytest
 
 from inboxgen.model import MYSQL_DIALECTS
 from tests.conftest import missing
-from tests.databases.migrations.cases import CASES, PAIRS
+from tests.databases.migrations.cases import CASES
 from tests.databases.migrations.databases import database
 from tests.databases.migrations.repositories import repository
 from tests.databases.migrations.upgrade import deploy
@@ -17,32 +17,23 @@ from tests.support.servers import NoServer
 
 ROWS = 400
 PAUSE = 0.1  # seconds between two moments; the stress run has longer ones, and so more messages
-# Each change runs where its DDL is most likely to disturb writers. Changes without DDL run on any one database.
-REPRESENTATIVE = (
-    "add_key_column-postgresql",
-    "add_key_column_to_alternate_key-mariadb",
-    "add_options-postgresql",
-    "alternate_key_to_index-postgresql",
-    "ascii_to_string-mariadb",
-    "index_to_alternate_key-mysql",
-    "index_to_alternate_key-sqlite",
-    "narrow_key-postgresql",
-    "remove_key_column-mysql",
-    "remove_key_column-postgresql",
-    "rename_column-sqlite",
-    "rename_columns-postgresql",
-    "rename_dedup_key-mariadb",
-    "rename_table-mysql",
-    "rename_table_with_alternate_key-mariadb",
-    "same_name_other_kind-postgresql",
-    "string_to_ascii-mysql",
-    "widen_extra_column-postgresql",
-    "widen_key-mariadb",
-    "widen_key_by_a_byte-mysql",
-)
+# Each change runs where its DDL is most likely to disturb writers. Unless it is listed here, that is PostgreSQL.
+ENGINES = {
+    "add_key_column_to_alternate_key": ["mariadb"],
+    "ascii_to_string": ["mariadb"],
+    "index_to_alternate_key": ["mysql", "sqlite"],
+    "remove_key_column": ["mysql", "postgresql"],
+    "rename_column": ["sqlite"],
+    "rename_dedup_key": ["mariadb"],
+    "rename_table": ["mysql"],
+    "rename_table_with_alternate_key": ["mariadb"],
+    "string_to_ascii": ["mysql"],
+    "widen_key": ["mariadb"],
+    "widen_key_by_a_byte": ["mysql"],
+}
+PAIRS = [(name, engine) for name in CASES for engine in ENGINES.get(name, ["postgresql"])]
 
 
-@pytest.mark.reduced_matrix(*REPRESENTATIVE)
 @pytest.mark.parametrize(("name", "engine"), PAIRS, ids=str)
 def test_concurrent_writers_apply_each_message_once(name: str, engine: str, tmp_path: Path) -> None:
     case = CASES[name]

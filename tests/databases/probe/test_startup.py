@@ -65,7 +65,6 @@ def start(on, spec, engine, call, monkeypatch, caplog):
     return start
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("spec", [SYNC, ASYNC], ids=["sync", "async"])
 @pytest.mark.parametrize("on", DATABASES)
 def test_a_missing_key_stops_the_worker_until_its_fix_has_run(on, engine, start, caplog):

@@ -9,7 +9,6 @@ from tests.support.generated import generated
 VALUES = [*STORED, ("😀" * 12, "😀" * 6), ("a" + "😀" * 12, "a" + "😀" * 5)]
 
 
-@pytest.mark.reduced_matrix("*standalone claim*")
 @pytest.mark.parametrize("dialects", ["mssql", "mssql, postgresql"])
 @pytest.mark.parametrize("way", WAYS)
 def test_every_value_is_stored(way, dialects, driver, new_bench):

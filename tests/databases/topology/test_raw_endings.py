@@ -195,7 +195,6 @@ def test_no_cursor_stays_on_a_pooled_connection(pooler, connect):
     assert pooled_cursors(pooler) == []
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("scope", ["ROLE postgres", "DATABASE postgres"])
 def test_read_only_default_is_respected(server, connect, scope):
     with read_only_by_default(server, scope):

@@ -4,16 +4,20 @@ import pytest
 import sqlalchemy as sa
 
 from tests.product.cutover import old_code
-from tests.product.cutover.conftest import DEFAULT_LEVELS
 from tests.product.cutover.events import Event, failing
 from tests.product.cutover.instances import new_instance, old_instance
 from tests.product.cutover.old_code import MIDWAY, SUITABLE_STYLES, OldRow, Outage
 from tests.product.cutover.scenarios import SCENARIOS, added_faults, faults, overlap
 
+# The other databases get a style that commits early, where their locks and snapshots matter most.
+MIXES = [
+    *((style, "postgresql") for style in SUITABLE_STYLES),
+    (old_code.early_commit_with_cleanup, "mysql"),
+    (old_code.early_commit, "sqlite"),
+]
 
-@pytest.mark.reduced_matrix("*-postgresql", "early_commit_with_cleanup-mysql")
-@pytest.mark.parametrize("on", DEFAULT_LEVELS)
-@pytest.mark.parametrize("style", SUITABLE_STYLES)
+
+@pytest.mark.parametrize(("style", "on"), MIXES)
 def test_no_mix_does_worse_than_old_instances_alone(database_on, style, on):
     added = {name: added_faults(database_on(on), style, new_instance(), each) for name, each in SCENARIOS.items()}
     expected = {name: set() for name in SCENARIOS}
