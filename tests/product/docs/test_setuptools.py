@@ -2,7 +2,6 @@
 
 import re
 import subprocess
-import sys
 import zipfile
 
 import pytest
@@ -24,9 +23,16 @@ version = "1"
 """
 
 
-def build_wheel(root):
-    """Build in an isolated environment, as pip does."""
-    command = [sys.executable, "-m", "build", "--wheel"]
+@pytest.fixture(scope="module")
+def isolated_python():
+    """Provide an environment that has only setuptools, like the one that pip creates for each build."""
+    with pytest.importorskip("build.env").DefaultIsolatedEnv() as environment:
+        environment.install(["setuptools"])
+        yield environment.python_executable
+
+
+def build_wheel(python, root):
+    command = [python, "-P", "-c", "from setuptools import build_meta; build_meta.build_wheel('dist')"]
     return subprocess.run(command, cwd=root, capture_output=True, text=True, timeout=300, check=False)
 
 
@@ -39,18 +45,17 @@ def build_wheel(root):
     ],
     ids=["golden", "migrations", "top-level module"],
 )
-def test_the_wheel_has_the_application_and_the_inbox(tmp_path, code, settings, listed):
-    pytest.importorskip("build")
+def test_the_wheel_has_the_application_and_the_inbox(isolated_python, tmp_path, code, settings, listed):
     tree = repository(tmp_path, {"pyproject.toml": PYPROJECT, code: "import sqlalchemy\n"})
     tree.generate("--init-alembic", spec=SPEC + settings)
-    failed = build_wheel(tmp_path)
+    failed = build_wheel(isolated_python, tmp_path)
     (error,) = re.findall("If setuptools reports `(.*?)`", SECTION)
     assert re.search(f"{error}.*'{listed}'", failed.stdout + failed.stderr), failed.stdout + failed.stderr
 
     packages, module = (f"{table}\n{line}\n" for line, table in re.findall("write `(.*?)` under `(.*?)`", SECTION))
     lines = packages + module if code == "app.py" else packages
     (tmp_path / "pyproject.toml").write_text(f"{PYPROJECT}\n{lines}")
-    built = build_wheel(tmp_path)
+    built = build_wheel(isolated_python, tmp_path)
     assert built.returncode == 0, built.stdout + built.stderr
 
     (wheel,) = tmp_path.glob("dist/*.whl")
