@@ -31,22 +31,28 @@ runpy.run_module("orders_inbox", run_name="__main__")
 """
 
 
+@pytest.fixture(scope="module", params=[("sync", "pika"), ("async", "faststream")], ids=["sync", "async"])
+def tree(request, tmp_path_factory):
+    api, client = request.param
+    tree = Repository(tmp_path_factory.mktemp(api))
+    assert tree.new(SPEC.format(api=api, client=client).replace("sqlite", "postgresql"), "--init-alembic").code == 0
+    (tree.root / "tracked.py").write_text(TRACKED)
+    return tree
+
+
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("unreachable", ["database", "broker"])
-@pytest.mark.parametrize(("api", "client"), [("sync", "pika"), ("async", "faststream")])
-@pytest.mark.reduced_matrix
-def test_no_variable_on_the_stack_has_a_password(tmp_path, postgresql_url, api, client, unreachable, command):
-    tree = Repository(tmp_path)
-    assert tree.new(SPEC.format(api=api, client=client).replace("sqlite", "postgresql"), "--init-alembic").code == 0
+@pytest.mark.combine("command", "unreachable")
+def test_no_variable_on_the_stack_has_a_password(tree, postgresql_url, unreachable, command):
     database = postgresql_url.set(drivername="postgresql+psycopg")
-    assert tree.alembic(database, "upgrade head").status == 0
-    (tmp_path / "tracked.py").write_text(TRACKED)
+    if unreachable == "broker":
+        assert tree.alembic(database, "upgrade head").status == 0
     with socket.socket() as closed:
         closed.bind(("127.0.0.1", 0))
         port = closed.getsockname()[1]
         if unreachable == "database":
             database = database.set(port=port, password="zq7")
         line = f"DATABASE_URL=$URL BROKER_URL=amqp://app:zq7@127.0.0.1:{port} tracked {command} --startup-wait 60"
-        _, output = run(tmp_path, line, database.render_as_string(hide_password=False))
+        _, output = run(tree.root, line, database.render_as_string(hide_password=False))
     assert "frame " in output, output
     assert [line for line in output.splitlines() if "zq7" in line] == []
