@@ -59,6 +59,7 @@ def test_project_is_found_from_the_output_file(adopt, tmp_path):
     assert "\npackage: shop/hooks_inbox\n" in (tmp_path / "service/hooks.yaml").read_text()
 
 
+@pytest.mark.combine("key", "table")
 @pytest.mark.parametrize("key", ["event_id", "event_id, handler"], ids=["complete", "unknown consumers"])
 @pytest.mark.parametrize(("table", "has_sqlite"), [("hooks", True), ("billing.hooks", False)])
 def test_sqlite_is_added_only_if_the_spec_allows_it(adopt, tree, key, table, has_sqlite):

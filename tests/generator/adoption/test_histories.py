@@ -111,6 +111,7 @@ def test_same_table_in_two_databases_of_a_dump(adopt):
     assert "--table with one of: a.seen, b.seen" in adopt(script, "mysql", "--table", "seen").err
 
 
+@pytest.mark.combine("dialect", "name")
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql", "mssql", "sqlite"])
 @pytest.mark.parametrize(
     "name",

@@ -65,6 +65,7 @@ def test_a_hidden_statement_can_use_an_earlier_name_or_create_the_table(adopt):
         assert "line 1: cannot interpret the text before" in adopt(f"shop=# {SEEN}", "postgresql", *options).err
 
 
+@pytest.mark.combine("command", "drop")
 @pytest.mark.parametrize(
     ("dialect", "command"),
     [("mysql", "USE shop"), ("mariadb", "use `my shop` -- ours"), ("sqlite", ".bail off\n.bail on")],

@@ -3,8 +3,6 @@
 import pytest
 from sqlalchemy import URL
 
-from tests.support.matrix import FULL_MATRIX
-
 DRIVERS = {
     "sqlite": "sqlite",
     "postgresql": "postgresql+psycopg",
@@ -14,8 +12,8 @@ DRIVERS = {
 
 
 def except_on(engine: str) -> pytest.MarkDecorator:
-    """Leave MySQL or MariaDB out of a test's `url`, unless the full matrix runs. The other one runs the same code."""
-    return pytest.mark.parametrize("url", [name for name in DRIVERS if FULL_MATRIX or name != engine], indirect=True)
+    """Leave MySQL or MariaDB out of an expensive test's `url`. The other one runs the same code."""
+    return pytest.mark.parametrize("url", [name for name in DRIVERS if name != engine], indirect=True)
 
 
 def url_of(request: pytest.FixtureRequest, engine: str) -> URL:

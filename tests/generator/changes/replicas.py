@@ -6,10 +6,8 @@ from pathlib import Path
 import pytest
 from sqlalchemy import URL
 
-from tests.generator.changes.cases import ENGINES
 from tests.generator.changes.instance import deliver
 from tests.support.forks import call
-from tests.support.matrix import FULL_MATRIX
 
 
 @dataclass(frozen=True)
@@ -25,7 +23,7 @@ class Replicas:
 
 
 def on_both_runtimes(*, copy: str, none: str) -> pytest.MarkDecorator:
-    """Run a test with each runtime on the named engines, or on all of them in the full matrix."""
+    """Run a test with each runtime on the named engines."""
     engines = {"copy": copy.split(), "none": none.split()}
-    cases = [(runtime, engine) for runtime in engines for engine in (ENGINES if FULL_MATRIX else engines[runtime])]
+    cases = [(runtime, engine) for runtime in engines for engine in engines[runtime]]
     return pytest.mark.parametrize(("runtime", "url"), cases, indirect=["url"])

@@ -27,7 +27,6 @@ from tests.databases.migrations.chains import (
     schema,
     sqlite_connection,
 )
-from tests.support.matrix import FULL_MATRIX
 from tests.support.repositories import SPEC, Repository
 from tests.support.servers import NoServer
 from tests.support.tree_copies import copy_generated
@@ -85,8 +84,7 @@ def inbox(folder: Path, edits: Collection[str]) -> Inbox:
 
 
 # The pairs cover how any two edits interact.
-SIZES = range(2, len(EDITS) + 1) if FULL_MATRIX else (2, len(EDITS))
-SUBSETS = [subset for size in SIZES for subset in combinations(EDITS, size)]
+SUBSETS = [*combinations(EDITS, 2), EDITS]
 
 
 @pytest.mark.parametrize("edits", SUBSETS, ids="+".join)
@@ -135,11 +133,16 @@ def test_revisions_are_consecutive(tmp_path: Path) -> None:
     assert repository.inboxgen("check", SPEC).code == 0
 
 
-@pytest.mark.parametrize("setting", ["", "migrations: none\n"], ids=["alembic", "none"])
+# Without Alembic, only the scripts are replaced, which the edits with the fewest and the most changes show.
 @pytest.mark.parametrize(
-    "amended",
-    [spec(), spec("widen", width=150), spec("widen", "dead_letters", width=150), BOTH],
-    ids=["no change", "one change", "two changes", "same changes"],
+    ("amended", "setting"),
+    [
+        pytest.param(spec(), "", id="no change"),
+        pytest.param(spec("widen", width=150), "", id="one change"),
+        pytest.param(BOTH, "", id="same changes"),
+        pytest.param(spec(), "migrations: none\n", id="no change without Alembic"),
+        pytest.param(spec("widen", "dead_letters", width=150), "migrations: none\n", id="two changes without Alembic"),
+    ],
 )
 def test_amend_replaces_every_revision_of_the_edit(amended: str, setting: str, tmp_path: Path) -> None:
     repository, straight = (started(tmp_path / name, spec() + setting) for name in ("amended", "straight"))

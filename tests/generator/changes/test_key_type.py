@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.generator.changes.databases import DRIVERS, url_of
+from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import ROUND, SILENT, up
 from tests.support.repositories import ROWS, Repository, count, execute, fill
 
@@ -16,9 +16,11 @@ TYPES = {"bigint": "string(40)", "string(40)": "uuid", "uuid": "bigint"}
 BACKFILL = {"string(40)": "none", "uuid": "00000000-0000-0000-0000-000000000000", "bigint": "-1"}
 
 
-@pytest.mark.reduced_matrix("string(40)-postgresql", "string(40)-mysql")
-@pytest.mark.parametrize("engine", DRIVERS)
-@pytest.mark.parametrize("before", TYPES)
+# PostgreSQL and MySQL store a UUID differently, so both get the backfill with one. The other types take turns.
+@pytest.mark.parametrize(
+    ("before", "engine"),
+    [("string(40)", "postgresql"), ("string(40)", "mysql"), ("bigint", "mariadb"), ("uuid", "sqlite")],
+)
 def test_key_column_is_replaced_by_one_of_another_type(
     before: str, engine: str, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:

@@ -10,18 +10,12 @@ from sqlalchemy.pool import NullPool
 
 from tests.generator.changes.case_steps import begin_case, copy_applied_case
 from tests.generator.changes.cases import CASES
-from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import up
 from tests.support.repositories import Repository, execute, fill
 
 CHANGE = "add_key_column"
 MARKER = "INSERT INTO inbox (message_id, consumer, received_at) VALUES ('late', 'credit', '2020-01-01')"
 IN_TIME = 0.3  # seconds
-
-
-@pytest.fixture(params=["postgresql", "mariadb", "mysql"])
-def url(request: pytest.FixtureRequest) -> URL:
-    return url_of(request, request.param)
 
 
 def prepared(url: URL, root: Path) -> Repository:
@@ -33,8 +27,17 @@ def prepared(url: URL, root: Path) -> Repository:
     return repository
 
 
-@pytest.mark.parametrize("command", ["upgrade head", "downgrade base"])
-@pytest.mark.reduced_matrix("postgresql-*")
+# Each case waits for the timeout. MySQL and MariaDB set it in the same way.
+@pytest.mark.parametrize(
+    ("url", "command"),
+    [
+        ("postgresql", "upgrade head"),
+        ("postgresql", "downgrade base"),
+        ("mysql", "upgrade head"),
+        ("mariadb", "downgrade base"),
+    ],
+    indirect=["url"],
+)
 def test_a_revision_times_out_behind_a_reader(tmp_path: Path, url: URL, command: str) -> None:
     repository = prepared(url, tmp_path)
     with ThreadPoolExecutor() as threads, create_engine(url, poolclass=NullPool).connect() as reader:

@@ -58,9 +58,17 @@ def has_unique_key(engine: Engine, table: str, key: DedupKey) -> bool:
     return list(key.columns) in found
 
 
-@pytest.mark.reduced_matrix("postgresql-the?inbox-*", "mariadb-the?inbox-*", "*-another?table-rename_dedup_key")
-@pytest.mark.parametrize("change", CHANGES)
-@pytest.mark.parametrize("where", ["the inbox", "another table"])
+# Each change builds its key in its own way on PostgreSQL and on MariaDB, whose DDL is mostly MySQL's. The scope of a
+# name depends only on the database, and on SQLite also on the kind of key.
+@pytest.mark.parametrize(
+    ("engine", "where", "change"),
+    [
+        *((engine, "the inbox", change) for engine in ("postgresql", "mariadb") for change in CHANGES),
+        *((engine, "another table", "rename_dedup_key") for engine in ENGINES),
+        ("sqlite", "another table", "index_to_alternate_key"),
+    ],
+    indirect=["engine"],
+)
 def test_index_name_collision(engine: Engine, tmp_path: Path, change: str, where: str) -> None:
     repository, kind = Repository(tmp_path), kind_of(engine)
     old, path = migrated(repository, engine, change)

@@ -15,7 +15,6 @@ from tests.support.tree_copies import copy_generated
 
 OTHER_CASE = "table: {name: Inbox, was: inbox}\n"
 RENAMED_COLUMNS = "names: {consumer: Consumer, processed_at: done_at}\n"
-with_and_without_columns = pytest.mark.parametrize("columns", ["", RENAMED_COLUMNS], ids=["table", "columns"])
 
 
 @pytest.fixture(scope="module")
@@ -54,9 +53,12 @@ def live_through(edit, url, folder, *, first="", can_rerun=True):
     return states
 
 
-@with_and_without_columns
-@pytest.mark.parametrize("engine", ["postgresql", "mysql", "mariadb"])
-@pytest.mark.reduced_matrix("postgresql-*")
+# MySQL and MariaDB get the same revisions.
+@pytest.mark.parametrize(
+    ("engine", "columns"),
+    [("postgresql", ""), ("postgresql", RENAMED_COLUMNS), ("mysql", ""), ("mariadb", RENAMED_COLUMNS)],
+    ids=["postgresql-table", "postgresql-columns", "mysql-table", "mariadb-columns"],
+)
 def test_naming_the_default_schema(engine, columns, request, tmp_path):
     url = url_of(request, engine)
     edit = in_schema("public" if engine == "postgresql" else url.database) + columns
@@ -81,7 +83,7 @@ def test_naming_the_default_schema_of_a_partitioned_table(request, tmp_path):
     assert states == [states[0]] * 3
 
 
-@with_and_without_columns
+@pytest.mark.parametrize("columns", ["", RENAMED_COLUMNS], ids=["table", "columns"])
 def test_moving_to_another_schema_still_leaves_a_view(columns, request, tmp_path):
     url = url_of(request, "postgresql")
     execute(url, "CREATE SCHEMA messaging")

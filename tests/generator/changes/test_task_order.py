@@ -25,6 +25,7 @@ def notes(folder, before, after):
     return broker_notes(load(path), lock)
 
 
+@pytest.mark.combine("broker", "order")
 @pytest.mark.parametrize("broker", ["celery", "dramatiq"])
 @pytest.mark.parametrize(
     ("before", "after", "order"),

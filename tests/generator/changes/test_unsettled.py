@@ -26,7 +26,6 @@ def changed(folder: Path, case: Case) -> Repository:
     return repository
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("name", PAST)
 @pytest.mark.parametrize("told", [True, False], ids=["with a run between", "at once"])
 def test_transition_keys_can_be_removed_before_settling(name: str, told: bool, tmp_path: Path) -> None:
@@ -116,7 +115,6 @@ EDITS = {
 }
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("edit", EDITS)
 @pytest.mark.parametrize("arguments", [(), ("--settled",)], ids=str)
 def test_further_change_is_rejected_until_settled(edit: str, arguments: tuple[str, ...], tmp_path: Path) -> None:

@@ -9,7 +9,7 @@ from inboxgen.model import Dialect
 from inboxgen.repository.lock.file import Lock, parse_lock
 from inboxgen.spec import from_normal_form
 from tests.generator.changes.case_steps import begin_case, copy_applied_case
-from tests.generator.changes.cases import CASES
+from tests.generator.changes.cases import CASES, Case
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import ROUND, SILENT, assert_fresh, prepare, up
 from tests.support.repositories import ROWS, Repository, count, fill
@@ -17,18 +17,22 @@ from tests.support.schema_hook import add_schema_hook, printed_schema_hook
 
 pytestmark = pytest.mark.tier("local")
 
-PAIRS = [(name, engine) for name, case in CASES.items() for engine in case.engines]
-WITH_DDL = [name for name, case in CASES.items() if case.revision or case.settled]
+
+def engines_of(case: Case) -> tuple[str, ...]:
+    """Return the databases on which this module migrates a change.
+
+    Most first revisions run up and down on MySQL, whose DDL is mostly MariaDB's too, in
+    tests/databases/migrations/test_algorithms.py.
+    """
+    has_ddl = case.revision or case.settled
+    if not has_ddl or len(case.engines) == 1:
+        return case.engines[:1]
+    if not case.revision or case.name in ("add_key_column", "rename_columns"):
+        return ("sqlite", "postgresql", "mysql")
+    return ("sqlite", "postgresql")
 
 
-# The other changes run up and down on MySQL, whose DDL is mostly MariaDB's too, in
-# tests/databases/migrations/test_algorithms.py.
-@pytest.mark.reduced_matrix(
-    *(f"{name}-{engine}" for name in WITH_DDL for engine in ("postgresql", "sqlite")),
-    *(f"{name}-mysql" for name in WITH_DDL if not CASES[name].revision),
-    "rename_columns-mysql",
-)
-@pytest.mark.parametrize(("name", "engine"), PAIRS)
+@pytest.mark.parametrize(("name", "engine"), [(name, on) for name, case in CASES.items() for on in engines_of(case)])
 def test_upgrade_downgrade_and_upgrade_again(
     name: str, engine: str, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:

@@ -91,9 +91,8 @@ def migrate(tree: Tree, url: URL, client: str, direction: str, span: str) -> Non
     subprocess.run(["psql", "-v", "ON_ERROR_STOP=1", address], input=script, text=True, check=True)
 
 
-@pytest.mark.parametrize("client", ["alembic", "printed", "file"])
-@pytest.mark.parametrize("edit", EDITS)
-@pytest.mark.reduced_matrix
+# Every client runs the same statements. `.ci/versions` names a row of this test, and one of the next.
+@pytest.mark.parametrize(("edit", "client"), [("table", "printed"), ("column", "alembic"), ("schema", "file")])
 def test_each_view_has_the_access_rules_of_its_table(edit: str, client: str, roles: Roles, tmp_path: Path) -> None:
     tree = deployed(roles, tmp_path, SPEC)
     if has_option := value(roles.owner, HAS_OPTION):  # An older server aborts the rename of such a table.
@@ -120,9 +119,7 @@ def test_each_view_has_the_access_rules_of_its_table(edit: str, client: str, rol
     assert views == ["inbox", "inbox", *(return_of_the_table if edit == "column" else ["inbox"])]
 
 
-@pytest.mark.reduced_matrix
-@pytest.mark.parametrize("client", ["alembic", "printed", "file"])
-@pytest.mark.parametrize("edit", EDITS)
+@pytest.mark.parametrize(("edit", "client"), [("table", "alembic"), ("column", "printed"), ("schema", "file")])
 def test_an_older_server_aborts_the_rename_of_a_secured_table(
     edit: str, client: str, roles: Roles, tmp_path: Path
 ) -> None:

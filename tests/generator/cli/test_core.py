@@ -146,6 +146,7 @@ def test_check_reports_it_once(inboxgen):
     assert answer.out.startswith(f"{CORE.as_posix()}: stale[S304]: this folder is out of date")
 
 
+@pytest.mark.combine("path", "command")
 @pytest.mark.parametrize("path", ["mine.py", "claims/hold/__init__.py"])
 @pytest.mark.parametrize("command", [("check",), ("new", "orders.yaml", "--force")])
 def test_a_foreign_module_is_rejected(path, command, inboxgen):

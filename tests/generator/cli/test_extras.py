@@ -51,6 +51,7 @@ def uncomment_extras(spec):
     return uncommented
 
 
+@pytest.mark.combine("extras", "mode")
 @pytest.mark.parametrize("mode", ["", CALLER], ids=["managed", "caller"])
 @pytest.mark.parametrize("extras", COMBINATIONS)
 def test_package_has_only_the_listed_parts(extras, mode):

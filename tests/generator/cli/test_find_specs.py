@@ -117,6 +117,7 @@ def test_no_error_suggests_deleting_another_tools_lock_file(shop):
     assert_usage_error(shop.inboxgen("check", "uv"), "fix: check the path")
 
 
+@pytest.mark.combine("command", "name")
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("name", ["uv.lock", "poetry.lock", "buf.lock", "empty.lock"])
 def test_another_tools_lock_file_is_a_usage_error(shop, command, name):
@@ -128,6 +129,7 @@ def test_another_tools_lock_file_is_a_usage_error(shop, command, name):
     assert shop.files() == before
 
 
+@pytest.mark.combine("command", "argument")
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize(("argument", "error"), [("buf.yaml", "E201"), ("buf", "E201"), ("*.lock", "not a lock file")])
 def test_no_argument_gets_the_advice_to_restore_another_tools_lock_file(shop, command, argument, error):
@@ -138,6 +140,7 @@ def test_no_argument_gets_the_advice_to_restore_another_tools_lock_file(shop, co
     assert "restore" not in answer.output
 
 
+@pytest.mark.combine("command", "text")
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize(("text", "code"), [("\0", "R430"), ("damaged\n", "R401"), ("<<<<<<< HEAD\n{}", "R402")])
 def test_a_damaged_lock_file_next_to_its_spec_is_rejected(shop, command, text, code):

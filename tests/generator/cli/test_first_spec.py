@@ -54,6 +54,7 @@ def test_existing_spec_is_generated_then_restored_then_renamed(inboxgen):
     assert inboxgen("regenerate").code == 0
 
 
+@pytest.mark.combine("command", "name")
 @pytest.mark.parametrize("command", ["new", "check"])
 @pytest.mark.parametrize("name", ["", "inbox: orders\nruntime: none\n"])
 def test_a_pasted_character_is_the_only_error_of_a_first_spec(inboxgen, command, name):

@@ -400,6 +400,7 @@ def test_a_deployed_revision_that_the_other_branch_amended_is_restored(team, ope
     team.assert_migrates(sqlite_url, "topic", "region")
 
 
+@pytest.mark.combine("operation", "squashed")
 @pytest.mark.parametrize("squashed", ["main", "feature"])
 @pytest.mark.parametrize("operation", OPERATIONS)
 def test_a_squash_against_a_new_consumer(team, operation, squashed, sqlite_url):

@@ -96,6 +96,7 @@ def test_a_workers_renamed_field_keeps_its_json_name(repository, name):
     assert "from" not in fix_for(repository, spec, "{user.name: string?}")
 
 
+@pytest.mark.combine("spec", "path")
 @pytest.mark.parametrize(
     ("spec", "reads_paths"),
     [

@@ -58,6 +58,7 @@ def test_nothing_is_written(tree, command):
     assert tree.files() == before
 
 
+@pytest.mark.combine("command", "spec")
 @pytest.mark.parametrize("command", ["check", "diff", "lint", "verify --url sqlite://"])
 @pytest.mark.parametrize("spec", ["orders.yaml", "orders.json"])  # Only one of them sorts after orders.lock.
 def test_a_spec_error_names_the_newer_release_first(tree, command, spec):
@@ -69,6 +70,7 @@ def test_a_spec_error_names_the_newer_release_first(tree, command, spec):
     assert re.findall(r"error\[(\w+)\]", answer.output) == ["R429", "E201"]
 
 
+@pytest.mark.combine("command", "lines")
 @pytest.mark.parametrize("command", ["check", "new --allow-older-version"])
 @pytest.mark.parametrize("lines", ["later entry", "head one\nhead two", "spec later syntax"])
 def test_an_unknown_entry_is_not_called_damage(tree, command, lines):

@@ -106,6 +106,7 @@ def test_a_file_at_the_new_path_is_not_overwritten(tree):
     assert (tree.root / "orders_inbox/decoder.py").read_bytes() == old
 
 
+@pytest.mark.combine("package", "completed")
 @pytest.mark.parametrize("package", ["moved", "shop_inbox"], ids=["sorts first", "sorts last"])
 @pytest.mark.parametrize("completed", range(len(MODULES)))
 def test_the_next_run_completes_an_interrupted_move(tree, monkeypatch, package, completed):

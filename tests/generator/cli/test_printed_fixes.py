@@ -77,6 +77,7 @@ def test_printed_run_brings_the_tree_up_to_date(generated, reported, code, cause
     assert_up_to_date()
 
 
+@pytest.mark.combine("code", "is_committed")
 @pytest.mark.parametrize("code", RESTORABLE)
 @pytest.mark.parametrize("is_committed", [False, True])
 @pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: shell scripts")

@@ -48,6 +48,7 @@ def test_every_subcommand_has_a_case():
     assert {arguments.split()[0] for arguments in COMMANDS} == {"--help", "--version", *SUBCOMMANDS}
 
 
+@pytest.mark.combine("arguments", "stream")
 @pytest.mark.parametrize("stream", TEXT_STREAMS)
 @pytest.mark.parametrize("arguments", COMMANDS)
 def test_a_subcommand_prints_text(arguments, stream, tmp_path, monkeypatch):

@@ -130,6 +130,7 @@ def url(request, database, tmp_path):
         yield request.getfixturevalue(f"{database.split()[0]}_url")
 
 
+@pytest.mark.combine("database", "recording")
 @pytest.mark.tier("slow")
 @pytest.mark.parametrize("database", SENT)
 def test_a_message_and_its_duplicate_send_the_listed_statements(recording, database):

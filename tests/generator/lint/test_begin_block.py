@@ -91,12 +91,14 @@ def route_of(form, work):
     return FORMS[form].format(work=indent(work, " " * 8), service=indent(f"{opening}\n{indent(work, '    ')}", " " * 8))
 
 
+@pytest.mark.combine("pay", "work")
 @pytest.mark.parametrize("work", HIDING_CODE.values(), ids=HIDING_CODE)
 @pytest.mark.parametrize("pay", MISTAKES.values(), ids=MISTAKES)
 def test_harmless_code_hides_no_mistake(project, pay, work):
     lint(project, pay, route_of("plain", work))
 
 
+@pytest.mark.combine("pay", "form")
 @pytest.mark.parametrize("form", FORMS)
 @pytest.mark.parametrize("pay", MISTAKES.values(), ids=MISTAKES)
 def test_each_form_of_the_block_is_checked(project, pay, form):

@@ -143,6 +143,7 @@ def is_doubtful(place, code):
     return place == "begin block without a path" or (is_in_service(place) and code in ("L103", "L112"))
 
 
+@pytest.mark.combine("place", "code")
 @pytest.mark.parametrize("code", WORK)
 @pytest.mark.parametrize("place", PLACES)
 def test_each_mistake_has_the_severity_of_its_evidence(project, place, code):

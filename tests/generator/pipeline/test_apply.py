@@ -85,7 +85,6 @@ def change(project: Path) -> None:
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 @pytest.mark.parametrize("first", [True, False], ids=["first-run", "change"])
 @pytest.mark.tier("slow")
-@pytest.mark.reduced_matrix
 @pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")
 def test_a_run_killed_at_any_write_is_finished_by_the_next(
     project: Path, planned: Planner, killed: Killed, first: bool, after: bool

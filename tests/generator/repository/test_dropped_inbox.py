@@ -288,7 +288,6 @@ def test_a_correct_history_stays_silent_after_a_rename(tree, name):
 
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql", "mariadb", "mssql", "sqlite"])
 @pytest.mark.parametrize(("uniqueness", "prefix"), [("unique-index", "ix"), ("alternate-key", "uq")])
-@pytest.mark.reduced_matrix
 def test_each_drop_is_judged_by_the_names_of_its_time(tmp_path, sqlite_url, dialect, uniqueness, prefix):
     tree = application(tmp_path, sqlite_url)
     spec = STANDALONE.replace("sqlite", dialect) + f"uniqueness: {uniqueness}\n"

@@ -104,6 +104,7 @@ def test_settings_with_a_byte_order_mark_are_read_and_keep_it(project):
     assert pyproject.read_bytes().startswith(b"\xef\xbb\xbf[tool.ruff]\r\nextend-exclude")
 
 
+@pytest.mark.combine("name", "command")
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le"])
 @pytest.mark.parametrize("command", [("new", "orders.yaml"), ("init", "other.yaml")], ids=["new", "init"])
 @pytest.mark.parametrize("name", ["requirements.txt", "pyproject.toml"])

@@ -69,6 +69,7 @@ def test_flask_without_that_extension_gets_an_environment(tmp_path, command):
     follow(tmp_path, output, "alembic upgrade head", "inboxgen check")
 
 
+@pytest.mark.combine("command", "files")
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize(
     "files",

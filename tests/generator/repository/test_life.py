@@ -196,7 +196,6 @@ def test_several_ini_sections(tmp_path, url, other_url):
 
 @on_both_servers
 @pytest.mark.parametrize("table", ["", "table: {schema: per-tenant}\n"], ids=["default", "per-tenant"])
-@pytest.mark.reduced_matrix
 def test_schema_translate_map(tmp_path, url, other_url, table):
     is_postgresql = url.get_backend_name() == "postgresql"
     tenant = "north" if is_postgresql else other_url.database
@@ -288,7 +287,6 @@ def own_revision(name, parent, statement="SELECT 1"):
     indirect=["url"],
     ids=["postgresql", "mysql"],
 )
-@pytest.mark.reduced_matrix
 def test_later_revisions_see_the_applications_settings(tmp_path, kind, url, setting, reading, expected):
     record = f"INSERT INTO seen SELECT {reading}"
     application = kind.of(tmp_path, {**FILES, "db/versions/first.py": own_revision("first", None, record)}, url)

@@ -90,6 +90,7 @@ def test_spec_moves_in_every_direction(with_lock):
         assert open_workspace(spec).fresh
 
 
+@pytest.mark.combine("with_lock", "migrations")
 @pytest.mark.parametrize("with_lock", [True, False], ids=["with lock file", "alone"])
 @pytest.mark.parametrize("migrations", ["", "migrations: none\n"], ids=["Alembic", "SQL alone"])
 def test_every_command_reports_the_move(with_lock, migrations):

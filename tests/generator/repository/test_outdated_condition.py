@@ -132,7 +132,6 @@ def test_an_amended_database_of_one_section(tmp_path):
     ("other", "target"), [("accounts", "billing"), ("billing", "billing"), ("billing", "audit")], ids=str
 )
 @pytest.mark.parametrize("is_first", [True, False], ids=["configured first", "configured second"])
-@pytest.mark.reduced_matrix
 def test_moving_one_inbox_keeps_the_other(tmp_path, other, target, is_first):
     tree = multidb(tmp_path)
     databases = {"orders": "accounts", "refunds": other}

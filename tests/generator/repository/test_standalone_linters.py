@@ -70,7 +70,6 @@ def test_a_move_lists_the_tools_that_excluded_the_package(tree):
     ],
     ids=["ruff", "import sorter", "black"],
 )
-@pytest.mark.reduced_matrix
 def test_reformatted_package_is_up_to_date(tree, mode, command):
     spec = f"{SPEC.replace('sqlite', 'postgresql, sqlite, mysql')}{NONE}transaction: {mode}\n"
     tree.generate("--init-alembic", spec=spec)

@@ -75,6 +75,7 @@ def test_only_the_harmful_character_is_named(tmp_path, correct, mistake, fix):
         assert fix in found.fix
 
 
+@pytest.mark.combine("harmless", "mistake")
 @pytest.mark.parametrize("harmless", HARMLESS[1:])
 @pytest.mark.parametrize("mistake", ["api: threads\n", "api: [sync\n", "api:sync\n"])
 def test_harmless_character_does_not_change_another_error(tmp_path, harmless, mistake):

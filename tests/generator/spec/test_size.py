@@ -60,6 +60,7 @@ def test_deepest_message_can_be_stored_and_read(tmp_path):
     assert spec.from_normal_form(spec.normal_form(inbox)) == inbox
 
 
+@pytest.mark.combine("levels", "order")
 @pytest.mark.parametrize("levels", [DEEPEST + 1, 600])
 @pytest.mark.parametrize("order", [list, reversed])
 def test_deeper_messages_are_rejected(tmp_path, levels, order):

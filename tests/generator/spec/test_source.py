@@ -51,6 +51,7 @@ def test_key_and_value_positions() -> None:
     assert report.values[("a", "b", 0)] == Position(2, 7)
 
 
+@pytest.mark.combine("mark", "end")
 @pytest.mark.parametrize("mark", ["", "\ufeff"])
 @pytest.mark.parametrize("end", ["\n", "\r\n"])
 def test_bom_and_line_endings_are_ignored(tmp_path: Path, mark: str, end: str) -> None:

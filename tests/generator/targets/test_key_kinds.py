@@ -123,6 +123,7 @@ def test_kind_is_listed(kind):
     assert kind in SAMPLES, f"add `{kind}` to SAMPLES in this module"
 
 
+@pytest.mark.combine("kind", "dialect")
 @every_kind
 @pytest.mark.parametrize("dialect", DATABASES)
 def test_column_type(kind, dialect):

@@ -174,6 +174,7 @@ def test_import_registers_only_the_documented_listeners():
         assert set(listeners(spec + NONE).splitlines()) == expected, name
 
 
+@pytest.mark.combine("dialect", "mode")
 @pytest.mark.parametrize("mode", [CALLER, MANAGED], ids=["caller", "managed"])
 @pytest.mark.parametrize("dialect", WORDS)
 def test_has_no_module_for_other_dialects(dialect, mode):

@@ -7,6 +7,7 @@ from inboxgen.model import MYSQL_DIALECTS
 from inboxgen.schema import compile_ddl
 
 
+@pytest.mark.combine("dialect", "options")
 @pytest.mark.parametrize("dialect", sorted(MYSQL_DIALECTS))
 @pytest.mark.parametrize("options", ["ENGINE=InnoDB COMMENT='A note.'", "COMMENT='A note.' ENGINE=InnoDB"])
 def test_the_engine_comes_before_the_comment(dialect, options):
