@@ -6,7 +6,8 @@ To add one:
 2. Add a sample to tests/runtime/decoding/test_field_types.py, which fails until the other steps are done.
 3. In the runtime, add the converter to decoding/field_types.py and the encoder to outbox/encoders.py. A new Python
    class also needs a case in inbox/fingerprints.py and an entry in decoding/own_classes.py.
-4. List the type in the manual, in the explanation of E207, and in the description of `messages` in spec/shape.py.
+4. List the type in the tables of docs/handlers.md and docs/producers.md, in the explanation of E207, and in the
+   description of `messages` in spec/shape.py.
 5. Add a new Python class's name to `CLASSES` in spec/reserved.py, or a message of that name would shadow its import.
    Released versions accept such a message, so add an upgrade step.
 """
