@@ -164,16 +164,6 @@ def test_records_deleted_before_they_were_read_are_logged(service, source):
     service.wait_until(lambda: "Offset out of range" in worker.log(), "the warning")
 
 
-def test_decoder_can_distinguish_tombstones(adapter, source):
-    source.publish(Message("empty", b""), key="a")
-    source.publish(Message("null", None))
-    delivery_of = generated_module(adapter, "_core.brokers.kafka.records").delivery_of
-    settings = generated_module(adapter, "transport").SETTINGS
-    deliveries = [delivery_of(record, 0, settings) for record in source.records(source.name)]
-    seen = [(body, headers["x-inbox-record-key"], headers["x-inbox-tombstone"]) for body, headers, _ in deliveries]
-    assert seen == [(b"", "a", False), (b"", None, True)]
-
-
 def test_header_name_that_is_not_utf8_affects_only_its_record(service, source):
     service.publish(message("bad", headers=[("?name", b"value")]), message("good"))
     with source.proxied() as (url, proxy):

@@ -4,23 +4,14 @@ import json
 
 import pytest
 
-from tests.brokers.contract.adapter import Message
 from tests.brokers.contract.service import message
 
-pytestmark = pytest.mark.adapters("nats*", "redis")
+pytestmark = pytest.mark.adapters("nats", "redis")
 
 
-@pytest.fixture
-def service(adapter, deploy):
-    return deploy(overrides=json.dumps({"key": adapter.broker["kind"]}))
-
-
-def without_id(name, behavior=None, headers=()):
-    return message(name, behavior, headers=headers)._replace(id=None)
-
-
-def test_redelivery_keeps_its_key(service):
-    service.publish(without_id("m", "block"))
+def test_redelivery_keeps_its_key(adapter, deploy):
+    service = deploy(overrides=json.dumps({"key": adapter.broker["kind"]}))
+    service.publish(message("m", "block")._replace(id=None))
     with service.source.proxied() as (url, proxy):
         worker = service.start(broker_url=url)
         service.wait_for_call("m")
@@ -30,18 +21,3 @@ def test_redelivery_keeps_its_key(service):
         worker.kill()
     service.start()
     service.assert_outcome(["m"])
-
-
-def test_only_a_dead_letter_of_this_stream_overrides_its_position(service):
-    position = {"stream": service.source.name, "stream_sequence": "7", "stored_at": "7", "entry_id": "7-0"}
-    forwarded = position | {"stream": "upstream", "x-inbox-reason": "failed"}
-    for headers in (position, forwarded) * 2:
-        service.publish(without_id("m", headers=list(headers.items())))
-    undecodable = Message(None, b"{", list(position.items()))
-    service.publish(undecodable, undecodable)
-    service.start()
-    service.assert_outcome(["m"] * 4, dead=[None])
-
-    for letter in service.dead_letters() * 2:
-        service.publish(without_id("replayed", headers=letter.headers))
-    service.assert_outcome(["m"] * 4 + ["replayed"] * 2, dead=[None])

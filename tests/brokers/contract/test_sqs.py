@@ -8,6 +8,7 @@ from unittest.mock import patch
 import pytest
 
 from tests.brokers.contract.adapter import MAX_FAILURES, Message
+from tests.brokers.contract.packages import Variant, package_for
 from tests.brokers.contract.service import message
 from tests.support.generated import generated
 
@@ -185,9 +186,8 @@ def test_visibility_timeout_outlasts_the_lease():
 
 @standard
 @pytest.mark.parametrize("host", ["sqs", "sqs-fips", "vpce-1.sqs"])
-def test_region_comes_from_the_endpoint(service, host):
+def test_region_comes_from_the_endpoint(adapter, host):
+    flavor = import_module(f"{package_for(adapter, Variant()).__name__}._core.brokers.sqs.flavor_sync")
     with patch("boto3.client") as create:
-        import_module(f"{service.package}._core.brokers.sqs.flavor_sync").connect(
-            f"https://{host}.us-east-2.example", {}
-        )
+        flavor.connect(f"https://{host}.us-east-2.example", {})
     assert create.call_args.kwargs["region_name"] == "us-east-2"

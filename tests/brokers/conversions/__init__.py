@@ -1,0 +1,1 @@
+"""Each client's messages are converted to deliveries, without a broker or a worker."""
