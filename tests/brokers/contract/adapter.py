@@ -35,6 +35,7 @@ class Feature(Enum):
     MISSING_ID = auto()
     HEADERS = auto()
     BINARY_HEADERS = auto()
+    INTEGER_HEADERS = auto()
     REPEATED_HEADERS = auto()
     CONFLICTING_IDS = auto()
     OTHER_CLIENTS = auto()
@@ -43,13 +44,12 @@ class Feature(Enum):
     REJECTED_SETTLEMENT = auto()
     BROKER_CONNECTION = auto()  # the worker opens a connection that can be cut or silenced
     LOCK_RENEWAL = auto()
-    CRASH_COUNT = auto()  # the broker counts the deliveries to a worker that crashed
     CRASH_ISOLATION = auto()  # a message that may have crashed the worker can be retried alone
     ORDERING = auto()  # a failing message holds back the later messages of its group
     PREFETCH = auto()  # the worker fetches a limited number of messages ahead
     IN_FLIGHT_LIMIT = auto()  # messages that await a retry count toward a limit
     BATCHES = auto()
-    SHARED_STREAM = auto()
+    SHARED_STREAM = auto()  # several services can each read all messages of one source
     PRIVILEGES = auto()
     RUN_COMMAND = auto()  # `run` owns the process, with --health-file, --grace and the connection function
 
@@ -64,7 +64,7 @@ class Message(NamedTuple):
 
     id: str | None
     body: bytes | None
-    headers: Sequence[tuple[str, str | bytes]] = ()
+    headers: Sequence[tuple[str, str | bytes | int]] = ()
     group: int = 0
 
 
@@ -163,10 +163,6 @@ class Source(ABC):
         """RUN_COMMAND: return a URL that does not work alone, and the client settings that make it work."""
         raise NotImplementedError
 
-    def for_inbox(self, inbox: str) -> Source:
-        """SHARED_STREAM: return the source through which another inbox receives the same messages."""
-        return self
-
     @contextmanager
     def proxied(self) -> Iterator[tuple[str, FaultProxy]]:
         """BROKER_CONNECTION: yield a broker URL, and the proxy that all of its connections go through."""
@@ -190,8 +186,6 @@ class Adapter(ABC):
         lock_seconds: How long the broker waits for a renewal before it redelivers a message.
         stop_codes: The exit codes of a graceful shutdown.
         connection_module: The user's `connection.py`. Replace it if the client's settings are not plain JSON values.
-        runs_core_cases: Whether to run the cases that do not depend on the transport. One adapter per API is enough.
-        runs_optional_cases: False saves time where another adapter runs the same transport template.
     """
 
     name: str
@@ -206,8 +200,6 @@ class Adapter(ABC):
     lock_seconds = 1.0
     stop_codes: Sequence[int] = (0,)
     connection_module = CONNECTION_MODULE
-    runs_core_cases = False
-    runs_optional_cases = True
 
     def server(self) -> AbstractContextManager[object]:
         """Start or find the broker, once per test process. Call `tests.conftest.missing` if it is unavailable."""

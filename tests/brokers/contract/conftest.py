@@ -16,7 +16,6 @@ from tests.brokers.contract.service import Service
 from tests.brokers.transport.fault_proxy import FaultProxy
 from tests.brokers.transport.workers import ForkServer
 from tests.conftest import missing
-from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import POSTGRESQL_DRIVER, NoServer, postgresql_database
 
 FOLDER = Path(__file__).parent
@@ -35,18 +34,25 @@ def _discover():
     return adapters, unavailable
 
 
+@pytest.hookimpl(tryfirst=True)  # puts the adapter first in each id, whenever pytest has loaded this file
 def pytest_generate_tests(metafunc):
     if "adapter" not in metafunc.fixturenames:
         return
     adapters, unavailable = _discover()
-    if metafunc.definition.get_closest_marker("core"):
-        adapters = [adapter for adapter in adapters if adapter.runs_core_cases]
-    if metafunc.definition.get_closest_marker("optional") and not FULL_MATRIX:
-        adapters = [adapter for adapter in adapters if adapter.runs_optional_cases]
     if marker := metafunc.definition.get_closest_marker("adapters"):
-        adapters = [adapter for adapter in adapters if any(fnmatch(adapter.name, pattern) for pattern in marker.args)]
+        left_out = _matching(marker.kwargs.get("without", ()))
+        adapters = [adapter for adapter in _matching(marker.args) if adapter not in left_out]
     available = [pytest.param(adapter, id=adapter.name) for adapter in adapters]
     metafunc.parametrize("adapter", available + unavailable, indirect=True)
+
+
+def _matching(patterns):
+    """Return the adapters whose names match. A misspelled pattern is an error, because it would drop cases."""
+    adapters, unavailable = _discover()
+    for pattern in patterns:
+        if not unavailable and not any(fnmatch(adapter.name, pattern) for adapter in adapters):
+            pytest.fail(f"no adapter has a name like {pattern!r}", pytrace=False)
+    return [adapter for adapter in adapters if any(fnmatch(adapter.name, pattern) for pattern in patterns)]
 
 
 @pytest.hookimpl(wrapper=True)
@@ -72,29 +78,7 @@ def _applies(case):
 
 
 @pytest.hookimpl(trylast=True)
-def pytest_collection_modifyitems(config, items):
-    if not FULL_MATRIX:
-        repeated = _repeated_table_cases(items)
-        config.hook.pytest_deselected(items=[item for item in items if item in repeated])
-        items[:] = [item for item in items if item not in repeated]
-    _group_by_adapter(items)
-
-
-def _repeated_table_cases(items):
-    """Return the `one_destination` cases for the table whose adapter also runs them on the broker's destination."""
-    cases = {
-        (item.function, item.callspec.params["adapter"], item.callspec.params["destination"]): item
-        for item in items
-        if item.get_closest_marker("one_destination") and _adapter_name(item)
-    }
-    return {
-        cases[test, adapter, "table"]
-        for test, adapter, destination in cases
-        if destination == "broker" and (test, adapter, "table") in cases and not adapter.runs_core_cases
-    }
-
-
-def _group_by_adapter(items):
+def pytest_collection_modifyitems(items):
     """Sort the cases so that few xdist workers have to start each broker and generate its packages."""
     positions = [index for index, item in enumerate(items) if item.path.parent == FOLDER and _adapter_name(item)]
     grouped = sorted((items[index] for index in positions), key=_adapter_name)
@@ -165,11 +149,10 @@ def deploy(adapter, source, resources, tmp_path):
             if not adapter.supports(Feature.BROKER_DEAD_LETTERS):
                 fields["table"] = True
             variant = Variant(**fields)
-            own_source = source.for_inbox(variant.inbox) if "inbox" in fields else source
             engine = resources.engine(variant.inbox)
-            service = Service(adapter, variant, own_source, engine, resources.forks, tmp_path / variant.inbox)
+            service = Service(adapter, variant, source, engine, resources.forks, tmp_path / variant.inbox)
             stack.enter_context(closing(service))
-            stack.enter_context(own_source.attached(service))
+            stack.enter_context(source.attached(service))
             return service
 
         yield create
@@ -183,12 +166,6 @@ def service(deploy):
 @pytest.fixture(params=[pytest.param("broker", marks=pytest.mark.needs(Feature.BROKER_DEAD_LETTERS)), "table"])
 def destination(request):
     return request.param
-
-
-@pytest.fixture
-def any_service(deploy, destination):
-    """A service for each dead-letter destination."""
-    return deploy(table=destination == "table")
 
 
 @pytest.fixture

@@ -1,6 +1,5 @@
 """RabbitMQ workers under crashes, resource alarms, restricted users and deleted queues."""
 
-import json
 import signal
 
 import pytest
@@ -22,22 +21,6 @@ def test_crash_between_dead_letter_copy_and_acknowledgement(service):
     service.assert_outcome(["good"], dead=["bad"])
     service.wait_until(lambda: len(service.dead_letters()) > 1, "the second copy")
     assert [letter.body for letter in service.dead_letters()] == [b"{", b"{"]
-
-
-def test_message_with_two_ids_is_dead_lettered(service):
-    service.source.publish_with_conflicting_id(message("two"), "upstream")
-    service.source.publish_with_conflicting_id(message("one", "fail once"), "one")
-    service.start()
-    service.assert_outcome(["one"], dead=["two"])
-    assert "`producer: {key: {message_id: property.message_id}}`" in service.dead_letters()[0].reason
-
-
-def test_forwarded_id_does_not_replace_the_property_that_the_spec_names(deploy):
-    service = deploy(overrides=json.dumps({"producer": {"key": {"message_id": "property.message_id"}}}))
-    service.source.publish_with_conflicting_id(message("first"), "upstream")
-    service.source.publish_with_conflicting_id(message("second", "fail once"), "upstream")
-    service.start()
-    service.assert_outcome(["first", "second"])
 
 
 def test_worker_drains_the_queue_during_a_memory_alarm(service):
@@ -125,7 +108,7 @@ def test_poison_message_in_a_batch_takes_no_other_with_it(deploy):
     assert service.dead_letters()[0].reason.startswith("PoisonMessage")
 
 
-@pytest.mark.core
+@pytest.mark.adapters("rabbitmq4-pika")
 def test_unwritable_health_file_is_a_usage_error(service, tmp_path):
     worker = service.start("--health-file", str(tmp_path / "missing" / "health"))
     assert worker.wait() == 2
@@ -136,7 +119,6 @@ def test_unwritable_health_file_is_a_usage_error(service, tmp_path):
 def test_another_process_cannot_use_the_queue_for_another_consumer(deploy):
     orders = deploy()
     billing = deploy(inbox="billing")
-    billing.source = orders.source
     # Instances of one consumer can share it, also while a rename is being deployed.
     workers = [orders.start(), orders.start(variant=orders.variant._replace(consumer="booking"))]
     for worker in workers:

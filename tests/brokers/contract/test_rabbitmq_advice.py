@@ -29,7 +29,7 @@ def test_moving_to_a_queue_with_a_higher_limit(service, source):
     assert "move the bindings to it, and keep consuming the old queue" in worker.log()
     service.publish(message("waiting"), message("retried", "fail once"))
 
-    new_queue = source.for_inbox("orders")  # is bound to the same exchange
+    new_queue = source.add_sibling()
     source.channel.queue_unbind(source.name, source.name, "")
     service.start()
     service.source = new_queue

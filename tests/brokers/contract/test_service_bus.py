@@ -83,6 +83,7 @@ def test_amqp_types_with_the_other_api(service):
 
 @both
 @pytest.mark.parametrize("behavior", ["block", "time out"])
+@pytest.mark.combine("adapter", "behavior")
 def test_lost_lock_does_not_restart_the_worker(service, behavior):
     service.publish(message("m", behavior), message("next"))
     worker = service.start()

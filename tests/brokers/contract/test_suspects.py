@@ -53,7 +53,7 @@ def check_retries_in_another_process(service):
     assert_concurrent_calls(service, 2)
 
 
-@pytest.mark.adapters("nats", "rabbitmq3-pika", "sqs*", "service-bus*")
+@pytest.mark.adapters("nats", "sqs*", "service-bus*")
 def test_retries_run_concurrently_in_another_process(deploy):
     check_retries_in_another_process(deploy(table=True))
 

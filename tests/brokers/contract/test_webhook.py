@@ -13,7 +13,7 @@ import pytest
 from tests.brokers.contract.adapter import MAX_FAILURES, Message
 from tests.brokers.contract.service import TIMEOUT, message
 
-pytestmark = [pytest.mark.adapters("webhook-fastapi*", "webhook-flask"), pytest.mark.optional]
+pytestmark = pytest.mark.adapters("webhook-fastapi-async", "webhook-flask")  # one for each HTTP server
 MIB = 1024 * 1024
 
 

@@ -40,7 +40,6 @@ class AsyncFifoLambda(Lambda):
     suffix = ".fifo"
     api = "async"
     unsupported: ClassVar = {**Fifo.unsupported, **_UNSUPPORTED}
-    runs_optional_cases = False
 
 
 ADAPTERS = [Lambda(), AsyncFifoLambda()]

@@ -260,6 +260,7 @@ class Kafka(Adapter):
     name = "kafka"
     broker: ClassVar = {"kind": "kafka", "client": "confluent-kafka"}
     unsupported: ClassVar = {
+        Feature.INTEGER_HEADERS: "a header's value is bytes",
         Feature.LOCK_RENEWAL: "a group member owns whole partitions, and records have no lock",
         Feature.IN_FLIGHT_LIMIT: "a failing record pauses only its partition",
     }
@@ -281,7 +282,6 @@ class Kafka(Adapter):
 class AsyncKafka(Kafka):
     name = "kafka-async"
     api = "async"
-    runs_optional_cases = False
 
 
 ADAPTERS = [Kafka(), AsyncKafka()]

@@ -148,6 +148,7 @@ class Nats(Adapter):
     broker: ClassVar = {"kind": "nats", "client": "faststream"}
     unsupported: ClassVar = {
         Feature.NULL_BODY: "a payload can be empty, but not null",
+        Feature.INTEGER_HEADERS: "a header's value is text",
     }
     # Leave room for a busy machine to renew in time.
     lock_seconds = 2

@@ -119,7 +119,8 @@ class Queue(Source):
         port = urlsplit(self.url).port
         return self.url.replace(f":{port}", ":0"), {"port": port}
 
-    def for_inbox(self, inbox):
+    def add_sibling(self):
+        """Return another queue that is bound to the same exchange."""
         self._others.append(Queue(self.node, self._connection, self._exchange))
         return self._others[-1]
 
@@ -144,6 +145,7 @@ class RabbitMQ(Adapter):
         Feature.REJECTED_SETTLEMENT: "basic.ack has no reply, and fails only together with its channel",
         Feature.LOCK_RENEWAL: "a delivery belongs to its channel, and has no lock to renew",
         Feature.IN_FLIGHT_LIMIT: "a message awaits its retry in another queue",
+        Feature.SHARED_STREAM: "a queue delivers each message to one service",
         Feature.ORDERING: "a queue delivers later messages while an earlier one waits for its retry",
     }
     constants: ClassVar = {
@@ -160,7 +162,6 @@ class RabbitMQ(Adapter):
         self.version = version
         self.api = "sync" if client == "pika" else "async"
         self.broker = {"kind": "rabbitmq", "client": client}
-        self.runs_core_cases = (version, client) == (4, "pika")
 
     def server(self):
         return nullcontext(private_node(self.version))

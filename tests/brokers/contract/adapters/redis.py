@@ -126,6 +126,7 @@ class Redis(Adapter):
     broker: ClassVar = {"kind": "redis", "client": "faststream"}
     unsupported: ClassVar = {
         Feature.NULL_BODY: "a field cannot be null, and an entry without a body field is its own body",
+        Feature.INTEGER_HEADERS: "a field's value is bytes",
         Feature.IN_FLIGHT_LIMIT: "the list of pending entries has no limit",
         Feature.ORDERING: "a consumer group delivers later entries while an earlier one is pending",
     }
@@ -133,7 +134,6 @@ class Redis(Adapter):
         "_core/brokers/redis/receiver.IDLE": 1000,
         "_core/brokers/redis/receiver._CLAIM_SECONDS": 0.05,
     }
-    runs_core_cases = True
 
     @contextmanager
     def server(self):

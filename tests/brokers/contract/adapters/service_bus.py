@@ -36,11 +36,9 @@ class Entity(Source):
             "UseDevelopmentEmulator=true"
         )
         self._namespace = namespace
-        self._subscribers = [self.entity]
 
     def publish(self, message, **sections):
-        for entity in self._subscribers:
-            entity.send(self._encode(message, **sections), self._session_of(message))
+        self.entity.send(self._encode(message, **sections), self._session_of(message))
 
     def publish_for_last_delivery(self, messages, earlier):
         """Publish messages at once, as if they had been received before. One more release dead-letters them."""
@@ -98,12 +96,6 @@ class Entity(Source):
     def connection_settings(self):
         return self._namespace.address, {}
 
-    def for_inbox(self, inbox):
-        """Add a subscription, or a queue that a subscription forwards to."""
-        other = Entity(self._namespace, self.name.replace("orders", inbox), self.entity.requires_session)
-        self._subscribers.append(other.entity)
-        return other
-
     @contextmanager
     def proxied(self):
         host, port = self._namespace.address.split(":")
@@ -119,6 +111,12 @@ class Entity(Source):
         properties = amqp.Properties(message_id=message.id, group_id=self._session_of(message), subject="credit")
         outgoing = amqp.Message(properties=properties, application_properties=dict(message.headers), **sections)
         return bytes(encode_payload(bytearray(), outgoing)) + (b"" if sections else NULL_VALUE_SECTION)
+
+
+_UNSUPPORTED = {
+    Feature.REPEATED_HEADERS: "application properties are a map",
+    Feature.SHARED_STREAM: "a queue or subscription delivers each message to one service",
+}
 
 
 class ServiceBus(Adapter):
@@ -149,7 +147,7 @@ class Topic(ServiceBus):
     path = "{}/subscriptions/orders"
     broker: ClassVar = {"kind": "azure-service-bus", "client": "azure-servicebus"}
     unsupported: ClassVar = {
-        Feature.REPEATED_HEADERS: "application properties are a map",
+        **_UNSUPPORTED,
         Feature.ORDERING: "only sessions are ordered",
     }
     constants: ClassVar = {
@@ -166,7 +164,7 @@ class Sessions(ServiceBus):
     path = "{}-orders"
     broker: ClassVar = {**Topic.broker, "sessions": True}
     unsupported: ClassVar = {
-        Feature.REPEATED_HEADERS: "application properties are a map",
+        **_UNSUPPORTED,
         Feature.BROKER_DEAD_LETTERS: "a crash in a session is not counted, so sessions require the table",
         Feature.BATCHES: "the SDK returns messages that arrive between two calls, which could reorder a session",
     }

@@ -106,6 +106,7 @@ _UNSUPPORTED = {
     Feature.EMPTY_BODY: "a body has at least one character",
     Feature.NULL_BODY: "a body has at least one character",
     Feature.BINARY_BODY: "a body is Unicode text",
+    Feature.INTEGER_HEADERS: "a number is sent and received as text",
     Feature.REPEATED_HEADERS: "attribute names are unique",
     Feature.SHARED_STREAM: "a queue delivers each message to one service",
 }
@@ -139,7 +140,6 @@ class Fifo(Standard):
     api = "async"
     broker: ClassVar = {"kind": "sqs", "client": "aioboto3"}
     unsupported = _UNSUPPORTED
-    runs_optional_cases = False
 
 
 ADAPTERS = [Standard(), Fifo()]

@@ -153,7 +153,6 @@ class TaskQueue(Adapter):
 class AsyncOnRedis(TaskQueue):
     api = "async"
     source_class = RedisSource
-    runs_optional_cases = False
 
     def server(self):
         return redis_adapter.Redis().server()

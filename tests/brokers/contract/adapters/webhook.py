@@ -81,12 +81,12 @@ class AsyncFastAPI(Adapter):
     unsupported: ClassVar = {
         Feature.NULL_BODY: "HTTP does not distinguish a null body from an empty one",
         Feature.BINARY_HEADERS: "HTTP headers are Latin-1 text",
+        Feature.INTEGER_HEADERS: "HTTP headers are Latin-1 text",
         Feature.BROKER_DEAD_LETTERS: "a provider has no dead-letter destination",
         Feature.REJECTED_DEAD_LETTER: "a provider has no dead-letter destination",
         Feature.REJECTED_SETTLEMENT: "a provider cannot reject a response",
         Feature.BROKER_CONNECTION: "the provider opens the connections",
         Feature.LOCK_RENEWAL: "a request has no lock",
-        Feature.CRASH_COUNT: "providers do not report earlier attempts",
         Feature.CRASH_ISOLATION: "the provider decides which events arrive together",
         Feature.ORDERING: "providers do not order events",
         Feature.PREFETCH: "the provider pushes each request",
@@ -108,7 +108,6 @@ class AsyncFastAPI(Adapter):
 class SyncFastAPI(AsyncFastAPI):
     name = "webhook-fastapi-sync"
     api = "sync"
-    runs_optional_cases = False
 
 
 class Flask(AsyncFastAPI):

@@ -64,6 +64,7 @@ class SyncWorker(Adapter):
     unsupported: ClassVar = {
         Feature.NULL_BODY: Flask.unsupported[Feature.NULL_BODY],
         Feature.BINARY_HEADERS: Flask.unsupported[Feature.BINARY_HEADERS],
+        Feature.INTEGER_HEADERS: Flask.unsupported[Feature.INTEGER_HEADERS],
         Feature.REPEATED_HEADERS: Flask.unsupported[Feature.REPEATED_HEADERS],
         Feature.BROKER_DEAD_LETTERS: "the worker requires the dead-letter table",
         Feature.REJECTED_DEAD_LETTER: "the worker requires the dead-letter table",
@@ -97,7 +98,6 @@ class AsyncWorker(SyncWorker):
         feature: reason for feature, reason in SyncWorker.unsupported.items() if feature is not Feature.REPEATED_HEADERS
     }
     preload = AsyncFastAPI.preload
-    runs_optional_cases = False
 
 
 ADAPTERS = [SyncWorker(), AsyncWorker()]
