@@ -1,6 +1,5 @@
 """The generated classifier passes linters, and is limited to the spec's dialects and drivers."""
 
-import json
 import subprocess
 import sys
 from pathlib import Path
@@ -42,13 +41,6 @@ def test_ruff(folder: Path) -> None:
 
 def test_mypy(folder: Path, mypy_cache: str) -> None:
     _accepts(folder, "mypy", "--strict", "--cache-dir", mypy_cache, *SPECS)
-
-
-@pytest.mark.tier("matrix")  # tests/product/examples/ checks the classifier of each example.
-def test_basedpyright(folder: Path) -> None:
-    settings = {"typeCheckingMode": "strict", "include": list(SPECS)}
-    (folder / "pyrightconfig.json").write_text(json.dumps(settings), encoding="utf-8")
-    _accepts(folder, "basedpyright", "--pythonpath", sys.executable)
 
 
 @pytest.mark.parametrize("dialect", DRIVERS)

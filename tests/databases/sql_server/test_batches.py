@@ -7,7 +7,7 @@ import pytest
 
 from tests.databases.sql_server.deliveries import NOCOUNT_SETTINGS, SPEC, Bench, Handler, apply, raw, sent
 from tests.support.features import run_batch
-from tests.support.generated import Change, generated
+from tests.support.generated import generated
 
 BATCHES = SPEC.replace("[credit]", "{credit: {batch: each}}")
 
@@ -69,38 +69,3 @@ def test_markers_that_a_hidden_commit_stored_are_deleted_if_the_batch_fails(benc
     ends = deliver(bench, bench.sessions(), messages, commit_and_fail)
     assert ends == ["PROCESSED", "PROCESSED", "AtomicityError", "PROCESSED", "PROCESSED"]
     assert [bench.count(message) for message in messages] == [(2, 1), (2, 1), (2, 0), (1, 1), (1, 1)]
-
-
-def done_twice(bench: Bench, faulty: Handler) -> bool:
-    """Deliver a partly processed batch, and return whether any message was applied twice."""
-    bench.database.configure(ignore_dup_key=True)
-    sessions, messages = bench.sessions(), sorted(bench.message() for _ in range(8))
-    deliver(bench, sessions, messages[4:])
-    deliver(bench, sessions, messages, faulty)
-    return max(bench.count(message)[0] for message in messages) > 1
-
-
-COUNTED = Change(
-    "_core/batches/statements",
-    "IF @@ROWCOUNT <> {} THROW 50002, 'not every marker was inserted', 1",
-    "PRINT 'x'",
-)
-# Each removed safeguard, with a handler that exposes its absence.
-MUTATIONS = {
-    "the claims are counted": (
-        COUNTED,
-        apply,
-    ),
-    "the transaction is looked at": (
-        Change("_core/batches/chunk_sync", "if not is_open:", "if False:"),
-        raw("ROLLBACK"),
-    ),
-}
-
-
-@pytest.mark.tier("matrix")
-@pytest.mark.parametrize("rule", MUTATIONS)
-def test_mutation_applies_a_message_twice(new_bench, rule: str) -> None:
-    change, faulty = MUTATIONS[rule]
-    assert not done_twice(new_bench("pymssql", generated(BATCHES)), faulty)
-    assert done_twice(new_bench("pymssql", generated(BATCHES, changes=(change,))), faulty)

@@ -12,7 +12,7 @@ from tests.conftest import missing
 from tests.runtime.batches.shop import SPEC, Shop
 from tests.runtime.inbox.shop import ASYNC_DRIVERS
 from tests.support.databases import database
-from tests.support.generated import Change, generated
+from tests.support.generated import generated
 from tests.support.servers import NoServer
 
 
@@ -30,17 +30,17 @@ def engine_of(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[st
 
 @pytest.fixture
 def shop_on(engine_of: Callable[[str, str], Engine]) -> Callable[..., Shop]:
-    """Provide a factory for a sync or async shop on a given database, with `changes` applied to its package."""
+    """Provide a factory for a sync or async shop on a given database."""
 
-    def shop(on: str, api: str = "sync", spec: str = SPEC, changes: tuple[Change, ...] = ()) -> Shop:
+    def shop(on: str, api: str = "sync", spec: str = SPEC) -> Shop:
         try:
             engine = engine_of(on, spec)
         except NoServer as error:
             missing(str(error))
         if api == "sync":
-            return Shop(generated(spec, changes=changes), engine)
+            return Shop(generated(spec), engine)
         pytest.importorskip(ASYNC_DRIVERS[on].partition("+")[2])
-        package = generated(f"{spec}api: async\n", changes=changes)
+        package = generated(f"{spec}api: async\n")
         return Shop(package, engine, engine.url.set(drivername=ASYNC_DRIVERS[on]))
 
     return shop

@@ -2,10 +2,8 @@
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from threading import Barrier, BrokenBarrierError, Thread
 
 from sqlalchemy import Engine, create_engine, event, insert
-from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.batches.shop import Shop
 from tests.runtime.guards.handlers import NOW
@@ -32,35 +30,3 @@ def short_timeout(shop: Shop, **options: str) -> Engine:
         driver.commit()  # type: ignore[attr-defined]
 
     return engine
-
-
-def deliver_in_opposite_orders(shop: Shop) -> int:
-    """Deliver two messages concurrently in opposite orders, and return the number of database errors."""
-    messages, errors = sorted(shop.messages(2)), []
-    both = Barrier(2, timeout=1)
-
-    def deliver(batch: list[str]) -> None:
-        engine = create_engine(shop.engine.url)
-        claims: list[object] = []
-
-        @event.listens_for(engine, "before_cursor_execute")
-        def pause(*call: object) -> None:
-            if "INSERT INTO" in str(call[2]) and "inbox" in str(call[2]):
-                claims.append(call)
-                if len(claims) == 2:  # each thread holds one marker
-                    try:
-                        both.wait()
-                    except BrokenBarrierError:
-                        return
-
-        event.listen(engine, "handle_error", lambda context: errors.append(context))
-        assert set(shop.deliver(batch, sessions=sessionmaker(engine))) <= {"PROCESSED", "DUPLICATE"}
-        engine.dispose()
-
-    threads = [Thread(target=deliver, args=(batch,)) for batch in (messages, messages[::-1])]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-    assert shop.processed_exactly(messages)
-    return len(errors)

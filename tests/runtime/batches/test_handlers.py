@@ -73,6 +73,13 @@ def test_psycopg2_does_not_autocommit_the_raw_writes_of_later_handlers(shop_on: 
     engine.dispose()
 
 
+def test_asyncpg_does_not_autocommit_the_raw_writes_of_later_handlers(shop_on: Callable[..., Shop]) -> None:
+    shop = shop_on("postgresql", "async")
+    messages = shop.messages(9)
+    shop.deliver(messages, roll_back_between_raw_writes)
+    assert shop.processed_exactly([*messages[:4], *messages[5:]])
+
+
 @pytest.mark.parametrize("consumer", ["credit", "report"])
 def test_handler_that_returns_a_value_fails(shop_on: Callable[..., Shop], consumer: str) -> None:
     """An async handler in a sync package returns a coroutine, and has done nothing."""

@@ -1,5 +1,7 @@
 """When another consumer holds one message past the lock timeout, the batch waits only once."""
 
+from collections.abc import Callable
+
 import pytest
 from sqlalchemy import event
 from sqlalchemy.orm import sessionmaker
@@ -25,4 +27,12 @@ def test_lock_timeout_leaves_unprocessed_messages_in_progress(shop: Shop, held: 
     assert len(timeouts) == (2 if looked_up == "IN_PROGRESS" else 1), timeouts
     assert shop.processed_exactly(done)
     assert shop.deliver([*new, *done], sessions=sessions) == ["PROCESSED"] * 8 + ["DUPLICATE"] * 2
+    engine.dispose()
+
+
+def test_uncommitted_marker_is_no_duplicate_at_read_uncommitted(shop_on: Callable[..., Shop]) -> None:
+    shop = shop_on("mariadb")
+    engine, messages = short_timeout(shop, isolation_level="READ UNCOMMITTED"), shop.messages(3)
+    with uncommitted_marker(shop, messages[1]):
+        assert shop.deliver(messages, sessions=sessionmaker(engine))[1] == "IN_PROGRESS"
     engine.dispose()

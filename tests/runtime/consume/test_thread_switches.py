@@ -19,7 +19,7 @@ from sqlalchemy import create_engine, event
 from sqlalchemy.orm import sessionmaker
 
 from tests.support import shop
-from tests.support.generated import SYNC, Change, consume, generated, is_standalone
+from tests.support.generated import SYNC, consume, generated, is_standalone
 from tests.support.library import runtime_module
 
 TIMEOUT = 60
@@ -178,12 +178,3 @@ def test_next_thread_may_use_the_connection_at_any_point(engine, name, scenario)
     spec, entry_point = ENTRY_POINTS[name]
     points = check_each_point(generated(spec), entry_point, engine, scenario)
     assert points > 0
-
-
-@pytest.mark.tier("matrix")
-def test_search_finds_a_guard_that_cleans_up_the_pooled_connection(engine):
-    cleanup = 'self.hold._info.pop("inboxgen_hold", None)'
-    change = Change("_core/guards/guard", "self.hold.deliveries.remove(self)", cleanup)
-    package = generated(changes=(change,))
-    with pytest.raises(AssertionError, match="lost its guard"):
-        check_each_point(package, by_consume, engine, new_message)

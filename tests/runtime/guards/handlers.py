@@ -108,12 +108,6 @@ def commit_and_swallow(session: Session, message: str) -> None:
         session.commit()
 
 
-def fail_after_writes(session: Session, message: str) -> None:
-    """Apply the effect, and then raise."""
-    apply(session, message)
-    raise ValueError
-
-
 def roll_back_and_apply(session: Session, message: str) -> None:
     """Roll back, and apply the effect in a new transaction that has no marker."""
     session.rollback()

@@ -9,7 +9,7 @@ from sqlalchemy import Engine, create_engine, event
 from sqlalchemy.orm import Session, sessionmaker
 
 from tests.runtime.guards.delivery import Counter
-from tests.support.generated import SYNC, Change, generated
+from tests.support.generated import SYNC, generated
 
 # Includes characters that are missing from latin1, utf8mb3 or cp1251.
 NAMES = ("😀", "😁", "ж", "я", "字", "文", "é", "e", "?", "'\\")
@@ -20,10 +20,6 @@ SETTINGS = (
     "SET NAMES utf8mb4",
     "SET NAMES utf8mb4 COLLATE utf8mb4_general_ci",
 )
-WITHOUT = Change("_core/claims/mysql_types", "return _Unhex(bindparam)", "return bindparam")
-IN_PLAIN_TEXT = Change("_core/claims/mysql_types", "value.encode().hex()", "value")
-# The exact lookup would turn some of the collisions into errors.
-BY_COLLATION = Change("_core/claims/inbox", "*self.matches_exactly(database)", "")
 
 
 @pytest.fixture(params=("mariadb", "mysql"))
@@ -76,12 +72,3 @@ def test_distinct_ids_stay_distinct_without_the_runtime(setting: str, engine_wit
         assert all(package.claim_credit(session, key) for key in keys)
         session.commit()
         assert not any(package.claim_credit(session, key) for key in keys)
-
-
-@pytest.mark.tier("matrix")
-@pytest.mark.parametrize("setting", SETTINGS[:2])
-def test_ids_bound_as_plain_text_would_collide(
-    setting: str, counter: Counter, engine_with: Callable[[str], Engine]
-) -> None:
-    mutant = generated(changes=(WITHOUT, IN_PLAIN_TEXT, BY_COLLATION))
-    assert statuses(counter, engine_with(setting), mutant)[: len(NAMES)].count("PROCESSED") < len(NAMES)

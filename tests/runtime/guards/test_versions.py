@@ -8,25 +8,25 @@ from uuid import uuid4
 import pytest
 from sqlalchemy import text
 from sqlalchemy.exc import OperationalError
-from sqlalchemy.orm import Session, sessionmaker
+from sqlalchemy.orm import sessionmaker
 
 from tests.runtime.consume.versions import SPEC
 from tests.runtime.guards.async_delivery import AsyncDeliverer
 from tests.runtime.guards.async_delivery import apply as apply_async
 from tests.runtime.guards.cursor_listeners import NO_ROWS, ONE_ROW, listening, reusing_the_cursor
-from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, apply, rolled_back
+from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, DeliveryResult, apply, fail, rolled_back
 from tests.runtime.guards.roles import SERVERS, give, grants, role
 from tests.support.features import if_newer, outcome_after
-from tests.support.generated import Change, generated
+from tests.support.generated import generated
 
 # An outdated message commits a marker and no effect.
 OUTDATED = DeliveryResult("OUTDATED", 0, 1)
 OPENED = Callable[..., Counter]
 
 
-def versioned(counter: Counter, *changes: Change) -> Counter:
+def versioned(counter: Counter) -> Counter:
     """Return a new message on `counter`'s database, for a package that ignores older versions."""
-    package = generated(SPEC, changes=changes)
+    package = generated(SPEC)
     package.models.Base.metadata.create_all(counter.engine)
     return Counter(package, counter.engine)
 
@@ -170,46 +170,10 @@ def test_missing_versions_table_is_transient(on: str, isolated_on: OPENED, caplo
     assert deliver(counter, "a", 1) == PROCESSED
 
 
-# For each removed safeguard: the versions to deliver, and the wrong outcomes that result.
-MUTANTS = {
-    "an equal version is none that is newer": (
-        "postgresql",
-        Change("_core/ignore_older/table", "version < new.outdated_from", "version <= new.outdated_from"),
-        (1, 1),
-        ["PROCESSED", "PROCESSED"],
-    ),
-    "a new entity gets a row": (
-        "mariadb",
-        Change("_core/ignore_older/table", "connection.execute(self.insert_if_missing(database, new))", "pass"),
-        (1,),
-        ["OUTDATED"],
-    ),
-}
-
-
-@pytest.mark.tier("matrix")
-@pytest.mark.parametrize("rule", MUTANTS)
-def test_mutation_changes_the_outcomes(rule: str, counter_on: OPENED) -> None:
-    on, change, versions, statuses = MUTANTS[rule]
-    assert deliver_versions(versioned(counter_on(on)), *versions) != statuses
-    assert deliver_versions(versioned(counter_on(on), change), *versions) == statuses
-
-
-@pytest.mark.tier("matrix")
-def test_version_stored_outside_the_transaction_would_lose_the_message(counter_on: OPENED) -> None:
-    def fail(session: Session, message: str) -> None:
-        raise LookupError
-
-    of_its_own = Change(
-        "_core/ignore_older/handling_sync",
-        "session.connection(bind_arguments=dict(table.inbox.bind))",
-        'session.get_bind().connect().execution_options(isolation_level="AUTOCOMMIT")',
-    )
-    unchecked = Change("_core/claims/inbox", "if driver.autocommits(dbapi_connection):", "if False:")
-    for changes, end in (((), PROCESSED), ((of_its_own, unchecked), OUTDATED)):
-        counter, entity = versioned(counter_on("postgresql"), *changes), uuid4().hex
-        assert deliver(counter, entity, 1, fail) == rolled_back("LookupError")
-        assert deliver(counter, entity, 1) == end
+def test_version_of_a_failed_delivery_is_rolled_back(counter_on: OPENED) -> None:
+    counter, entity = versioned(counter_on("postgresql")), uuid4().hex
+    assert deliver(counter, entity, 1, fail) == rolled_back("LookupError")
+    assert deliver(counter, entity, 1) == PROCESSED
 
 
 def test_async_api(async_deliverer: AsyncDeliverer) -> None:

@@ -9,7 +9,7 @@ from typing import Any
 from uuid import UUID
 
 import pytest
-from sqlalchemy import select, update
+from sqlalchemy import event, select, update
 
 from tests.runtime.inbox.shop import SPEC, TYPES, Shop
 from tests.support.generated import generated
@@ -50,6 +50,7 @@ def test_redelivery(shop: Shop, consumer: str) -> None:
 
 @BOTH
 @pytest.mark.parametrize("fingerprint", [None, "00000000:" + 64 * "0"], ids=["none", "of other fields"])
+@pytest.mark.combine("consumer", "fingerprint")
 def test_incomparable_fingerprint_is_a_duplicate(
     shop_on: Callable[[str], Shop], consumer: str, fingerprint: str | None
 ) -> None:
@@ -70,6 +71,23 @@ def test_every_field_type_round_trips(shop: Shop, optional: dict[str, object]) -
     marker = shop.package.Marker
     with shop.engine.connect() as connection:
         assert str(connection.scalar(select(marker.result).where(marker.message_id == shop.id))).isascii()
+
+
+def test_result_is_committed_with_the_effect(shop_on: Callable[[str], Shop]) -> None:
+    """A process can be killed right after that commit."""
+    shop, stored = shop_on("sqlite"), []
+    marker = shop.package.Marker
+
+    def read_result(_: object) -> None:
+        with shop.engine.connect() as connection:
+            stored.append(connection.scalar(select(marker.result).where(marker.message_id == shop.id)))
+
+    def handle(session: Any, message: Any) -> Any:
+        event.listen(session, "after_commit", read_result)
+        return shop.note("first")(session, message)
+
+    shop.deliver("credit", shop.message(), handle)
+    assert [text and json.loads(text)[1] for text in stored] == [{"text": "first"}]
 
 
 def test_result_size_limit(shop: Shop) -> None:

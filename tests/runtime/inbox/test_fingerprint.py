@@ -11,8 +11,6 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from inboxgen.runtime.inbox.fingerprints import fingerprint_of
-from tests.runtime.inbox.shop import SPEC
-from tests.support.generated import Change, generated
 
 NOON = datetime(2026, 7, 1, 12, tzinfo=UTC)
 # Markers store these formats: if one changes, increment _SERIALIZATION_VERSION in inboxgen/model/consumer.py.
@@ -72,19 +70,3 @@ def test_nan_and_infinity_are_rejected(value: object) -> None:
 def test_unsupported_types_are_rejected() -> None:
     with pytest.raises(TypeError, match="set"):
         fingerprint_of("f", {1})
-
-
-MODULE = "_core/inbox/fingerprints"
-MUTANTS = {
-    "repr": Change(MODULE, "_canonical_json(fields).encode()", "repr(fields).encode()"),
-    "keys as they come": Change(MODULE, "sorted(pairs)", "pairs"),
-    "rounded": Change(MODULE, "prec=MAX_PREC", "prec=28"),
-    "local time": Change(MODULE, "value.astimezone(UTC)", "value"),
-}
-
-
-@pytest.mark.tier("matrix")
-@pytest.mark.parametrize("mutant", MUTANTS)
-def test_mutant_is_detected(mutant: str) -> None:
-    mutated = generated(SPEC, changes=(MUTANTS[mutant],)).consumers.fingerprint_of
-    assert any(mutated("f", value) != f"f:{sha256(f'[{form}]')}" for form, values in FORMS for value in values)

@@ -62,12 +62,11 @@ class Comparison(NamedTuple):
     differences: dict[str, str]
 
 
-def compare(setup, folder, *, keyword="", changes=()):
-    """Run the tests that match pytest's `keyword`, with `changes` made to the package."""
+def compare(setup, folder):
     pytest.importorskip(MODULES.get(setup.driver, setup.driver))
     with _database(setup) as url, _marker_schema(setup, url) as schema:
-        package = generated(_spec(setup, schema, "caller"), changes=changes)
-        options = ["-p", f"{child.__name__}.claims", f"--package={package.__name__}", "-k", keyword]
+        package = generated(_spec(setup, schema, "caller"))
+        options = ["-p", f"{child.__name__}.claims", f"--package={package.__name__}"]
         if schema:
             package.Marker.metadata.create_all(_engine(setup, url))
         if setup.beside_managed:

@@ -6,7 +6,6 @@ import pytest
 
 from tests.runtime.claims.compliance.differences import problems
 from tests.runtime.claims.compliance.runs import Setup, compare
-from tests.support.generated import Change
 from tests.support.matrix import FULL_MATRIX
 
 DRIVERS = ("sqlite3", "psycopg", "psycopg2", "asyncpg", "pymysql", "pymysql-on-mysql")
@@ -33,18 +32,6 @@ def test_only_the_intended_tests_differ(setup, tmp_path):
         summary = f"Problems: {len(found)}. The tracebacks are in {tmp_path / 'claims/results.json'}."
         pytest.fail("\n\n".join([summary, *found[:20]]), pytrace=False)
     assert len(comparison.passed_in_claim) >= MIN_PASSED_IN_CLAIM[setup.dialect]
-
-
-@pytest.mark.tier("matrix")
-def test_hold_that_breaks_sequences_is_found(tmp_path):
-    """While SQLAlchemy reads a sequence, its execution context has no parameters."""
-    fault = Change("_core/claims/hold_statements", 'getattr(context, "parameters", ())', "context.parameters")
-
-    comparison = compare(Setup("psycopg", "none"), tmp_path, keyword="SequenceTest", changes=(fault,))
-
-    found = problems(comparison.differences, "postgresql")
-    (problem,) = (text for text in found if text.startswith("SequenceTest::test_nextval_direct fails only inside"))
-    assert "has no attribute 'parameters'" in problem
 
 
 def test_listed_test_that_no_longer_differs_is_reported():

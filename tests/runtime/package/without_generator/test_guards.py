@@ -17,16 +17,12 @@ IGNORED_MODULES = (
     "test_character_sets.py",  # MySQL only
     "test_claim_count.py",  # installs other versions of SQLAlchemy
     "test_long_statements.py",  # imports the generator's own runtime
-    "test_mutations.py",  # edits the copied runtime
     "test_read_back_waits.py",  # MySQL only
     "test_scanner_answers.py",  # imports the generator's own runtime
     "test_scanning_cost.py",  # imports the generator's own runtime
     "test_unlisted_database.py",  # chooses the runtime itself
 )
 IGNORED_TESTS = (
-    # These edit the copied runtime.
-    "test_mutation_changes_the_outcomes",
-    "test_version_stored_outside_the_transaction_would_lose_the_message",
     # These import the generator's own runtime.
     "test_topics_are_stored_apart_from_their_offsets",
     "test_two_workers_cannot_each_add_the_first_topic",
