@@ -93,3 +93,7 @@ class QueuedServer(Server):
 
 def redeploy(server, spec, kind=QueuedServer):
     return kind(spec, server.engine, server._call)
+
+
+def ids_of(messages):
+    return [message.delivery.headers["x-github-delivery"] for message in messages]

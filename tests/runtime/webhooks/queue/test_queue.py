@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 from sqlalchemy import update
 
-from tests.runtime.webhooks.queue.queued import GITHUB, SPECS
+from tests.runtime.webhooks.queue.queued import GITHUB, SPECS, ids_of
 
 ON_EACH_DATABASE = pytest.mark.parametrize("on", ["sqlite", "postgresql", "mysql", "mariadb"])
 
@@ -67,10 +67,6 @@ def test_an_interrupted_request_can_be_late(queued):
     with server.engine.begin() as connection:
         assert server.queue.lateness(connection, "credit") > timedelta(minutes=9)
     assert "2 requests wait for the worker. Late: 1, by up to 9 minutes." in server.command("dead-letters check").out
-
-
-def ids_of(messages):
-    return [message.delivery.headers["x-github-delivery"] for message in messages]
 
 
 def test_a_request_that_is_interrupted_again_waits_and_runs_alone(queued):

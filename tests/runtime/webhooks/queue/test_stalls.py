@@ -3,13 +3,16 @@
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
+from functools import partial
 
 import pytest
 from sqlalchemy import NullPool, create_engine, event, update
 from sqlalchemy.exc import OperationalError
+from sqlalchemy.orm import sessionmaker
 
-from tests.runtime.webhooks.queue.queued import GITHUB, SPECS, QueuedServer
+from tests.runtime.webhooks.queue.queued import GITHUB, SPECS, QueuedServer, ids_of
 from tests.support import shop
+from tests.support.databases import SHORT_LOCK_TIMEOUT
 
 ON_EACH_DATABASE = pytest.mark.parametrize("on", ["sqlite", "postgresql", "mysql", "mariadb"])
 
@@ -44,6 +47,26 @@ def test_a_retry_does_not_block_the_route(queued, scheme):
     server._harness.set_handler("credit", apply)
     server.work()
     assert statuses == [204]
+
+
+@pytest.mark.parametrize("on", ["postgresql", "mysql", "mariadb"])
+def test_a_worker_neither_waits_for_the_poll_of_another_nor_takes_its_requests(queued, on):
+    """Otherwise a worker that freezes before it commits a poll would stop all the others."""
+    server = queued(GITHUB)
+    for id in "abc":
+        server.push(id)
+    write = server.package.core("dead_letters.writes_sync").write_with_retries
+    in_own_transaction = partial(write, server.queue.letters.inbox, sessionmaker(server.engine))
+
+    def poll_without_waiting(connection):
+        connection.exec_driver_sql(SHORT_LOCK_TIMEOUT[on])
+        return server.queue.take(connection, "credit", 10)
+
+    def poll_and_freeze(connection):
+        return server.queue.take(connection, "credit", 1), in_own_transaction(poll_without_waiting)
+
+    first, second = in_own_transaction(poll_and_freeze)
+    assert (ids_of(first), ids_of(second)) == (["a"], ["b", "c"])
 
 
 @pytest.mark.parametrize("on", ["mariadb"])
