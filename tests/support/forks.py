@@ -7,6 +7,8 @@ import sys
 import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
+from importlib.machinery import ModuleSpec
+from importlib.util import module_from_spec
 from multiprocessing.connection import Connection
 from pathlib import Path
 from tempfile import TemporaryFile
@@ -87,8 +89,20 @@ def start_alembic(folder: Path, url: str, *commands: str, dies_after: int | None
 def _alembic(pipe: Connection, folder: str, url: str, commands: tuple[str, ...], dies_after: int | None) -> None:
     if dies_after is not None:
         _die_after(dies_after)
+    _skip_package_imports(Path(folder, "orders_inbox"))
     status, output, errors = command_lines(folder, {"DATABASE_URL": url}, commands)
     pipe.send((status, output + errors))
+
+
+def _skip_package_imports(package: Path) -> None:
+    """Let env.py import a package's models without its `__init__.py`, which takes most of a command's time.
+
+    `command_lines` alone imports the whole package, as a user's Alembic does.
+    """
+    if package.is_dir():
+        spec = ModuleSpec(package.name, None, is_package=True)
+        spec.submodule_search_locations = [str(package)]
+        sys.modules[package.name] = module_from_spec(spec)
 
 
 class SteppedAlembic:

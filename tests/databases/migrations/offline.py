@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator
+from functools import cache
 
 from tests.databases.migrations.repositories import Release, Repository
 from tests.support.forks import alembic
@@ -30,6 +31,7 @@ def rest_sql(release: Release, dialect: str, version: str) -> str:
     return printed(release, dialect, f"upgrade {version}:{release.head}")
 
 
+@cache
 def printed(release: Release, dialect: str, command: str) -> str:
     """Return the `--sql` output of an Alembic command, which must succeed."""
     status, output = alembic(release.folder, f"{dialect}://", f"{command} --sql")
