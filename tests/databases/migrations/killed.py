@@ -11,10 +11,10 @@ from sqlalchemy.pool import NullPool
 from tests.databases.migrations.cases import OWN_COLUMNS, Case
 from tests.databases.migrations.databases import Database
 from tests.databases.migrations.repositories import Release, Repository
-from tests.databases.migrations.upgrade import prepare, run_alembic
+from tests.databases.migrations.upgrade import create_with_markers, run_alembic
 from tests.support.forks import alembic
 
-MARKERS = 20  # per consumer
+MARKERS = 40
 KILLED = -9
 
 Shape = tuple[str, tuple[str, ...]]
@@ -34,20 +34,14 @@ def kill_everywhere(case: Case, repository: Repository, database: Database) -> I
 
     Raise AssertionError if a rerun fails, or the final schema differs from the models.
     """
-    consumers = sorted(set(case.old_calls.values()))
-    prepare(case, repository.old, database, MARKERS, consumers)
-    markers = MARKERS * len(consumers)
+    create_with_markers(case, repository.old, database, MARKERS)
     for number, (before, after) in enumerate(pairwise(repository.releases)):
         if after.head != before.head:
-            yield from _kill(case, before, after, database, case.table(number), markers)
+            yield from _kill(case, before, after, database, case.table(number))
 
 
-def _kill(
-    case: Case, before: Release, after: Release, database: Database, table: str, markers: int
-) -> Iterator[Killed]:
+def _kill(case: Case, before: Release, after: Release, database: Database, table: str) -> Iterator[Killed]:
     asked = f"-x settle_inbox={case.tables[-1]}"
-    # The business table is not in the models, so `alembic check` would report it.
-    database.run("DROP TABLE IF EXISTS effect")
     for statements in count(1):
         status, output = alembic(after.folder, database.url, f"{asked} upgrade {after.head}", dies_after=statements)
         if status != KILLED:
@@ -56,7 +50,7 @@ def _kill(
         found = Killed(after.head, statements, tuple(accepted(case, database)))
         back = f"downgrade {before.head}"
         run_alembic(after, database, f"{asked} upgrade {after.head}", "check", back)
-        assert database.rows(f"SELECT COUNT(*) FROM {table}") == [(markers,)]
+        assert database.rows(f"SELECT COUNT(*) FROM {table}") == [(MARKERS,)]
         yield found
 
 

@@ -40,13 +40,14 @@ class Totals:
 class ReplicaGroup:
     """Replicas that consume the same messages concurrently, and the totals of those that have stopped."""
 
-    def __init__(self, case: Case, database: Database, seeded: int) -> None:
+    def __init__(self, case: Case, database: Database, seeded: int, per_release: int = 1) -> None:
         self._common = {
             "url": database.runtime.render_as_string(hide_password=False),
             "options": database.options,
             "values": dict(case.values),
             "seeded": seeded,
         }
+        self._per_release = per_release
         self._launched = 0
         self._start = 0.0
         self.replicas: list[Child] = []
@@ -57,10 +58,10 @@ class ReplicaGroup:
         """Return the current time window."""
         return max(0, int((time.time() - self._start) / WINDOW))
 
-    def launch(self, release: Release, calls: Mapping[str, str], count: int = 2) -> list[Child]:
+    def launch(self, release: Release, calls: Mapping[str, str]) -> list[Child]:
         """Start replicas of a release; they connect, and wait for `begin`."""
-        numbers = range(self._launched, self._launched + count)
-        self._launched += count
+        numbers = range(self._launched, self._launched + self._per_release)
+        self._launched += self._per_release
         mine = {"folder": str(release.folder), "release": release.folder.name, "calls": dict(calls)}
         return [Child(run, {**self._common, **mine, "number": number}) for number in numbers]
 

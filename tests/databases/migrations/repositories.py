@@ -125,9 +125,7 @@ def _write_releases(case: Case, root: Path) -> None:
 
 def release(folder: Path, text: str) -> Release:
     """Generate the first release of a spec in a new directory."""
-    folder.mkdir(parents=True)
-    (folder / SPEC).write_text(text, encoding="utf-8")
-    inboxgen(folder, "new", SPEC, "--init-alembic")
+    copy_generated(folder, (text, "--init-alembic"))
     _fill_in(folder)
     return Release(folder, _head(folder))
 

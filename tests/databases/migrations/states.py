@@ -51,6 +51,6 @@ def version_of(where: Database) -> str:
     return "".join(str(row[0]) for row in where.rows("SELECT version_num FROM alembic_version"))
 
 
-def add_markers(where: Database, release: Release) -> None:
+def add_markers(where: Database, release: Release, rows: int = MARKERS) -> None:
     """Insert markers that are older than any retention period into a release's table."""
-    fill(where.owner, load(release.folder / SPEC), MARKERS)
+    fill(where.owner, load(release.folder / SPEC), rows)

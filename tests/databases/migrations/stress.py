@@ -24,7 +24,7 @@ def under_writers(cases: Iterable[Case], engines: Iterable[str], rows: int) -> b
     for case in cases:
         for engine in [name for name in engines if name in case.engines]:
             with tempfile.TemporaryDirectory() as folder, database(engine, Path(folder)) as where:
-                result = deploy(case, repository(case.name), where, rows)
+                result = deploy(case, repository(case.name), where, rows, replicas=2)
                 print(result.row(), flush=True)
                 healthy &= not (result.twice or result.lost or result.sum.unfinished)
                 check_round_trip(case, repository(case.name), where)

@@ -18,7 +18,7 @@ from tests.databases.migrations.databases import Database
 from tests.databases.migrations.offline import statements
 from tests.databases.migrations.redelivery import DUPLICATE, redelivered
 from tests.databases.migrations.repositories import Release, repository
-from tests.databases.migrations.upgrade import prepare, run_alembic
+from tests.databases.migrations.upgrade import create_with_markers, run_alembic
 from tests.generator.changes.trees import ALL_TREES, named_tree
 from tests.support.forks import alembic
 
@@ -83,8 +83,7 @@ def lead(
 
 def prepared(name: str, where: Database, rows: int = MANY) -> Case:
     case = CASES[name]
-    consumers = sorted(set(case.old_calls.values()))
-    prepare(case, repository(name).old, where, rows // len(consumers), consumers)
+    create_with_markers(case, repository(name).old, where, rows)
     return case
 
 
@@ -163,5 +162,4 @@ def test_column_is_kept_if_dropping_its_key_fails(where: Database) -> None:
     # After the timeout, the next step is refused as it is prepared, which leaves nothing to execute.
     assert failed == ["EXECUTE step", "PREPARE step FROM @step", "EXECUTE step"]
     assert where.rows("SELECT COUNT(tenant) FROM inbox") == [(FEW,)]
-    where.run("DROP TABLE effect")  # not in the models, so `alembic check` would report it
     run_alembic(releases.last, where, "upgrade head", "check")

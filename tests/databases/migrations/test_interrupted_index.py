@@ -13,7 +13,7 @@ from tests.conftest import missing
 from tests.databases.migrations.cases import CASES, OWN_COLUMNS
 from tests.databases.migrations.databases import Database, database
 from tests.databases.migrations.repositories import Repository, repository
-from tests.databases.migrations.upgrade import prepare, run_alembic
+from tests.databases.migrations.upgrade import create_with_markers, run_alembic
 from tests.support.forks import TIMEOUT_SECONDS, start_alembic
 from tests.support.servers import NoServer
 
@@ -42,8 +42,7 @@ def where(tmp_path: Path) -> Iterator[Database]:
 
 def prepared(name: str, where: Database) -> Repository:
     releases = repository(name)
-    prepare(CASES[name], releases.old, where, ROWS, ["credit", "email"])
-    where.run("DROP TABLE effect")  # not in the models, so `alembic check` would report it
+    create_with_markers(CASES[name], releases.old, where, ROWS)
     return releases
 
 

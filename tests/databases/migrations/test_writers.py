@@ -1,6 +1,6 @@
-"""Each change under four replicas, two of the old release and two of the new one: nothing twice, nothing lost.
+"""Each change under a replica of the old release and one of the new: nothing twice, nothing lost.
 
-On few rows here; `python -m tests.databases.migrations.stress` does the same on many, and there and back.
+On few rows here; `python -m tests.databases.migrations.stress` has many, twice the replicas, and the downgrades.
 """
 
 from pathlib import Path

@@ -10,6 +10,7 @@ from tests.databases.migrations.databases import Database
 from tests.databases.migrations.replica_group import HANDOVER, TIMEOUT_SECONDS, ReplicaGroup, Totals
 from tests.databases.migrations.repositories import Release, Repository
 from tests.databases.migrations.seed import seed
+from tests.databases.migrations.states import add_markers
 from tests.support.forks import alembic, call
 
 PAUSE = 0.4  # seconds between deployment steps
@@ -59,15 +60,17 @@ HEAD = (
 )
 
 
-def deploy(case: Case, repository: Repository, database: Database, rows: int, pause: float = PAUSE) -> Result:
-    """Deploy the releases of `case` on a table with `rows` markers, while four replicas consume.
+def deploy(
+    case: Case, repository: Repository, database: Database, rows: int, pause: float = PAUSE, replicas: int = 1
+) -> Result:
+    """Deploy the releases of `case` on a table with `rows` markers, while `replicas` of two releases each consume.
 
     Raise AssertionError if a revision keeps failing, or a message is never acknowledged.
     """
     consumers = sorted(set(case.old_calls.values()))
     per_consumer = rows // len(consumers)
     prepare(case, repository.old, database, per_consumer, consumers)
-    group = ReplicaGroup(case, database, per_consumer)
+    group = ReplicaGroup(case, database, per_consumer, replicas)
     # Deliveries that fail on old replicas go to the new ones, if those still have the consumer.
     timeout = HANDOVER if set(consumers) <= set(case.new_calls.values()) else TIMEOUT_SECONDS
     result = Result(case.name, database.engine, rows, group.sum)
@@ -111,6 +114,14 @@ def prepare(case: Case, old: Release, database: Database, rows: int, consumers: 
     database.grant(case.table(0), case.privileges)
     database.grant_versions()
     call(seed, str(old.folder), database.url, rows, consumers, dict(case.values))
+
+
+def create_with_markers(case: Case, old: Release, database: Database, rows: int) -> None:
+    """Create the old schema with `rows` markers, for a test that runs no replicas."""
+    if case.first:
+        database.run(case.first)
+    run_alembic(old, database, f"upgrade {old.head}")
+    add_markers(database, old, rows)
 
 
 def run_alembic(release: Release, database: Database, *commands: str) -> str:

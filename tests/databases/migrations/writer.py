@@ -90,18 +90,20 @@ class Replica:
     def is_finished(self) -> bool:
         return self._last is not None and self._window > self._last and not self._waiting
 
-    def step(self) -> None:
-        """Make one delivery, if one is due."""
+    def step(self) -> float:
+        """Make one delivery, if one is due. Otherwise, return the seconds until one can be."""
         now = time.time()
         if now >= self._start and len(self._waiting) < MAX_PENDING:
             self._take(int((now - self._start) / WINDOW))
         due = [entry for entry in self._waiting if entry[0] <= now]
         if not due:
-            time.sleep(0.005)
-            return
+            next_window = self._start + self._window * WINDOW
+            times = [moment for moment in (next_window, *(entry[0] for entry in self._waiting)) if moment > now]
+            return min([now + WINDOW, *times]) - now
         chosen = self._random.choice(due)
         self._waiting.remove(chosen)
         self._deliver(*chosen[1:])
+        return 0
 
     def report(self) -> Report:
         """Return the results so far."""
@@ -158,11 +160,13 @@ def run(pipe: Connection, job: dict[str, Any]) -> None:
     replica = Replica(job)
     pipe.send("ready")
     stopped = False
+    idle_seconds = 0.0
     while not (stopped or replica.is_finished):
-        if pipe.poll():
+        if pipe.poll(idle_seconds):
             order = pipe.recv()
             stopped = order.get("stop", False)
             replica.apply_command(order)
+            idle_seconds = 0
         else:
-            replica.step()
+            idle_seconds = replica.step()
     pipe.send(replica.report())
