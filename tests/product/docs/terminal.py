@@ -4,22 +4,32 @@ import os
 import re
 import subprocess
 import sys
+from contextlib import chdir, redirect_stderr, redirect_stdout
+from io import StringIO
 from pathlib import Path
+from unittest.mock import patch
 
+from inboxgen import cli
 from tests.support.pages import assert_excerpt
 from tests.support.warm_start import warm
 
 FILE_HEADER = re.compile(r"# (Add to )?(\S+)\n")
 EXPORT = re.compile(r"^export (\w+)=(\S+)$", re.MULTILINE)
+# A script that generates, after at most some lines whose effects outlast their shell.
+GENERATES = re.compile(r"((?:(?:export|pip install) [^\n]*\n)*)inboxgen (new [\w .-]+)(?:\n|; |\Z)(.*)", re.DOTALL)
 INSTALLED = str(Path(__file__).with_name("installed"))
 
 
 class Terminal:
-    """A working directory, with exported variables that persist between commands."""
+    """A working directory, with exported variables that persist between commands.
+
+    With `starts_warm`, programs skip their slow imports, and a script's first `inboxgen new` runs in this process.
+    """
 
     def __init__(self, directory, *, starts_warm=True):
         self.directory = directory
         self.output = ""
+        self._starts_warm = starts_warm
         self.environment = (warm() if starts_warm else os.environ) | {
             "PATH": os.pathsep.join((str(Path(sys.executable).parent), os.environ["PATH"])),
             "PYTHONPATH": os.pathsep.join(filter(None, (INSTALLED, os.environ.get("PYTHONPATH")))),
@@ -65,9 +75,27 @@ class Terminal:
     def run(self, script, exit_code=0):
         if sys.platform == "win32":
             self.output = "".join(self._run_in_cmd(line, exit_code) for line in script.splitlines())
+        elif self._starts_warm and exit_code == 0 and (parts := GENERATES.fullmatch(script)):
+            before, arguments, after = parts.groups()
+            self.output = self._run_in_bash(before) + self._run_inboxgen(arguments.split()) + self._run_in_bash(after)
         else:
-            self.output = self._output_of(["bash", "-euxc", script], exit_code)
-            self.environment.update(EXPORT.findall(script))
+            self.output = self._run_in_bash(script, exit_code)
+
+    def _run_in_bash(self, script, exit_code=0):
+        output = self._output_of(["bash", "-euxc", script], exit_code)
+        self.environment.update(EXPORT.findall(script))
+        return output
+
+    def _run_inboxgen(self, arguments):
+        with (
+            chdir(self.directory),
+            patch.dict(os.environ, self.environment, clear=True),
+            redirect_stdout(StringIO()) as output,
+            redirect_stderr(StringIO()) as errors,
+        ):
+            exit_code = cli.run(arguments)
+        assert exit_code == 0, output.getvalue() + errors.getvalue()
+        return output.getvalue()
 
     def _run_in_cmd(self, line, exit_code):
         """Run a line in cmd.exe, where a reader types `set` instead of `export`."""

@@ -13,6 +13,7 @@ import inboxgen.testing
 from tests.product.docs.shop import write_application
 from tests.product.docs.terminal import Terminal
 from tests.support.pages import ROOT, blocks, section, whole_section
+from tests.support.warm_start import warm
 
 MODULE = Path(inboxgen.testing.__file__)
 STEPS = ("1. Generate the inbox", "2. Claim each message")
@@ -230,7 +231,7 @@ def test_the_copied_module_works_without_inboxgen(terminal):
 
 @pytest.mark.tier("slow")
 def test_the_guide_shows_the_examples_real_failure():
-    output = subprocess.check_output([sys.executable, ROOT / "examples/route_test/run.py"], text=True)
+    output = subprocess.check_output([sys.executable, ROOT / "examples/route_test/run.py"], env=warm(), text=True)
     (failure,) = (text for language, text in GUIDE if language == "text")
     assert f"by hand:\n{failure}" in output
     assert output.endswith("with the inbox:\nall 17 schedules passed\n")
