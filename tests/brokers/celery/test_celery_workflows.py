@@ -22,6 +22,7 @@ from tests.support import shop
 from tests.support.databases import database
 from tests.support.generated import environment
 from tests.support.other_versions import installed
+from tests.support.warm_start import warm
 
 OLDER = "5.6.3"
 
@@ -54,7 +55,7 @@ def test_each_send_of_a_workflow_is_applied(is_older, backend, pytestconfig, tmp
             str(engine.url),
             backend or redis_url,
         ]
-        report = json.loads(subprocess.check_output(command, env=environment(*folders), timeout=120))
+        report = json.loads(subprocess.check_output(command, env=warm(environment(*folders)), timeout=120))
         expected = dict.fromkeys(APPLIED_EACH_TIME, SENDS) | dict.fromkeys(APPLIED_ONCE, 1)
         assert {name: shop.count_credits(engine, name) for name in expected} == expected
     assert report["version"] == (OLDER if is_older else version("celery"))

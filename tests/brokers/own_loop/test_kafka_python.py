@@ -48,13 +48,17 @@ for record in consumer:
 """
 
 
+class Loop(Workers):
+    starts_warm = True  # It has no child processes.
+
+
 @pytest.fixture
 def loop(own_loop):
     with closing(Topic()) as topic:
 
         def loop(options, *, seeks):
             files = {"loop.py": PROCESS + LOOP.format(options=options, seeks=seeks)}
-            return closing(own_loop("loop", topic, files=files, service_class=Workers))
+            return closing(own_loop("loop", topic, files=files, service_class=Loop))
 
         yield loop
 

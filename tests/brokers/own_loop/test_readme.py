@@ -17,6 +17,7 @@ from tests.brokers.transport.servers import server_url
 from tests.brokers.transport.workers import wait_until
 from tests.support.generated import environment
 from tests.support.pages import blocks, whole_section
+from tests.support.warm_start import warm
 
 pika = pytest.importorskip("pika")
 
@@ -46,7 +47,7 @@ def readme_script(database_url, broker_url, queue):
 def running(script, folder):
     """Run a script in a shell, and stop all its processes when the block ends."""
     path = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
-    variables = environment() | {"PATH": path, "RETRY_SECONDS": "0"}
+    variables = warm(environment()) | {"PATH": path, "RETRY_SECONDS": "0"}
     with subprocess.Popen(["bash", "-ec", script], cwd=folder, env=variables, start_new_session=True) as shell:
         try:
             yield shell

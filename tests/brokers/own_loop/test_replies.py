@@ -8,7 +8,7 @@ import pytest
 for library in ("celery", "fastapi", "faststream", "httpx", "pika", "uvicorn"):
     pytest.importorskip(library)
 
-from tests.brokers.own_loop.harness import ForkingService, edited, event  # noqa: E402
+from tests.brokers.own_loop.harness import ForkingService, Service, edited, event  # noqa: E402
 from tests.brokers.own_loop.senders import (  # noqa: E402
     CELERY_TASK,
     CELERY_WORKER,
@@ -145,7 +145,8 @@ def start(stack, own_loop):  # In this order, the instances end before their sen
             "payments.py": sync(WORK + credit),
             "payments_async.py": WORK + credit,
         }
-        service = own_loop("application", stack.enter_context(sender()), files=files, service_class=ForkingService)
+        service_class = ForkingService if script == CELERY_WORKER else Service
+        service = own_loop("application", stack.enter_context(sender()), files=files, service_class=service_class)
         service.database.execute(TABLES)
         service.start()
         return service

@@ -23,6 +23,8 @@ queue = Queue(SOURCE, connection=Redis.from_url(URL))
 def send(event):
     queue.enqueue("tasks.process", event, {options})
 """
+# This is the `rq` command. RQ forks for each job, and would import these libraries each time.
+COMMAND_LINE = "import psycopg, sqlalchemy.dialects.postgresql, sqlalchemy.orm, rq.cli; rq.cli.main()"
 # RQ still needs a minute to notice a killed worker.
 SHORT_WAITS = ["--job-monitoring-interval=1", "--maintenance-interval=1", "--worker-ttl=16"]
 
@@ -58,7 +60,7 @@ def rq_workers(own_loop, options, script=""):
 
 def start(workers, *options):
     keys = workers.broker
-    workers.start(arguments=["-m", "rq.cli", "worker", keys.name, "--url", keys.settings["BROKER_URL"], *options])
+    workers.start(arguments=["-c", COMMAND_LINE, "worker", keys.name, "--url", keys.settings["BROKER_URL"], *options])
 
 
 def wait_for_job(workers, registry):
