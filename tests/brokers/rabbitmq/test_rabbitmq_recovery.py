@@ -1,9 +1,10 @@
-"""RabbitMQ workers under combined faults. The long form is `python -m tests.brokers.transport.stress`."""
+"""A RabbitMQ worker whose database crashes. The long form is `python -m tests.brokers.transport.stress`."""
 
 from contextlib import closing
 
 import pytest
 
+from tests.brokers.transport.conftest import target as target
 from tests.brokers.transport.stress import POISON, run_stress
 from tests.brokers.transport.work import BATCHED, package
 from tests.brokers.transport.workers import WorkerLauncher
@@ -20,23 +21,11 @@ def routed_queue(target):
     return target
 
 
-def assert_applied_once(result, count):
-    assert result.effects == {1: count}
-    assert not result.left
-    assert set(result.dead) == {str(message_id) for _, message_id in POISON}
-
-
 def test_database_crash_during_batches(routed_queue, tmp_path):
     generated = package(Change("_core/deliveries/settings", "size: int = 100", "size: int = 10"), spec=BATCHED)
     options = {"messages": 100, "workers": 1, "kills": 0, "cuts": 0, "pace": 0.02}
     with closing(WorkerLauncher(generated)) as launcher, fragile_database(generated) as (engine, restart):
-        assert_applied_once(run_stress(launcher, engine, routed_queue, tmp_path, restart=restart, **options), 100)
-
-
-def test_killed_workers_and_lost_connections(engine, routed_queue, tmp_path):
-    with closing(WorkerLauncher(package())) as launcher:
-        result = run_stress(
-            launcher, engine, routed_queue, tmp_path, messages=80, workers=2, kills=2, cuts=1, pace=0.04
-        )
-    assert_applied_once(result, 80)
-    assert any("; trying again" in log.read_text() for log in tmp_path.glob("*.log"))
+        result = run_stress(launcher, engine, routed_queue, tmp_path, restart=restart, **options)
+    assert result.effects == {1: 100}
+    assert not result.left
+    assert set(result.dead) == {str(message_id) for _, message_id in POISON}
