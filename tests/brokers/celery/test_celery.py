@@ -83,6 +83,7 @@ RULES = {
 
 @pytest.mark.parametrize("is_kept", [True, False])
 @pytest.mark.parametrize("rule", RULES)
+@pytest.mark.combine("rule", "is_kept")
 def test_task_is_redelivered_when_its_process_dies(
     rule: str, is_kept: bool, launcher: WorkerLauncher, engine: Engine, redis: Tasks, tmp_path: Path
 ) -> None:

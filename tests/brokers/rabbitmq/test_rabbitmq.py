@@ -207,7 +207,6 @@ def test_destinations_that_the_user_may_not_see_are_used(rabbit, monkeypatch):
     assert take(target, ".dead", 1)[0][0].message_id == "m"
 
 
-@pytest.mark.reduced_matrix
 def test_declared_queues_never_drop_a_message(rabbit, caplog):
     target = rabbit.queue(CLASSIC)
     target.delete()
@@ -220,7 +219,6 @@ def test_declared_queues_never_drop_a_message(rabbit, caplog):
     assert take(target, ".dead", 1)[0][0].message_id == "m"
 
 
-@pytest.mark.reduced_matrix
 def test_prefetch_is_raised_only_where_it_is_safe(rabbit, caplog):
     target = rabbit.queue(CLASSIC)
     channel = target.connection.channel()
@@ -242,7 +240,6 @@ def test_prefetch_is_raised_only_where_it_is_safe(rabbit, caplog):
     assert rabbit.open(target.name, prefetch=7).prefetch == 7
 
 
-@pytest.mark.reduced_matrix
 def test_queues_and_retries_of_a_released_worker_are_kept(rabbit, caplog):
     pika = import_module("pika")
     target = rabbit.queue()
@@ -289,6 +286,7 @@ def test_the_printed_policies_keep_a_message(rabbit, caplog):
     assert take(target, ".dead", 1)[0][0].message_id == "m"
 
 
+@pytest.mark.combine("rabbit", "server")
 def test_copies_keep_the_content_but_not_foreign_metadata(rabbit):
     target = rabbit.queue(CLASSIC)
     receiver = rabbit.open(target.name)
@@ -313,9 +311,14 @@ def test_copies_keep_the_content_but_not_foreign_metadata(rabbit):
 
 
 @pytest.mark.parametrize(
-    ("action", "suffix", "destination"), [("dead_letter", ".dead", ".dead"), ("retry", ".wait-1s", "")]
+    ("server", "action", "suffix", "destination"),
+    [
+        ("rabbitmq4", "dead_letter", ".dead", ".dead"),
+        ("rabbitmq4", "retry", ".wait-1s", ""),
+        ("rabbitmq", "retry", ".wait-1s", ""),  # It is slow, and both actions notice the loss in the same way.
+    ],
 )
-@pytest.mark.reduced_matrix("*rabbitmq4*")
+@pytest.mark.combine("server", "action", "rabbit")
 def test_copy_is_stored_although_its_queue_was_deleted(rabbit, caplog, action, suffix, destination):
     target = rabbit.queue(CLASSIC)
     receiver = rabbit.open(target.name)
@@ -389,6 +392,7 @@ def test_retry_keeps_the_id_from_either_source(rabbit):
         rabbit.run(receiver.acknowledge([second]))
 
 
+@pytest.mark.combine("rabbit", "server")
 def test_message_without_room_for_counters_is_dead_lettered(rabbit):
     target = rabbit.queue(CLASSIC)
     receiver = rabbit.open(target.name)
@@ -478,7 +482,6 @@ def test_repeated_releases_neither_count_as_crashes_nor_clear_a_suspect(rabbit):
     assert not rabbit.receive(receiver)[0].is_suspect
 
 
-@pytest.mark.reduced_matrix
 def test_released_message_is_no_suspect_and_keeps_its_identity(rabbit):
     target = rabbit.queue(CLASSIC)
     routing_key = f"{target.name}.paid"
@@ -509,6 +512,7 @@ def test_released_message_without_room_for_its_origin_is_requeued(rabbit, caplog
 
 @version_4_only
 @pytest.mark.parametrize("reason", ["rejected", "stopping", "single"])
+@pytest.mark.combine("reason", "rabbit")
 def test_messages_without_a_copy_are_requeued_in_order(rabbit, caplog, reason):
     target = rabbit.queue(CLASSIC | ({"x-single-active-consumer": True} if reason == "single" else {}))
     if reason == "rejected":
@@ -526,7 +530,6 @@ def test_messages_without_a_copy_are_requeued_in_order(rabbit, caplog, reason):
     assert caplog.text.count("requeuing prefetched messages") == (reason == "rejected")
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("kind", ["classic", "quorum"])
 def test_crashes_are_counted_for_the_longest_queue_name(rabbit, kind):
     """RabbitMQ truncates the replies that show a queue's type, and a counter's name needs room for a hash."""
@@ -603,7 +606,6 @@ def test_single_active_consumer_hands_over_in_order(rabbit):
     assert [message.delivery.headers["message_id"] for message in rabbit.receive(waiting)] == ["a"]
 
 
-@pytest.mark.reduced_matrix
 def test_single_active_consumers_that_stop_do_not_use_up_the_deliveries(rabbit):
     target = rabbit.queue({"x-single-active-consumer": True})
     target.send(b"{}", "m")
@@ -756,6 +758,8 @@ def test_node_that_failed_a_check_is_not_waited_for_again(rabbit, monkeypatch, c
 
 
 @pytest.mark.parametrize("arguments", [{}, {"x-single-active-consumer": True}, CLASSIC], ids=str)
+@pytest.mark.combine("arguments", "server")
+@pytest.mark.combine("arguments", "rabbit")
 def test_check_of_the_leader_leaves_the_consumer_and_its_messages_alone(rabbit, monkeypatch, arguments):
     target = rabbit.queue(arguments)
     receiver = rabbit.open(target.name)
@@ -862,6 +866,7 @@ def test_copy_waits_for_an_alarm_on_the_same_connection(rabbit, monkeypatch):
 
 @version_4_only
 @pytest.mark.parametrize("limit", ["_SILENCE_SECONDS", "_ABANDON_SECONDS"])
+@pytest.mark.combine("limit", "rabbit")
 def test_unconfirmed_copy_is_published_again_on_a_new_connection(rabbit, monkeypatch, limit):
     module = rabbit.module("publisher")
     target = rabbit.queue(CLASSIC)

@@ -66,6 +66,7 @@ def test_json_envelope_of_faststream_0_5():
 
 @pytest.mark.parametrize("encode", [envelope, old_envelope])
 @pytest.mark.parametrize("convert", [str, str.encode])
+@pytest.mark.combine("convert", "encode")
 def test_headers_are_read_whole(convert, encode):
     choices = random.Random(0)
 

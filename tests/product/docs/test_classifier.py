@@ -28,7 +28,6 @@ def recipe_with_tables(package, url):
 @pytest.mark.tier("slow")
 @pytest.mark.parametrize("spec", SPECS)
 @pytest.mark.parametrize("engine_url", DRIVERS, indirect=True)
-@pytest.mark.reduced_matrix
 def test_recipe_applies_each_message_once(engine_url, spec):
     package = generated(SPECS[spec])
     with recipe_with_tables(package, engine_url) as recipe:
