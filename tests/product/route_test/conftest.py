@@ -8,7 +8,10 @@ from tests.product.route_test.harness import Shop, registered_listeners
 from tests.runtime.caller import conftest as caller
 
 observers = caller.observers
-on_every_driver = pytest.mark.parametrize("shop", caller.ALL_DRIVERS, indirect=True)
+# A route test has about 20 schedules, so the drivers that MySQL shares with MariaDB are not all repeated on MySQL.
+EVERY_DRIVER = [*(name for name in caller.ALL_DRIVERS if not name.endswith("-mysql")), "pymysql-on-mysql"]
+on_every_driver = pytest.mark.parametrize("shop", EVERY_DRIVER, indirect=True)
+on_every_driver_and_server = pytest.mark.parametrize("shop", caller.ALL_DRIVERS, indirect=True)
 
 
 def on(*drivers):

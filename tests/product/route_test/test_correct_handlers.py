@@ -10,7 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy.orm import scoped_session, sessionmaker
 
 from tests.product.route_test import handlers
-from tests.product.route_test.conftest import on, on_every_driver
+from tests.product.route_test.conftest import on, on_every_driver, on_every_driver_and_server
 from tests.product.route_test.harness import new_id
 
 pytestmark = pytest.mark.filterwarnings("error::sqlalchemy.exc.SAWarning")
@@ -23,13 +23,12 @@ def nothing_is_logged(caplog, doubts):
     assert [record.getMessage() for record in caplog.get_records("call")] == []
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("handler", handlers.CORRECT)
 def test_a_correct_handler_passes(shop, handler):
     assert shop.check(handler) >= 17
 
 
-@on_every_driver
+@on_every_driver_and_server
 def test_each_driver_raises_the_servers_error(shop):
     errors = []
 

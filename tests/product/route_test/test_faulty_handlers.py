@@ -33,7 +33,6 @@ FINDINGS = {
 }
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("handler", FINDINGS)
 def test_a_faulty_handler_fails_for_exactly_its_faults(shop, handler):
     assert findings(report_of(shop.check, handler)) == FINDINGS[handler]

@@ -190,6 +190,7 @@ def test_a_coroutine_function_in_the_sync_test(shop, name):
 
 @pytest.mark.parametrize("name", ["new_message", "deliver", "effects"])
 @pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.combine("name", "is_async")
 def test_a_function_that_hangs(shop, forever, name, is_async):
     async def wait_forever(*_):
         await asyncio.Event().wait()
