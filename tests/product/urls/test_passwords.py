@@ -6,6 +6,7 @@ import socket
 import subprocess
 import sys
 from functools import cache
+from itertools import cycle
 from urllib.parse import unquote, urlsplit
 from uuid import uuid4
 
@@ -95,8 +96,11 @@ TABLE = [
             ("postgresql+asyncpg://app:zq7@{closed}/shop", "synchronous driver"),
         ],
     ),
-    (MIGRATIONS + RUNTIME_PLACES + OWN_PLACES, [(url, STRAY) for url in MISPLACED_PASSWORDS]),
-    (STANDALONE_TESTS, [(url, WITHHELD) for url in MISPLACED_PASSWORDS]),
+    # Every place has the same check, to which a direct test gives each of these URLs. So a place needs only one.
+    *(
+        ([place], [(url, WITHHELD if place in STANDALONE_TESTS else STRAY)])
+        for place, url in zip(STANDALONE_TESTS + MIGRATIONS + RUNTIME_PLACES + OWN_PLACES, cycle(MISPLACED_PASSWORDS))
+    ),
     (STANDALONE_TESTS, [("postgresql+{postgresql_driver}://{one_connection}", "too many connections")]),
     (OWN_PLACES, [("postgresql://app:zq7a@{closed}/zq7b@db", "%40")]),
     (RABBITMQ_PLACES, [*broker_faults("amqp"), ("amqp://app:zq7@{rabbitmq}", "ACCESS_REFUSED")]),
@@ -289,8 +293,17 @@ def test_misplaced_password_setting_is_rejected(rest):
         checked_url(f"postgresql://host:5432/shop{rest}")
 
 
+@pytest.mark.parametrize("url", MISPLACED_PASSWORDS)
+def test_each_misplaced_password_of_the_table_is_rejected(url):
+    url = url.format(postgresql_driver="psycopg", mariadb_driver="pymysql", closed="host:1", mariadb="host:1")
+    with pytest.raises(UnusableURL, match=STRAY) as raised:
+        checked_url(url)
+    assert SECRET not in str(raised.value)
+
+
 @pytest.mark.parametrize("password", ["p@s", "@s", "p@@s", "p@s:s", "p@s/s", "p@s?s", "p@s=s", "p@/s", "p@s/s?s"])
 @pytest.mark.parametrize("address", ["host/shop", "host:5432", "[::1]/shop?sslmode=require", "/shop?host=/run"])
+@pytest.mark.combine("password", "address")
 def test_unescaped_at_is_rejected(password, address):
     with pytest.raises(UnusableURL, match="%40"):
         checked_url(f"postgresql://app:{password}@{address}")
