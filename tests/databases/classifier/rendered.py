@@ -1,12 +1,8 @@
 """Render the classifier of an inbox as an importable package."""
 
-import importlib
-import sys
 from collections.abc import Iterable
 from datetime import timedelta
-from itertools import count
 from pathlib import Path, PurePosixPath
-from types import ModuleType
 from typing import Any
 
 from inboxgen.model import (
@@ -37,7 +33,6 @@ DRIVERS = {
     "mssql": ("pyodbc", "aioodbc", "pymssql", "mssql-python"),
 }
 MODULES = {"postgresql": "postgresql", "sqlite": "sqlite", "mysql": "mysql", "mariadb": "mysql", "mssql": "mssql"}
-_serial = count()
 
 
 def make_inbox(
@@ -107,15 +102,3 @@ def write(folder: Path, files: dict[str, str]) -> Path:
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
         (folder / path).write_text(text, encoding="utf-8")
     return folder
-
-
-def load(folder: Path, files: dict[str, str]) -> ModuleType:
-    """Write `files` below `folder` under a unique package name, and import the classifier."""
-    name = f"classified_{next(_serial)}"
-    write(folder / name, files)
-    sys.path.insert(0, str(folder))
-    try:
-        importlib.invalidate_caches()
-        return importlib.import_module(f"{name}.classifier")
-    finally:
-        sys.path.remove(str(folder))

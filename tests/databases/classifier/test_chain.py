@@ -12,6 +12,7 @@ from sqlalchemy.pool import QueuePool
 
 from inboxgen.runtime.claims.classifier import Classifier, Verdict
 from tests.databases.classifier import shapes
+from tests.databases.classifier.near_misses import OWN, sent
 
 OURS = "UNIQUE constraint failed: inbox.message_id, inbox.consumer"
 
@@ -36,7 +37,9 @@ def test_faults_map_to_verdicts(classifier: Classifier, duplicate: Exception) ->
     assert classifier.classify(shapes.sqlite3(2067, "UNIQUE constraint failed: a.b")) is Verdict.CONFLICT
     for code in (5, 517, 13):
         assert classifier.classify(shapes.sqlite3(code)) is Verdict.TRANSIENT
+    assert classifier.classify(sent(OWN, shapes.sqlite3(1))) is Verdict.TRANSIENT  # The inbox's table is missing.
     assert classifier.classify(shapes.sqlite3(1)) is Verdict.OTHER
+    assert classifier.classify(RuntimeError()) is Verdict.OTHER
     assert classifier.classify(shapes.sqlite3(19, OURS)) is Verdict.OTHER
     assert {verdict.name for verdict in Verdict} == {"DUPLICATE", "CONFLICT", "TRANSIENT", "OTHER"}
 

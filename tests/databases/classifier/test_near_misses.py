@@ -1,4 +1,4 @@
-"""Both classifiers get the exceptions with which test_mutants.py finds small mistakes in the runtime's."""
+"""The classifier tells apart exceptions that differ only slightly."""
 
 import pytest
 
