@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from functools import cache
 from pathlib import Path, PurePosixPath
 
 from alembic import command
@@ -97,6 +98,7 @@ def make_inbox(**changes: object) -> Inbox:
     return replace(inbox, **changes)  # type: ignore[arg-type]
 
 
+@cache
 def first_revision(inbox: Inbox, *, parent: str | None = None, branch: str = "") -> str:
     """Render the revision that creates `inbox`."""
     up = {dialect: Steps(create_statements(inbox, dialect)) for dialect in inbox.dialects}
@@ -114,11 +116,14 @@ def write(root: Path, files: Mapping[str, str]) -> None:
 
 def write_package(root: Path, inbox: Inbox) -> None:
     """Write the parts of the generated package that Alembic imports."""
+    write(root / inbox.package, {**_model_files(inbox), "__init__.py": ""})
+
+
+@cache
+def _model_files(inbox: Inbox) -> Mapping[str, str]:
     files = {file.path.removeprefix(f"{inbox.package}/"): file.text for file in package_files(inbox)}
     needed: dict[str, str] = {path: text for path, text in files.items() if path in {"models.py", "column_types.py"}}
-    needed |= core_files(needed)
-    write(root, {f"{inbox.package}/{path}": text for path, text in needed.items()})
-    write(root, {f"{inbox.package}/__init__.py": ""})
+    return needed | core_files(needed)
 
 
 def write_init_environment(root: Path, inbox: Inbox) -> None:

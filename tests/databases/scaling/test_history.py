@@ -6,7 +6,10 @@ import pytest
 
 from tests.databases.scaling.citus import sql
 from tests.databases.scaling.service import DISTRIBUTE, KEY, PARTITION, WITH_REGION, add_markers, count, spec
+from tests.support.forks import alembic
 from tests.support.repositories import Repository
+from tests.support.stop_reason import stop_reason
+from tests.support.tree_copies import copy_generated
 
 FEWER_OPTIONS = "consumers: [credit]\nbroker: {kind: none}\nretention: 30d\n"
 DEAD_LETTER = """
@@ -23,10 +26,11 @@ class History:
         self.url = url
         self.is_online = is_online
         self.applied = 0
+        self._runs = []
 
     def new(self, text, *arguments):
-        answer = self.repository.new(text, *arguments)
-        assert answer.code == 0, answer.output
+        self._runs.append((text, *arguments))
+        copy_generated(self.repository.root, *self._runs)
 
     def up(self):
         return self._move(1)
@@ -41,8 +45,9 @@ class History:
         return error
 
     def _run_alembic(self, step):
-        completed = self.repository.alembic(self.url, "upgrade +1" if step > 0 else "downgrade -1")
-        return completed.error if completed.status else ""
+        url = self.url.render_as_string(hide_password=False)
+        status, output = alembic(self.repository.root, url, "upgrade +1" if step > 0 else "downgrade -1")
+        return stop_reason(output) if status else ""
 
     def _run_file(self, step):
         files = self.repository.root.glob(f"golden/orders/postgresql/**/{self.applied + (step > 0):04}_*.sql")
