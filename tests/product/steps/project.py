@@ -1,5 +1,6 @@
 """A user's project: an application with its own data and revisions, a deployed inbox, and processed messages."""
 
+import os
 import shutil
 from copy import deepcopy
 from pathlib import Path
@@ -14,6 +15,7 @@ from tests.product.steps.application import HANDLER, TENANT, deliver, evaluate
 from tests.support.forks import call
 from tests.support.printed import run_command
 from tests.support.repositories import count, execute, value
+from tests.support.warm_start import warm
 
 OLD_MESSAGE = (TENANT, "old")
 RUNTIMES = {"standalone": {"runtime": "none"}, "runtime": {"runtime": "copy"}}
@@ -101,6 +103,8 @@ class Project:
         """Run a command in the repository. It must succeed."""
         if not command.startswith("inboxgen "):  # which runs in this process only if it needs no variable
             variables["DATABASE_URL"] = self.url_text
+        if command.startswith("python -m "):
+            variables = warm(os.environ | variables)
         return run_command(command, cwd=self.root, env=variables)
 
     def deploy(self):
@@ -152,7 +156,7 @@ class Project:
 
     def maintain(self, arguments):
         """Run a command of the running release as the operator. It must succeed."""
-        variables = {"DATABASE_URL": self.operator_url.render_as_string(hide_password=False)}
+        variables = warm(os.environ | {"DATABASE_URL": self.operator_url.render_as_string(hide_password=False)})
         return run_command(f"python -m orders_inbox {arguments}", cwd=self._releases[-1].folder, env=variables)
 
     def has_table(self, name):

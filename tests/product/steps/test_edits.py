@@ -8,10 +8,15 @@ from tests.product.steps.project import RUNTIMES, Project
 from tests.product.steps.steps import read_steps
 from tests.product.steps.user import User
 
+# A package with the runtime takes three times as long, so it gets the edits for which it has other steps or errors.
+# test_grants.py follows renames and a wider key with the runtime.
+WITH_RUNTIME = ("new inbox", "add retention", "add a key column with a placeholder", "rename a consumer")
+CASES = [*((name, "standalone") for name in EDITS), *((name, "runtime") for name in WITH_RUNTIME)]
 
-@pytest.mark.parametrize("runtime", RUNTIMES)
-@pytest.mark.parametrize("edit", EDITS.values(), ids=EDITS)
-def test_following_the_steps(edit, runtime, request, tmp_path):
+
+@pytest.mark.parametrize(("name", "runtime"), CASES)
+def test_following_the_steps(name, runtime, request, tmp_path):
+    edit = EDITS[name]
     project = Project(tmp_path, url_of(request, edit.engine), RUNTIMES[runtime])
     edit.before(project)
     user = User(project, edit.backfill)

@@ -66,7 +66,8 @@ def follow(project, settings):
     project.assert_up_to_date()
 
 
-@pytest.mark.parametrize("project", ["postgresql", "mysql", "mariadb"], indirect=True)
+# The next test stores one on PostgreSQL.
+@pytest.mark.parametrize("project", ["mysql", "mariadb"], indirect=True)
 def test_the_first_dead_letter_is_stored(project):
     follow(project, DEAD_LETTERS)
     project.evaluate(RECORD_FAILURE)
