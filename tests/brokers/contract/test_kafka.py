@@ -72,18 +72,6 @@ def test_dead_letter_topic_is_required_only_without_the_table(deploy, source):
     service.assert_outcome(["good"], dead=["bad"])
 
 
-def test_two_consumers_cannot_share_the_group_in_the_url(service, source, adapter, monkeypatch):
-    command = adapter.command
-
-    def with_second_consumer(launch):
-        module, arguments = command(launch)
-        return module, ["run", f"email={source.name}", *arguments[1:]]
-
-    monkeypatch.setattr(adapter, "command", with_second_consumer)
-    log = startup_error(service.start(broker_url=f"{source.url}&group.id={source.name}"))
-    assert f"email and credit share the group.id {source.name}" in log
-
-
 def test_group_in_the_url_cannot_be_shared_with_another_process(service, source, adapter, monkeypatch):
     command = adapter.command
     problem = f"consumers orders.credit and orders.email share the group.id {source.group}"

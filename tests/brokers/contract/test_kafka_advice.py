@@ -88,6 +88,7 @@ def test_consumers_of_one_process_keep_their_positions_in_separate_groups(servic
         rejected = service.start(broker_url=f"{source.url}&group.id={source.group}")
     assert rejected.wait() == 3
     assert f"email and credit share the group.id {source.group}" in rejected.log()
+    assert "Traceback" not in rejected.log()
 
     set_offset_as_advised(source, rejected.log(), email_group(source), offsets(source)[0])
     service.start()

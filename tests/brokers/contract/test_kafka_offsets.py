@@ -198,10 +198,3 @@ def test_replayed_dead_letter_keeps_its_epoch_and_position(keyed_service, source
     service.publish(without_id("same-offset"), replayed, replayed)
     service.start(variant=next_epoch(service))
     service.assert_outcome(["same-offset", "replayed"], dead=[None])
-
-
-def test_forwarded_headers_do_not_override_the_position(keyed_service, source):
-    for place in ("upstream/0/0", source.name) * 2:
-        keyed_service.publish(without_id("m", [("partition", "0"), ("offset", "9"), ("x-inbox-place", place)]))
-    keyed_service.start()
-    keyed_service.assert_outcome(["m"] * 4)

@@ -62,11 +62,13 @@ class Client(ABC):
 class Kafka(Client):
     kind, name, library = "kafka", "confluent-kafka", "confluent_kafka"
 
-    def receive(self, message_id, headers, body=b"{}", key=None):
+    def receive(self, message_id, headers, body=b"{}", key=None, offset=7):
         from confluent_kafka import Message
 
-        pairs = [(name, _bytes(value)) for name, value in (*headers.items(), ("message_id", message_id))]
-        record = Message(topic=SOURCE, partition=0, offset=7, key=key, value=body, headers=pairs)
+        pairs = [
+            (name, _bytes(value)) for name, value in (*headers.items(), ("message_id", message_id)) if value is not None
+        ]
+        record = Message(topic=SOURCE, partition=0, offset=offset, key=key, value=body, headers=pairs)
         return self.module("kafka.records").delivery_of(record, 0, self.settings)
 
 
