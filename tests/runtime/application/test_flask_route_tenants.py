@@ -137,6 +137,8 @@ ENTRIES = {
 
 @pytest.mark.parametrize("value", ["north", None])
 @pytest.mark.parametrize("entry", ENTRIES)
+@pytest.mark.combine("entry", "value")
+@pytest.mark.combine("entry", "path")
 def test_a_routes_entry_is_missed_until_the_context_sets_it(path, entry, value):
     setter, find = ENTRIES[entry]
     output = path.deliver(setter(value="south"), find)
@@ -185,6 +187,7 @@ def test_a_replay_can_ignore_the_tenant(path):
 
 
 @pytest.mark.parametrize("place", ["handler", "set_config", "after_begin"])
+@pytest.mark.combine("place", "path")
 def test_a_routes_setting_is_missed_until_the_delivery_has_it(path, listen, place):
     assert "had run `SET LOCAL APP.TENANT`" in path.deliver(set_tenant, read_setting)
     assert path.shop.committed() == ([], 0)

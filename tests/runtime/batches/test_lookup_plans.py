@@ -48,6 +48,7 @@ def generic_plan(execute, lookup):
 
 @pytest.mark.parametrize("partitioned", [False, True], ids=["ordinary", "partitioned"])
 @pytest.mark.parametrize("spec", [SPEC, EVERY_TYPE], ids=["one column", "composite"])
+@pytest.mark.combine("spec", "partitioned")
 def test_a_generic_plan_searches_the_unique_index_for_whole_keys(shop_on, spec, partitioned):
     shop = shop_on("postgresql", spec=spec)
     statements = shop.package.batches.STATEMENTS

@@ -85,6 +85,7 @@ def test_a_later_handler_does_not_hide_a_write_by_closing_the_session(deliver, o
 
 @pytest.mark.parametrize("flush", ["never", "in the handler", "before the retry"])
 @pytest.mark.parametrize("first_attempt_raises", [False, True])
+@pytest.mark.combine("first_attempt_raises", "flush")
 def test_a_pending_write_counts_against_its_own_redelivery_only(other, first_attempt_raises, flush):
     package = generated(SQLITE_SPEC)
     engine = sa.create_engine("sqlite://")

@@ -13,6 +13,7 @@ BOTH = pytest.mark.parametrize("consumer", WAYS)
 
 @BOTH
 @pytest.mark.parametrize("count", [0, 1, 2, 40])
+@pytest.mark.combine("consumer", "count")
 def test_each_effect_happens_once(any_shop: Shop, consumer: str, count: int) -> None:
     messages, handler = any_shop.messages(count), WAYS[consumer](apply)
     for outcome in ("PROCESSED", "DUPLICATE"):

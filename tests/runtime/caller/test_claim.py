@@ -109,6 +109,7 @@ def test_later_savepoint_does_not_hide_a_caught_error(app):
 
 @failures
 @pytest.mark.parametrize("join", ["create_savepoint", "rollback_only"])
+@pytest.mark.combine("join", "failure")
 def test_session_inside_a_test_transaction(app, join, failure):
     with app.session() as unused, unused.bind.connect() as connection:
         connection.begin()

@@ -31,6 +31,8 @@ def store_in_service(mode, session, name="effect"):
 
 @pytest.mark.parametrize("ending", ["close", "rollback", "raise"])
 @pytest.mark.parametrize("is_caught", [False, True])
+@pytest.mark.combine("ending", "is_caught")
+@pytest.mark.combine("mode", "is_caught")
 def test_undoing_a_nested_services_commit_fails_the_delivery(app, mode, ending, is_caught):
     def handle(session):
         caught = (Rejected, mode.package.AtomicityError) if is_caught else Rejected
@@ -179,6 +181,7 @@ def test_a_rollback_after_a_failed_flush_undoes_no_later_write(app, mode):
 @pytest.mark.parametrize("app", ["asyncpg"], indirect=True)
 @pytest.mark.parametrize("mode", ["managed", "standalone claim"], indirect=True)
 @pytest.mark.parametrize("reader_comes_first", [False, True])
+@pytest.mark.combine("mode", "reader_comes_first")
 def test_gathered_services_whose_statements_alternate(app, mode, reader_comes_first):
     """Both savepoints precede the write. The tasks take turns, because the hold rejects overlapping statements."""
     overlap = Overlap(app)
@@ -271,6 +274,7 @@ def in_scope(scopes, name):
 @on("postgresql")
 @pytest.mark.parametrize("mode", ["managed", "claim"], indirect=True)
 @pytest.mark.parametrize("fails", [False, True])
+@pytest.mark.combine("mode", "fails")
 def test_within_a_service_the_commit_of_a_select_counts(app, mode, fails):
     """A SELECT can write through a function."""
 
@@ -327,6 +331,7 @@ def test_what_may_write(sql, expected):
 @pytest.mark.filterwarnings("ignore:nested transaction already deassociated")
 @pytest.mark.parametrize("mode", ["claim", "standalone claim"], indirect=True)
 @pytest.mark.parametrize("ending", ["commit", "rollback"])
+@pytest.mark.combine("mode", "ending")
 def test_ending_a_savepoint_that_is_gone_fails_a_commit_without_a_claim(app, mode, ending):
     """Such a transaction has no hold, and PostgreSQL would silently roll it back."""
     with app.session() as session:

@@ -158,6 +158,7 @@ def test_a_standalone_delivery_inside_another_has_its_own_transaction(app, scope
 @pytest.mark.parametrize("mode", MODES.values(), ids=list(MODES), indirect=True)
 @pytest.mark.parametrize("is_first", ["child", "service"])
 @pytest.mark.parametrize("context", [Context, copy_context])
+@pytest.mark.combine("is_first", "context")
 def test_a_child_must_not_be_first_in_a_services_nested_scope(app, mode, scoped, is_first, context):
     def write():
         SCOPE.set("nested")

@@ -15,6 +15,7 @@ from tests.runtime.caller.scoped_sessions import current, remove, scoped_like
 
 @on("sqlite", "postgresql")
 @pytest.mark.parametrize("change", ["remove", "options", "scope"])
+@pytest.mark.combine("mode", "change")
 def test_later_sessions_stay_in_the_transaction(app, mode, change):
     def handle(session):
         scope = ["used before"]

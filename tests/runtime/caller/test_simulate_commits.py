@@ -112,6 +112,7 @@ def test_a_fastapi_route_in_the_thread_of_the_client(driver, mode_class, observe
 
 @sync_only
 @pytest.mark.parametrize("join", ["conditional_savepoint", "rollback_only", "create_savepoint"])
+@pytest.mark.combine("mode", "join")
 def test_callbacks_follow_the_session_and_may_read_through_it(app, mode, join):
     with rollback_fixture(mode) as connection, joined_session(app, connection, join) as session:
         app.insert(session, "effect")

@@ -116,6 +116,7 @@ def test_end_fails_after_a_block_ended_the_transaction(app, owner):
 @with_each_owner
 @pytest.mark.parametrize("writes", [False, True], ids=["stops", "writes"])
 @pytest.mark.parametrize("continues", [False, True], ids=["ends", "continues"])
+@pytest.mark.combine("owner", "writes", "continues")
 def test_no_acknowledged_message_is_lost(app, owner, writes, continues):
     """Whatever the block and the loop catch, an owner that ends normally has stored the earlier message."""
     endings = ENDINGS | {"savepoint.rollback": lambda app, session: session.get_nested_transaction().rollback()}

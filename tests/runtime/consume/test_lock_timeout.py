@@ -8,6 +8,7 @@ from tests.support.generated import is_standalone
 
 
 @pytest.mark.parametrize("how", ["commit", "raise"])
+@pytest.mark.combine("default_race", "how")
 def test_lock_timeout_applies_nothing(default_race: Race, how: str) -> None:
     race = default_race
     winner, loser = race.instance_pool.take(2)

@@ -17,6 +17,7 @@ on_servers = pytest.mark.parametrize("on", ["sqlite", "postgresql", "mariadb"])
 
 @both_decoders
 @pytest.mark.parametrize("consumer", CONSUMERS)
+@pytest.mark.combine("spec", "consumer")
 def test_items_are_routed_or_ignored_and_applied_once(start, spec, consumer, caplog):
     caplog.set_level(logging.INFO)
     service = start(spec)
@@ -33,6 +34,7 @@ def test_items_are_routed_or_ignored_and_applied_once(start, spec, consumer, cap
 
 @both_decoders
 @pytest.mark.parametrize("consumer", ["single", "bulk"])
+@pytest.mark.combine("spec", "consumer")
 def test_each_failed_item_has_one_letter(start, spec, consumer):
     service = start(spec)
     service.errors["b"] = LookupError()
@@ -56,6 +58,7 @@ def test_a_failed_external_item_is_replayed_alone(start):
 
 @pytest.mark.parametrize("spec", [ITEMS_SPEC, NO_TABLE], ids=["table", "broker"])
 @pytest.mark.parametrize("consumer", ["single", "bulk"])
+@pytest.mark.combine("spec", "consumer")
 def test_a_retried_item_is_not_overtaken_in_its_group(start, spec, consumer):
     service = start(spec)
     service.errors["b"] = LookupError()

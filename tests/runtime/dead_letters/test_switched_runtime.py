@@ -62,6 +62,7 @@ def test_a_mismatch_is_replayed_only_on_request(instances, new_command):
 
 
 @pytest.mark.parametrize("error", ATOMICITY_ERRORS)
+@pytest.mark.combine("instances", "error")
 def test_a_marker_does_not_prove_the_effect_after_broken_atomicity(instances, new_command, error):
     old, new = instances
     assert old.deliver(handler=lambda session, message: None) == "PROCESSED"  # A marker without an effect.

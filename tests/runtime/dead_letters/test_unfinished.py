@@ -154,6 +154,7 @@ def test_the_references_example_answers_the_broker(harness_on):
 @pytest.mark.parametrize("api", ["sync", "async"])
 @pytest.mark.parametrize("inner_package", ["same", "other", "other with the same runtime"])
 @pytest.mark.parametrize(("consumer", "cause"), [("mail", leased), ("credit", mismatch)])
+@pytest.mark.combine("inner_package", "consumer")
 def test_the_outcome_of_a_handlers_call_is_a_failure_of_the_handler(harness_on, api, inner_package, consumer, cause):
     outer, inner = harness_on("sqlite", api), harness_on("sqlite")
     if inner_package == "same":

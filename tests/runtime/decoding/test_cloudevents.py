@@ -34,6 +34,7 @@ def encode(binding, mode, event_id="order 17", data=None, content_type="applicat
         ("17", "text/plain", "17"),
     ],
 )
+@pytest.mark.combine("binding", "mode", "data")
 def test_every_mode_gives_the_same_key_and_message(binding, mode, data, content_type, expected):
     package = Package(CLOUDEVENTS_WEBHOOK if binding is http else KAFKA + CLOUDEVENTS)
     delivery = package.delivery(*encode(binding, mode, 'é "%20', data, content_type))
@@ -69,6 +70,7 @@ def test_text_data_goes_to_the_decoder(monkeypatch):
 
 @pytest.mark.parametrize("legacy", [(), LEGACY])
 @pytest.mark.parametrize("modes", [MODES, MODES[::-1]])
+@pytest.mark.combine("legacy", "modes")
 def test_event_is_applied_once_across_modes(legacy, modes, tmp_path, monkeypatch):
     package = Package(CLOUDEVENTS_WEBHOOK, legacy=legacy)
     handler = AsyncMock(return_value=None)

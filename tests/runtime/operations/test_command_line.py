@@ -106,6 +106,7 @@ def test_required_privileges(inbox_on: Callable[[str], ExternalInbox], call: Cal
         ("mssql+pymssql://host/shop", 2, "mssql"),
     ],
 )
+@pytest.mark.combine("spec", "url")
 def test_invalid_url_is_reported_in_one_line(
     call: Call, spec: str, url: str | None, code: int, about: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

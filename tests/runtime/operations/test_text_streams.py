@@ -103,6 +103,7 @@ def test_every_command_has_a_case():
 
 @pytest.mark.parametrize("stream", TEXT_STREAMS)
 @pytest.mark.parametrize("arguments", COMMANDS)
+@pytest.mark.combine("arguments", "stream")
 def test_a_command_prints_text(main, arguments, stream):
     expected_code, text = COMMANDS[arguments]
     code, output, errors = main(arguments, stream)

@@ -24,6 +24,7 @@ retention: 30d
 
 @pytest.mark.parametrize(("api", "folder"), [("sync", "sync"), ("async", "aio")])
 @pytest.mark.parametrize("runtime", ["", LIBRARY], ids=["copy", "library"])
+@pytest.mark.combine("runtime", "api")
 def test_the_names_do_not_follow_the_modules(runtime, api, folder):
     package = generated(f"{SPEC}api: {api}\n{runtime}")
     root = RUNTIME_PACKAGE if runtime else package.__name__

@@ -109,6 +109,7 @@ def start(engine_on):
 
 @with_and_without_table
 @pytest.mark.parametrize("driver", SYNC_DRIVERS + ASYNC_DRIVERS)
+@pytest.mark.combine("first", "driver")
 def test_events_are_applied_although_the_whole_pool_is_stale(start, first, driver):
     for items in (1, 2):
         app = start(first, driver)

@@ -92,6 +92,7 @@ def relayed(name, source="aws.partner/stripe.com/ed_1"):
 
 @pytest.mark.parametrize("mode", RESULTS)
 @pytest.mark.parametrize("producer", ["stripe", WRAPPED, RELAYED], ids=["plain", "wrapped", "eventbridge"])
+@pytest.mark.combine("mode", "producer")
 def test_worker(tmp_path, monkeypatch, mode, producer):
     monkeypatch.setenv(VARIABLE, mode)
     package = Package(f"{KAFKA}producer: {producer}\n{CONSUMERS}")

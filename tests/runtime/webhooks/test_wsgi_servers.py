@@ -165,6 +165,7 @@ def test_body_with_a_length_is_processed(running, name):
 
 @pytest.mark.parametrize("headers", [{"Content-Length": 0}, {}], ids=["zero", "no-length"])
 @pytest.mark.parametrize("name", COMMANDS)
+@pytest.mark.combine("name", "headers")
 def test_empty_body_is_an_empty_object(running, name, headers):
     server = running(name)
     assert server.send(b"", headers).status == 200
@@ -191,6 +192,7 @@ def test_chunked_body_is_read_on_gunicorn(running, body, status, received):
 
 @pytest.mark.parametrize("body", [BODY, OVERSIZED], ids=["event", "oversized"])
 @pytest.mark.parametrize("name", WITHOUT_INPUT_TERMINATED)
+@pytest.mark.combine("name", "body")
 def test_chunked_body_that_the_server_withholds_is_postponed(running, name, body):
     server = running(name)
     response = server.send(chunks(body), CHUNKED)

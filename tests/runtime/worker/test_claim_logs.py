@@ -64,6 +64,7 @@ def inbox(request, tmp_path, monkeypatch, caplog):
 
 @pytest.mark.parametrize("consumer", STATES)
 @pytest.mark.parametrize("error", [TimeoutError, exc.TimeoutError], ids=["counted", "transient"])
+@pytest.mark.combine("inbox", "consumer", "error")
 def test_an_unknown_result_promises_no_retry(inbox, consumer, error):
     inbox.handle.side_effect = error
     assert inbox.deliver(consumer) == (
@@ -114,6 +115,7 @@ def test_an_import_error_is_retried(inbox, consumer, monkeypatch):
 
 
 @pytest.mark.parametrize("ending", ["not applied", "returns", "cancelled"])
+@pytest.mark.combine("inbox", "ending")
 def test_a_claim_that_stays_open_promises_no_retry(inbox, ending):
     def handle(message, claim):
         if ending == "cancelled":

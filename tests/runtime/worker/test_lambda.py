@@ -93,6 +93,7 @@ def applied(execute):
 
 @either_consumer
 @pytest.mark.parametrize(("queue", "held_back"), [("orders", []), ("orders.fifo", ["a2"])])
+@pytest.mark.combine("consumer", "queue")
 def test_failure_stops_only_a_fifo_group(create_handler, applied, consumer, queue, held_back):
     groups = {"a1": "a", "fail": "a", "b1": "b", "undecodable": "b", "a2": "a", "b2": "b"}
     messages = [message(name, group) for name, group in groups.items()]

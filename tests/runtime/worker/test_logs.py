@@ -90,6 +90,7 @@ def test_a_renamed_consumer_has_one_name(inbox, caplog):
 
 
 @pytest.mark.parametrize("next_message", ["good", "bad"])
+@pytest.mark.combine("inbox", "next_message")
 def test_a_database_outage_has_two_lines(inbox, next_message):
     for name in "abc":
         deliver(inbox, UNREACHABLE, name)

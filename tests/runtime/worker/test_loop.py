@@ -216,6 +216,7 @@ def test_a_long_pause_of_other_loops_is_reported_once_per_turn(worker, monkeypat
 
 @pytest.mark.parametrize("lost", [1, 2, 3])
 @pytest.mark.parametrize(("counts_releases", "released"), [(True, []), (False, ["a", "b"])])
+@pytest.mark.combine("lost", "counts_releases")
 def test_suspects_behind_a_running_one_are_released_only_if_that_is_free(worker, lost, counts_releases, released):
     for name in ("running", "a", "b"):
         worker.send(name, lost=lost)

@@ -37,6 +37,7 @@ def test_a_mistaken_argument_is_a_usage_error(run, worker, arguments, expected):
 
 @pytest.mark.parametrize("consumer", ["credit", "bulk"], ids=["single", "batched"])
 @pytest.mark.parametrize(("flags", "processed_lines"), [((), 2), (("--no-delivery-log",), 0)])
+@pytest.mark.combine("consumer", "flags")
 def test_only_the_lines_for_processed_messages_can_be_turned_off(
     run, package, worker, caplog, consumer, flags, processed_lines
 ):

@@ -17,6 +17,7 @@ def clock(monkeypatch):
 
 @pytest.mark.parametrize("server_lead", [0, 50, 3600])
 @pytest.mark.parametrize(("lock", "message_age", "due_after"), [(6, 0, 2), (60, 0, 10), (30, 86400, 10)])
+@pytest.mark.combine("server_lead", "lock")
 def test_slow_clock_does_not_delay_a_renewal(clock, server_lead, lock, message_age, due_after):
     def server_time(seconds):
         return datetime.now(UTC) + timedelta(seconds=server_lead + seconds)

@@ -31,6 +31,7 @@ def warnings(caplog):
 @pytest.mark.tier("slow")
 @pytest.mark.parametrize("table", ["", "dead_letters: true"], ids=["headers", "table"])
 @pytest.mark.parametrize("consumer", ["single", "batched"])
+@pytest.mark.combine("consumer", "table")
 def test_markers_of_an_open_transaction_are_reported_once(tmp_path, monkeypatch, caplog, consumer, table):
     def deliver_at(seconds):
         for module in ("deliveries.stalls", "support.repeats"):

@@ -130,6 +130,7 @@ def test_model_that_passes_only_in_json_mode(open_shop, model):
 
 
 @pytest.mark.parametrize("value", [datetime(2030, 1, 2), UUID(int=7), Decimal("0.5")])
+@pytest.mark.combine("shop", "value")
 def test_untyped_value_that_json_lacks_is_rejected(shop, value):
     assert_rejected(shop.package, ValueError, "Untyped.details changes", Untyped(details={"value": value}))
 
@@ -194,6 +195,7 @@ outbox: {{publishes: {{Paid: {{to: events}}}}}}
     ],
     ids=["add or remove a field with a default", "give a field a default", "rename with an alias"],
 )
+@pytest.mark.combine("shop", "new")
 def test_versions_read_each_other_after_an_advised_change(shop, old, new):
     assert received(shop, old, type(new)) == new
     assert received(shop, new, type(old)) == old
@@ -208,6 +210,7 @@ def test_versions_read_each_other_after_an_advised_change(shop, old, new):
     ],
     ids=["no default", "no alias", "extra fields forbidden"],
 )
+@pytest.mark.combine("shop", "model")
 def test_other_changes_make_a_message_undecodable(shop, message, model, field):
     with pytest.raises(shop.module("decoding").Undecodable, match=field):
         received(shop, message, model)

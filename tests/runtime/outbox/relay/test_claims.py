@@ -69,6 +69,7 @@ def test_a_claim_starts_again_at_a_late_row(table, claim):
 
 @pytest.mark.parametrize("columns", [{}, DUE], ids=["new", "retries"])
 @pytest.mark.parametrize("error", [None, "rejected"])
+@pytest.mark.combine("columns", "error")
 def test_the_rest_stays_claimed_after_the_first_result(table, claim, columns, error):
     table.add("a1", "b1", **columns)
     batch = claim(retries=bool(columns))

@@ -37,6 +37,7 @@ def test_its_listeners_are_not_taken_for_the_applications():
 
 @pytest.mark.parametrize("is_old_first", [True, False])
 @pytest.mark.parametrize(("claim_seconds", "overlap"), [(600, []), (0, ["b1"])])
+@pytest.mark.combine("is_old_first", "claim_seconds")
 def test_each_release_continues_the_work_of_the_other(table, is_old_first, claim_seconds, overlap):
     old = ReleasedTable(table.engine)
     first, second = (old, table) if is_old_first else (table, old)

@@ -156,6 +156,7 @@ def test_an_async_violation_is_permanent_only_for_the_inner_inbox(engine):
 
 
 @pytest.mark.parametrize("swapped", [False, True])
+@pytest.mark.combine("inner", "swapped")
 def test_a_write_in_the_outer_session_fails_both_deliveries(outer, inner, swapped):
     if swapped:
         outer, inner = inner, outer
@@ -212,6 +213,7 @@ def swallow_error(session, _message):
         (apply, swallow_error, ["PROCESSED", "AtomicityError"], 0),
     ],
 )
+@pytest.mark.combine("inner", "inner_work", "outer_work")
 def test_nesting_on_the_connection_of_a_test(outer, inner, inner_work, outer_work, statuses, credits):
     results = []
 
@@ -234,6 +236,7 @@ def test_nesting_on_the_connection_of_a_test(outer, inner, inner_work, outer_wor
     ("inner_work", "outer_work", "expected"),
     [(apply, apply, ["inner", "outer"]), (fail, apply, ["outer"]), (apply, fail, ["inner"])],
 )
+@pytest.mark.combine("inner", "inner_work", "outer_work")
 def test_each_callback_follows_its_own_commit(outer, inner, inner_work, outer_work, expected):
     called = []
 
