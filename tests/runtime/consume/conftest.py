@@ -27,6 +27,13 @@ LEVELS = {
     "sqlite": ("delete", "wal"),
     "mssql": ("READ COMMITTED",),
 }
+EVERY_LEVEL = [(on, level) for on, levels in LEVELS.items() for level in levels]
+DEFAULT_LEVELS = {
+    "postgresql": "READ COMMITTED",
+    **dict.fromkeys(MYSQL_DIALECTS, "REPEATABLE READ"),
+    "sqlite": "delete",
+    "mssql": "READ COMMITTED",
+}
 # SQL Server has a separate spec, so that other tests do not pay for generating its code.
 _SPECS = {"mssql": SYNC.replace("mariadb]", "mariadb, mssql]")}
 _WAITING = {
@@ -39,6 +46,10 @@ _WAITING = {
 }
 # InnoDB refreshes its lock tables only after they have not been read for 0.1 seconds.
 _POLL_SECONDS = 0.12
+
+
+def package_with_runtime(on: str) -> ModuleType:
+    return generated(_SPECS.get(on, SYNC))
 
 
 @dataclass(frozen=True)
@@ -129,7 +140,7 @@ def databases(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Callable[[st
 
         @cache
         def opened(on: str, journal_mode: str) -> Engine:
-            context = database(on, generated(_SPECS.get(on, SYNC)), tmp_path_factory.mktemp("races"), journal_mode)
+            context = database(on, package_with_runtime(on), tmp_path_factory.mktemp("races"), journal_mode)
             return stack.enter_context(context)
 
         yield opened
@@ -141,14 +152,15 @@ def _race(instance_pool: InstancePool, databases: Callable[[str, str], Engine], 
     except NoServer as error:
         missing(str(error))
     options = {"connect_args": {"timeout": TIMEOUT_SECONDS}} if on == "sqlite" else {"isolation_level": level}
-    package = generated(_SPECS.get(on, SYNC))
-    return Race(instance_pool, engine, engine.url, options, package=package)
+    return Race(instance_pool, engine, engine.url, options, package=package_with_runtime(on))
 
 
-EVERY_LEVEL = [(on, level) for on, levels in LEVELS.items() for level in levels]
+def case_id(value: object) -> str | None:
+    """Name a pair of a database and a level. pytest names any other value."""
+    return "-".join(value).replace(" ", "-").lower() if isinstance(value, tuple) else None
 
 
-@pytest.fixture(params=EVERY_LEVEL, ids=lambda pair: "-".join(pair).replace(" ", "-").lower())
+@pytest.fixture(params=EVERY_LEVEL, ids=case_id)
 def race(request: pytest.FixtureRequest, instance_pool: InstancePool, databases: Callable[[str, str], Engine]) -> Race:
     """Provide a race at each isolation level of each database."""
     return _race(instance_pool, databases, *request.param)
@@ -159,13 +171,7 @@ def default_race(
     request: pytest.FixtureRequest, instance_pool: InstancePool, databases: Callable[[str, str], Engine]
 ) -> Race:
     """Provide a race on each database at its default isolation level."""
-    defaults = {
-        "postgresql": "READ COMMITTED",
-        **dict.fromkeys(MYSQL_DIALECTS, "REPEATABLE READ"),
-        "sqlite": "delete",
-        "mssql": "READ COMMITTED",
-    }
-    return _race(instance_pool, databases, request.param, defaults[request.param])
+    return _race(instance_pool, databases, request.param, DEFAULT_LEVELS[request.param])
 
 
 @pytest.fixture

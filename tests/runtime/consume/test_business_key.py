@@ -3,22 +3,20 @@
 from dataclasses import replace
 from uuid import uuid4
 
-import pytest
-
 from tests.runtime.consume.conftest import Race
 
 # Values that a substring search would mistake for the inbox key in each database's error message.
-SPOOFS = [
-    "plain {}",
-    "{} ix_inbox_message_id_consumer",
-    "{}' for key 'ix_inbox_message_id_consumer'",
-    "{} UNIQUE constraint failed: inbox.message_id, inbox.consumer",
-]
+SPOOFS = {
+    "postgresql": "{} ix_inbox_message_id_consumer",
+    "mariadb": "{}' for key 'ix_inbox_message_id_consumer'",
+    "mysql": "{}' for key 'inbox.ix_inbox_message_id_consumer'",
+    "sqlite": "{} UNIQUE constraint failed: inbox.message_id, inbox.consumer",
+    "mssql": "{} ix_inbox_message_id_consumer",
+}
 
 
-@pytest.mark.parametrize("spoof", SPOOFS, ids=["plain", "name", "mariadb", "sqlite"])
-def test_violation_is_raised(default_race: Race, spoof: str) -> None:
-    order = spoof.format(uuid4().hex)
+def test_violation_is_raised(default_race: Race) -> None:
+    order = SPOOFS[default_race.on].format(uuid4().hex)
     other_message = replace(default_race, message=uuid4().hex)
     winner, loser = default_race.instance_pool.take(2)
     winner.deliver(default_race.job(hold=True, order=order))

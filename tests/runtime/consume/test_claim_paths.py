@@ -27,9 +27,18 @@ def partitioned():
 
 
 @both_endings
-@pytest.mark.parametrize("level", LEVELS["postgresql"])
-@pytest.mark.parametrize("path", PATHS, ids=str)
-@pytest.mark.reduced_matrix("*-single-*")
+@pytest.mark.parametrize(
+    ("path", "level"),
+    # Each driver's ordinary path runs at every level. Its variants run where a duplicate needs a new snapshot.
+    [
+        (path, level)
+        for path in PATHS
+        for level in LEVELS["postgresql"]
+        if not path.variant or level == "REPEATABLE READ"
+    ],
+    ids=str,
+)
+@pytest.mark.combine("path", "level", "first_commits")
 def test_at_each_isolation_level(make_race, monkeypatch, path, level, first_commits):
     engine = make_race("postgresql", level).engine
     Rivals(path, monkeypatch, engine, isolation_level=level).assert_applied_once(first_commits)
@@ -37,7 +46,7 @@ def test_at_each_isolation_level(make_race, monkeypatch, path, level, first_comm
 
 @both_endings
 @pytest.mark.parametrize("path", [path for path in PATHS if path.is_async], ids=str)
-@pytest.mark.reduced_matrix("*-single-*")
+@pytest.mark.combine("path", "first_commits")
 def test_on_a_partitioned_table(partitioned, monkeypatch, path, first_commits):
     """tests/databases/scaling has the sync deliveries."""
     Rivals(path, monkeypatch, partitioned, spec=PARTITIONED).assert_applied_once(first_commits)

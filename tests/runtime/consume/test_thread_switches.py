@@ -173,7 +173,6 @@ def engine(make_race):
 
 @pytest.mark.parametrize("scenario", [new_message, duplicate, retried_message])
 @pytest.mark.parametrize("name", ENTRY_POINTS)
-@pytest.mark.reduced_matrix
 def test_next_thread_may_use_the_connection_at_any_point(engine, name, scenario):
     spec, entry_point = ENTRY_POINTS[name]
     points = check_each_point(generated(spec), entry_point, engine, scenario)

@@ -17,29 +17,15 @@ def test_naive_check_then_insert_applies_twice(default_race: Race) -> None:
     assert default_race.credits == 2
 
 
-@pytest.mark.reduced_matrix("*-3", "postgresql-read-committed-1")
 @pytest.mark.parametrize("losers", [1, 3])
+@pytest.mark.combine("race", "losers")
 def test_effect_is_applied_once(race: Race, losers: int) -> None:
     winner, others = race.start(losers)
+    assert (race.credits, race.markers) == (0, 0), "nothing is visible before the commit"
     winner.resume()
     assert winner.end() == "PROCESSED"
     assert [other.end() for other in others] == ["DUPLICATE"] * losers
-    assert (race.credits, race.markers) == (1, 1)
-
-
-def test_nothing_is_visible_before_the_commit(race: Race) -> None:
-    winner, (other,) = race.start(1)
-    assert (race.credits, race.markers) == (0, 0)
-    winner.resume()
-    assert winner.end() == "PROCESSED"
-    assert other.end() == "DUPLICATE"
-    assert (race.credits, race.markers) == (1, 1)
-
-
-def test_late_delivery_is_a_duplicate(race: Race) -> None:
-    (instance,) = race.instance_pool.take(1)
-    assert race.deliver(instance) == "PROCESSED"
-    assert race.deliver(instance) == "DUPLICATE"
+    assert race.deliver(winner) == "DUPLICATE"
     assert (race.credits, race.markers) == (1, 1)
 
 

@@ -2,18 +2,23 @@
 
 import pytest
 
-from tests.runtime.consume.conftest import Race
+from tests.runtime.consume.conftest import EVERY_LEVEL, Race, case_id
 from tests.runtime.consume.failing_winners import fail, two_fail
 
-WAYS_TO_FAIL = ["raise", "kill"]
+# A killed process must be replaced, which takes longer than the race. So each database has a kill at only one level.
+FAILURES = [
+    *((level, 3, "raise") for level in EVERY_LEVEL),
+    (("postgresql", "READ COMMITTED"), 1, "raise"),
+    (("postgresql", "READ COMMITTED"), 1, "kill"),
+    (("postgresql", "READ COMMITTED"), 3, "kill"),
+    (("mariadb", "REPEATABLE READ"), 3, "kill"),
+    (("mysql", "REPEATABLE READ"), 3, "kill"),
+    (("sqlite", "wal"), 1, "kill"),
+    (("mssql", "READ COMMITTED"), 3, "kill"),
+]
 
 
-# A killed process must be replaced, which takes longer than the race.
-@pytest.mark.reduced_matrix(
-    "*-3-raise", "postgresql-read-committed-*", "m*-repeatable-read-3-kill", "sqlite-wal-1-kill"
-)
-@pytest.mark.parametrize("how", WAYS_TO_FAIL)
-@pytest.mark.parametrize("losers", [1, 3])
+@pytest.mark.parametrize(("race", "losers", "how"), FAILURES, indirect=["race"], ids=case_id)
 def test_waiting_consumer_processes_the_message(race: Race, losers: int, how: str) -> None:
     winner, others = race.start(losers)
     fail(winner, how)

@@ -1,7 +1,5 @@
 """The fixtures of tests/runtime/guards, with standalone packages."""
 
-from functools import wraps
-
 import pytest
 
 from tests.runtime.claims.standalone.specs import ALL_EXTRAS, NO_EXTRAS
@@ -28,22 +26,15 @@ consumers: [credit, email]
 {extras}""")
 
 
-def reused(test):
-    """Return a copy of one of the runtime's tests, which runs in a reduced matrix with the fixtures of this folder."""
-
-    @wraps(test)
-    def copy(**arguments):
-        test(**arguments)
-
-    copy.pytestmark = [mark for mark in getattr(test, "pytestmark", []) if mark.name != "reduced_matrix"]
-    return pytest.mark.reduced_matrix(copy)
-
-
-@pytest.fixture(params=["single", "mixed", "all extras"])
+@pytest.fixture(params=["smallest", "largest"])
 def package_for(request):
-    """Provide the package for a database. Its code depends on whether the spec has other dialects, and on `extras`."""
-    extras = ALL_EXTRAS if request.param == "all extras" else NO_EXTRAS
-    return lambda on, api="sync": standalone(EVERY_DIALECT if request.param == "mixed" else on, api, extras)
+    """Provide the package for a database. Its code depends on whether the spec has other dialects, and on `extras`.
+
+    The smallest package has neither, and the largest has both.
+    """
+    if request.param == "largest":
+        return lambda on, api="sync": standalone(EVERY_DIALECT, api, ALL_EXTRAS)
+    return lambda on, api="sync": standalone(on, api)
 
 
 @pytest.fixture

@@ -11,7 +11,6 @@ from tests.runtime.guards.conftest import ENGINES
 from tests.runtime.guards.delivery import PROCESSED, Counter, rolled_back
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("on", ENGINES)
 def test_keywords_in_quotes_are_allowed(isolated_on, on):
     counter = isolated_on(on)
@@ -20,7 +19,6 @@ def test_keywords_in_quotes_are_allowed(isolated_on, on):
         assert result == PROCESSED, sql
 
 
-@pytest.mark.reduced_matrix("sqlite-single-*")
 @pytest.mark.parametrize("handle", caught_errors.ALLOWED)
 def test_a_rollback_to_a_savepoint_recovers_from_an_error(counter, handle):
     assert counter.deliver(handle) == PROCESSED
