@@ -10,9 +10,9 @@ from typing import Any
 from uuid import uuid4
 
 from sqlalchemy import URL, Engine, select
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
 
+from tests.runtime.async_sessions import async_sessions
 from tests.support import shop
 
 SPEC = """
@@ -104,15 +104,8 @@ class Shop:
         async def handle_async(session: Any, message: Any) -> Any:
             return await session.run_sync(handler, message)
 
-        async def deliver() -> Any:
-            engine = create_async_engine(url)
-            try:
-                return await consume(async_sessionmaker(engine), deliveries)
-            finally:
-                await engine.dispose()
-
         setattr(module, name, handle_async)
-        return asyncio.run(deliver())
+        return asyncio.run(consume(async_sessions(url), deliveries))
 
     @property
     def credits(self) -> Counter[str]:

@@ -16,7 +16,8 @@ from tests.support.databases import database
 from tests.support.generated import generated
 from tests.support.servers import NoServer
 
-EVERY_SETUP = [f"{on} {api}" for on in ASYNC_DRIVERS for api in ("sync", "async")]
+# Both APIs share their SQL, so each database needs only one of them.
+SETUPS = ("sqlite sync", "postgresql async", "mysql sync", "mariadb async")
 
 
 @pytest.fixture(scope="session")
@@ -51,9 +52,9 @@ def call(monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) ->
     return caller(monkeypatch, capsys)
 
 
-@pytest.fixture(params=EVERY_SETUP)
+@pytest.fixture(params=SETUPS)
 def harness(request: pytest.FixtureRequest, harness_on: Callable[..., Harness]) -> Harness:
-    """Provide a new message on each database, sync and async."""
+    """Provide a new message on each database."""
     return harness_on(*request.param.split())
 
 

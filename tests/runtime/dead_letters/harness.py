@@ -9,9 +9,9 @@ from typing import Any
 from uuid import uuid4
 
 from sqlalchemy import URL, Engine, select
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
 
+from tests.runtime.async_sessions import async_sessions
 from tests.support import shop
 
 SPEC = """
@@ -66,11 +66,7 @@ class Harness:
             return function(sessionmaker(self.engine), *arguments, **options)
 
         async def wait() -> Any:
-            engine = create_async_engine(url)
-            try:
-                return await function(async_sessionmaker(engine), *arguments, **options)
-            finally:
-                await engine.dispose()
+            return await function(async_sessions(url), *arguments, **options)
 
         return asyncio.run(wait())
 

@@ -13,6 +13,8 @@ from tests.runtime.dead_letters.letter_states import kill
 from tests.support.command_line import Call, CommandResult
 
 Number = namedtuple("Number", "text")
+# For the tests of arguments and formatting.
+one_database = pytest.mark.parametrize("harness", ["sqlite sync"], indirect=True)
 
 
 @pytest.fixture
@@ -36,6 +38,7 @@ def test_body_is_shown_only_on_request(harness: Harness, letters: Callable[..., 
 
 
 @pytest.mark.parametrize("options", [[], ["--json"], ["--json", "--redact", "name"]])
+@one_database
 def test_numbers_are_shown_with_their_digits(harness, letters, options):
     numbers = ["1.123456789012345678", "1.10", "1e400", "-0", "9" * 30]
     harness.body = (
@@ -149,6 +152,7 @@ def test_check_fails_above_max(harness: Harness, letters: Callable[..., CommandR
     assert f"\n{before['dead'] + 1} dead letter" in stats
 
 
+@one_database
 def test_usage_errors(harness: Harness, letters: Callable[..., CommandResult]) -> None:
     for arguments in ((), ("replay",), ("drop", "--all"), ("drop", "x"), ("bury", "1")):
         assert letters(*arguments).code == 2

@@ -34,9 +34,10 @@ def shop_on(engine_of: Callable[[str], Engine]) -> Callable[[str], Shop]:
     return shop
 
 
-@pytest.fixture(params=[f"{on} {api}" for on in ASYNC_DRIVERS for api in ("sync", "async")])
+# Both APIs share their SQL, so each database needs only one of them.
+@pytest.fixture(params=["sqlite sync", "postgresql async", "mariadb sync", "mysql async"])
 def shop(request: pytest.FixtureRequest, shop_on: Callable[[str], Shop]) -> Shop:
-    """Provide a new message on each database, sync and async."""
+    """Provide a new message on each database."""
     on, api = request.param.split()
     found = shop_on(on)
     if api == "async":

@@ -9,9 +9,9 @@ from typing import Any
 from uuid import uuid4
 
 from sqlalchemy import URL, Engine
-from sqlalchemy.ext.asyncio import async_sessionmaker, create_async_engine
 from sqlalchemy.orm import Session, sessionmaker
 
+from tests.runtime.async_sessions import async_sessions
 from tests.support import shop
 
 TYPES = ["uuid", "string", "text", "int", "bigint", "decimal", "bool", "date", "datetime", "bytes", "json"]
@@ -72,15 +72,8 @@ class Shop:
         async def handle_async(session: Any, message: Any) -> Any:
             return await session.run_sync(handle, message)
 
-        async def deliver() -> Any:
-            engine = create_async_engine(url)
-            try:
-                return await consume(async_sessionmaker(engine), key, message)
-            finally:
-                await engine.dispose()
-
         module.handle = handle_async
-        return asyncio.run(deliver())
+        return asyncio.run(consume(async_sessions(url), key, message))
 
     @property
     def committed_counts(self) -> tuple[int, int]:
