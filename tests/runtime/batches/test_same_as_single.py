@@ -22,6 +22,7 @@ class Message(NamedTuple):
 
 ORM = ["add expression", "add expression", "add value", "open", "close", "fail"]
 CORE = ["core subtract from", "core subtract from", "core open", "core close", "fail"]
+OPERATIONS = {"orm": ORM, "core": CORE, "mixed": ORM + CORE}
 
 
 def handle(session, message):
@@ -93,10 +94,16 @@ def test_a_handler_sees_core_changes_to_an_object_loaded_earlier(shop_on):
     assert rows(shop)[0][0] == 109
 
 
-@pytest.mark.reduced_matrix("sqlite*", "*-mixed")
 @pytest.mark.filterwarnings("ignore:New instance .* conflicts with persistent instance")
-@pytest.mark.parametrize("operations", [ORM, CORE, ORM + CORE], ids=["orm", "core", "mixed"])
-@pytest.mark.parametrize(("on", "api"), [("sqlite", "sync"), ("postgresql", "async"), ("mariadb", "sync")])
+@pytest.mark.parametrize(
+    ("on", "api", "operations"),
+    # The mixed programs have every operation, so the servers need only those.
+    [
+        *(("sqlite", "sync", name) for name in OPERATIONS),
+        ("postgresql", "async", "mixed"),
+        ("mariadb", "sync", "mixed"),
+    ],
+)
 def test_a_batch_equals_single_deliveries(shop_on, on, api, operations):
     shop = shop_on(on, api)
     for seed in range(4):
@@ -104,7 +111,7 @@ def test_a_batch_equals_single_deliveries(shop_on, on, api, operations):
         messages = [
             Message(
                 id=f"{shop.batch} {random.randrange(40)}",
-                operation=random.choice(operations),
+                operation=random.choice(OPERATIONS[operations]),
                 account=random.randrange(3),
                 amount=random.randrange(1, 1000),
             )

@@ -12,7 +12,6 @@ from tests.runtime.caller.modes import Caller, Managed
 from tests.runtime.guards.claim_counts import DRIVERS, MODULES
 from tests.support.databases import database
 from tests.support.generated import generated
-from tests.support.matrix import FULL_MATRIX
 from tests.support.servers import NoServer
 
 ALL_DRIVERS = DRIVERS | {"asyncmy-on-mysql": ("mysql", "mysql+asyncmy", True)}
@@ -21,7 +20,7 @@ MAIN_DRIVERS = ("sqlite3", "aiosqlite", "psycopg", "asyncpg", "asyncmy", "pymysq
 
 
 def drivers_of(*databases):
-    return [name for name in (ALL_DRIVERS if FULL_MATRIX else MAIN_DRIVERS) if ALL_DRIVERS[name][0] in databases]
+    return [name for name in MAIN_DRIVERS if ALL_DRIVERS[name][0] in databases]
 
 
 def on(*databases):

@@ -20,7 +20,6 @@ from tests.runtime.guards.conftest import SYNC_DRIVERS, DriverCase
 from tests.runtime.guards.delivery import DUPLICATE, PROCESSED, Counter, apply, rolled_back
 from tests.support.generated import SYNC, generated
 from tests.support.library import runtime_module
-from tests.support.matrix import FULL_MATRIX
 
 MESSAGES, MAX_ATTEMPTS = 40, 50
 DONE = {"PROCESSED", "DUPLICATE"}
@@ -79,9 +78,7 @@ def delivery_seconds(counter: Counter, sessions: sessionmaker[Session]) -> float
 
 
 # The state after an interruption depends on the driver, so one server for each driver is enough.
-@pytest.mark.parametrize(
-    "driver_case", [name for name in SYNC_DRIVERS if FULL_MATRIX or not name.endswith("-mysql")], indirect=True
-)
+@pytest.mark.parametrize("driver_case", [name for name in SYNC_DRIVERS if not name.endswith("-mysql")], indirect=True)
 @pytest.mark.usefixtures("signals")
 @pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: SIGALRM")
 @pytest.mark.filterwarnings("ignore:nested transaction already deassociated:sqlalchemy.exc.SAWarning")

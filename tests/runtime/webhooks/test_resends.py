@@ -40,7 +40,6 @@ def logged_command(server, caplog):
 
 @on_every_database
 @both_apis
-@pytest.mark.reduced_matrix
 def test_a_resend_keeps_one_row_until_it_is_applied(server):
     (before,) = server.command("dead-letters list --json").data
     server.errors["a"] = ZeroDivisionError()
@@ -76,6 +75,7 @@ def test_a_resend_after_a_permanent_failure_is_applied(start):
 
 @both_apis
 @pytest.mark.parametrize(("earlier_failures", "crashes"), [(0, 3), (1, 1)], ids=["died", "died in a resend"])
+@pytest.mark.combine("kind", "crashes")
 def test_an_event_that_crashed_is_left_to_replay(start, kind, earlier_failures, crashes, caplog):
     server = start(SPECS[kind])
     server.errors["a"] = server.package.runtime.PermanentFailure()
@@ -235,6 +235,7 @@ def test_an_event_from_before_a_key_change_keeps_one_row_until_it_is_applied(wit
 @both_apis
 @pytest.mark.parametrize("on", ["postgresql"])
 @pytest.mark.parametrize(("crashed", "days"), [(True, 0), (False, 61)], ids=["crashed", "too old"])
+@pytest.mark.combine("kind", "crashed")
 def test_an_event_from_before_a_key_change_needs_the_same_consent(with_tenant, kind, crashed, days, caplog):
     server = with_tenant
     store_before_the_key_change(server, kind, crashed=crashed)

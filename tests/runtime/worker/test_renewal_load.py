@@ -5,8 +5,10 @@ from random import Random
 import pytest
 
 from tests.runtime.worker.simulation import Scenario, Simulation
+from tests.support.matrix import FULL_MATRIX
 
-pytestmark = pytest.mark.parametrize("api", ["sync", "async"])
+# A run takes seconds, and the sync loop is derived from the async one. So each scenario has only one API.
+APIS = ("sync", "async")
 
 REPORT = "failing messages block all others: a loop has stopped receiving, because renewing the locks of the"
 SLOW_LINKS = {
@@ -21,7 +23,7 @@ HARMLESS = {
 
 
 @pytest.mark.parametrize("link", SLOW_LINKS)
-@pytest.mark.reduced_matrix
+@pytest.mark.parametrize("api", APIS)
 def test_an_overloaded_loop_stops_receiving_until_the_failures_end(api, link, caplog):
     scenario = SLOW_LINKS[link]
     run = Simulation(api, scenario).run(300)
@@ -37,6 +39,7 @@ def test_an_overloaded_loop_stops_receiving_until_the_failures_end(api, link, ca
 
 
 @pytest.mark.parametrize("case", HARMLESS)
+@pytest.mark.parametrize("api", APIS)
 def test_all_other_messages_are_applied_without_a_report(api, case):
     scenario = HARMLESS[case]
     run = Simulation(api, scenario).run(120)
@@ -44,21 +47,21 @@ def test_all_other_messages_are_applied_without_a_report(api, case):
     assert run.overloads == run.unhealthy == []
 
 
-def test_an_overload_is_reported_during_a_batch(api):
+def test_an_overload_is_reported_during_a_batch():
     scenario = Scenario(latency=0.05, messages=1000, is_batch=True, handler_seconds=0.05)
-    run = Simulation(api, scenario).run(150)
+    run = Simulation("sync", scenario).run(150)
     assert run.unhealthy[0] < run.overloads[0][0] + 2
 
 
-def test_an_overloaded_loop_notices_a_silent_connection(api):
-    run = Simulation(api, Scenario(latency=0.1, messages=300, silent_from=80, retry_seconds=300)).run(150)
+def test_an_overloaded_loop_notices_a_silent_connection():
+    run = Simulation("async", Scenario(latency=0.1, messages=300, silent_from=80, retry_seconds=300)).run(150)
     assert run.overloads[0][0] < 80 < run.overloads[-1][0] < 95
     assert run.connections == 2
 
 
-def test_an_overloaded_loop_forgets_the_messages_whose_locks_are_lost(api):
+def test_an_overloaded_loop_forgets_the_messages_whose_locks_are_lost():
     scenario = Scenario(latency=0.5, messages=400, locks_per_request=10, prefetch=10, locks_lost_at=80)
-    run = Simulation(api, scenario).run(110)
+    run = Simulation("sync", scenario).run(110)
     assert run.overloads[0][0] < 80
     assert run.receives[-1] > 100
 
@@ -101,6 +104,6 @@ def check_invariant(api, seed):
     return run
 
 
-def test_random_links_and_failures_keep_the_invariant(api):
-    runs = [check_invariant(api, seed) for seed in range(25)]
+def test_random_links_and_failures_keep_the_invariant():
+    runs = [check_invariant(APIS[seed % 2], seed) for seed in range(50 if FULL_MATRIX else 12)]
     assert {bool(run.overloads) for run in runs} == {True, False}

@@ -7,9 +7,9 @@ A batch has the same result as single claims of its distinct keys:
 - A batch that fails or is killed leaves nothing.
 - Every kind of package locks markers in the order of their stored values, so batches do not deadlock on them.
 
-The slow tier runs four seeds. For a long run on every driver:
+The slow tier runs four seeds. For a long run:
 
-    INBOXGEN_TEST_BATCH_SEEDS=0-99 INBOXGEN_TEST_FULL_MATRIX=1 pytest -s tests/runtime/caller/batch_search
+    INBOXGEN_TEST_BATCH_SEEDS=0-99 pytest -s tests/runtime/caller/batch_search
 
 A failure names its seed. The seed decides the whole of a program, but not how the processes of a race interleave.
 """

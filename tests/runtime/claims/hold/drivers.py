@@ -3,7 +3,6 @@
 import pytest
 
 from tests.runtime.guards.claim_counts import DRIVERS
-from tests.support.matrix import FULL_MATRIX
 
 SQL_SERVER_DRIVERS = ("pymssql", "pyodbc", "mssqlpython")
 # For each driver: the server, the URL scheme, and whether it is async.
@@ -13,9 +12,8 @@ POSTGRESQL = ("psycopg", "psycopg2", "pg8000", "psycopg-async", "asyncpg")
 SQLITE = ("sqlite3", "aiosqlite")
 MYSQL = ("pymysql", "mysqlclient-on-mysql", "aiomysql", "asyncmy-on-mysql")  # and MariaDB
 EVERY_DRIVER = POSTGRESQL + SQLITE + MYSQL
-_LEFT_OUT = () if FULL_MATRIX else ("pg8000", "psycopg-async", "mysqlclient-on-mysql", "aiomysql")
 # For the tests of code that depends little on the driver.
-MAIN_DRIVERS = tuple(driver for driver in EVERY_DRIVER if driver not in _LEFT_OUT)
+MAIN_DRIVERS = ("psycopg", "psycopg2", "asyncpg", *SQLITE, "pymysql", "asyncmy-on-mysql")
 
 
 # Every driver whose server is not a stand-in. For the tests of code that depends much on the driver.

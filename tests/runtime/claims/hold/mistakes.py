@@ -160,6 +160,28 @@ RESTARTS = {
     "rollback and write on the driver": Mistake(roll_back_and_write_on_driver, "abM"),
 }
 MISTAKES = COMMITS | ROLLBACKS | RESTARTS
+# What these do depends on the driver. The others depend on the database, and on psycopg, which has a hold of its own.
+_ON_EACH_DRIVER = {
+    "pool's commit()",
+    "driver's commit()",
+    "executescript",
+    "StaticPool, unused session commits",
+    "session.rollback()",
+    "driver's rollback()",
+    "caught error on the driver",
+    "restart on the driver",
+    "rollback and write on the driver",
+}
+
+
+def mistakes_on(*drivers):
+    """Pair each mistake's name with those of `drivers` that can make it, or with all if it depends on the driver."""
+    return [
+        (name, driver)
+        for name, mistake in MISTAKES.items()
+        for driver in mistake.drivers
+        if driver in drivers or name in _ON_EACH_DRIVER
+    ]
 
 
 def send_with_mistake(app, form, name):

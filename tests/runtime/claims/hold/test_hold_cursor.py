@@ -10,7 +10,7 @@ import pytest
 from tests.runtime.claims.hold.application import BLOCK, CONSUME, EXPLICIT, GUARDED_FORMS, RETURNED, Result, write
 from tests.runtime.claims.hold.drivers import POSTGRESQL, on
 from tests.runtime.claims.hold.limits import REPEATED_ONCE, REPEATS_WORK, guarded_result
-from tests.runtime.claims.hold.mistakes import MISTAKES, send_with_mistake
+from tests.runtime.claims.hold.mistakes import mistakes_on, send_with_mistake
 from tests.runtime.claims.hold.packages import WITHOUT_CURSOR
 from tests.runtime.claims.hold.proxy import NOT_SUPPORTED, SYNTAX_ERROR, StatementProxy
 from tests.runtime.claims.hold.tables import NOTHING
@@ -68,7 +68,7 @@ def test_no_cursor_is_declared(proxy, app):
 @without_cursor
 @pytest.mark.parametrize(
     ("name", "driver"),
-    [(name, driver) for name, mistake in MISTAKES.items() for driver in mistake.drivers if driver in POSTGRESQL],
+    [(name, driver) for name, driver in mistakes_on("psycopg", "asyncpg") if driver in POSTGRESQL],
 )
 def test_mistakes_follow_the_rule_of_mysql(app, name):
     results = {}

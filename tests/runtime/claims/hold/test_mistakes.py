@@ -16,12 +16,9 @@ from tests.runtime.claims.hold.application import (
 )
 from tests.runtime.claims.hold.drivers import EVERY_DRIVER, POSTGRESQL, on
 from tests.runtime.claims.hold.limits import REJECTED, WITHOUT_A_BLOCK, guarded_result, listed_result
-from tests.runtime.claims.hold.mistakes import MISTAKES, caught, execute, send_with_mistake
+from tests.runtime.claims.hold.mistakes import caught, execute, mistakes_on, send_with_mistake
 
 pytestmark = [pytest.mark.tier("local"), pytest.mark.filterwarnings("ignore:transaction already deassociated")]
-every_mistake = pytest.mark.parametrize(
-    ("name", "driver"), [(name, driver) for name, mistake in MISTAKES.items() for driver in mistake.drivers]
-)
 # Without a block, nothing surrounds the work, so the error with which the database stops a commit reaches the caller.
 DRIVERS_ERROR = {
     "psycopg": "UndefinedObject",
@@ -46,7 +43,7 @@ def write_both(db):
     write(db, "b")
 
 
-@every_mistake
+@pytest.mark.parametrize(("name", "driver"), mistakes_on("psycopg", "asyncpg", "sqlite3", "asyncmy-on-mysql"))
 def test_in_a_handler_and_in_a_block(app, name):
     results = {}
     for form in (CONSUME, BLOCK, BATCH):
@@ -57,7 +54,7 @@ def test_in_a_handler_and_in_a_block(app, name):
     assert results == {form: guarded_result(app, form, name) for form in results}
 
 
-@every_mistake
+@pytest.mark.parametrize(("name", "driver"), mistakes_on("psycopg2", "psycopg-async", "aiosqlite", "pymysql"))
 def test_with_an_explicit_commit(app, name):
     expected = listed_result(WITHOUT_A_BLOCK, name, app.driver)
     if not expected:

@@ -224,11 +224,24 @@ def test_canceled_at_each_await(app, driver, form):
     assert 3 < count < 199
 
 
+def write_and_fail(db):
+    write(db)
+    fail()
+
+
 @pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
-@on("psycopg", "asyncpg", "sqlite3", "aiosqlite", "pymysql")
-@each_form
-@pytest.mark.parametrize("work", [write, lambda db: (write(db), fail())], ids=["succeeds", "fails"])
-@pytest.mark.reduced_matrix
+@pytest.mark.parametrize(
+    ("driver", "runtime", "form", "work"),
+    # A case makes hundreds of deliveries, so each driver has one. Each form both succeeds and fails.
+    [
+        ("psycopg", "none", BLOCK, write_and_fail),
+        ("asyncpg", "copy", CONSUME, write),
+        ("sqlite3", "none", CONSUME, write_and_fail),
+        ("aiosqlite", "none", BLOCK, write_and_fail),
+        ("pymysql", "copy", BLOCK, write),
+    ],
+    indirect=["runtime"],
+)
 def test_signal_handler_raises_at_each_call(app, form, work):
     app.deliver(form)
     for count in range(1, 1000):

@@ -88,7 +88,6 @@ def test_each_sees_the_others_markers(app, tree):
 
 
 @on_sync(*SERVER_DRIVERS)
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("form", GUARDED_FORMS)
 @pytest.mark.parametrize("first", ["previous", "checkout"])
 def test_copy_waits_for_the_other_release(app, previous, form, first):

@@ -86,6 +86,7 @@ SELECTORS = {
 @pytest.mark.parametrize("on", ["postgresql"])
 @pytest.mark.parametrize("worker", [False, True])
 @pytest.mark.parametrize("selector", SELECTORS)
+@pytest.mark.combine("worker", "selector")
 def test_the_handler_selects_the_tenant(start, worker, selector):
     service = Service(
         start,
@@ -106,7 +107,6 @@ def test_the_handler_selects_the_tenant(start, worker, selector):
 
 @pytest.mark.parametrize("on", ["postgresql"])
 @pytest.mark.parametrize("worker", [False, True])
-@pytest.mark.reduced_matrix
 def test_each_tenant_has_its_own_tables(start, framework, worker):
     spec = spec_for(framework, worker=worker, lines=f"producer: github\n{PER_TENANT}\n")
     service = Service(start, on_postgresql(spec))
