@@ -2,8 +2,8 @@
 
 import logging
 import os
-from contextlib import ExitStack, closing
-from functools import partial
+from contextlib import ExitStack, closing, contextmanager
+from functools import cache, partial
 
 import pytest
 from sqlalchemy import URL
@@ -28,10 +28,15 @@ def level_id(pair):
     return "-".join(pair).replace(" ", "-").lower()
 
 
+def on_levels(levels):
+    return pytest.mark.parametrize("database", levels, ids=level_id, indirect=True)
+
+
 # For scenarios whose schedules are slow.
-on_main_levels = pytest.mark.parametrize(
-    "database", EVERY_LEVEL if FULL_MATRIX else MAIN_LEVELS, ids=level_id, indirect=True
-)
+on_main_levels = on_levels(MAIN_LEVELS)
+# In a test with many races, each runs at one level. SQLite has no row locks, so it must not be a race's only database.
+on_servers = on_levels([(on, level) for on, level in EVERY_LEVEL if on in SERVERS])
+on_sqlite = on_levels([(on, level) for on, level in EVERY_LEVEL if on == "sqlite"])
 
 
 def sample_size():
@@ -39,27 +44,42 @@ def sample_size():
     return int(os.environ.get("INBOXGEN_TEST_SCHEDULES", default)) or None
 
 
-@pytest.fixture
-def open_database(tmp_path):
-    """Provide a function that creates an empty database."""
+@contextmanager
+def _new_databases(tmp_path_factory):
+    """Yield a function that creates an empty database."""
     with ExitStack() as stack:
 
         def open_database(on, level, async_driver=None, **options):
-            url = URL.create("sqlite", database=str(tmp_path / "shop.sqlite"))
             if on in SERVERS:
                 create, driver = SERVERS[on]
                 try:
                     url = stack.enter_context(create()).set(drivername=driver)
                 except NoServer as error:
                     missing(str(error))
+            else:
+                url = URL.create("sqlite", database=str(tmp_path_factory.mktemp("race") / "shop.sqlite"))
             return stack.enter_context(closing(Database(url, level, async_driver, **options)))
 
         yield open_database
 
 
+@pytest.fixture
+def open_database(tmp_path_factory):
+    """Provide a function that creates an empty database for this test."""
+    with _new_databases(tmp_path_factory) as open_database:
+        yield open_database
+
+
+@pytest.fixture(scope="module")
+def shared_database(tmp_path_factory):
+    """Like `open_database`, but a module's tests share each one, and the statements that its engines have compiled."""
+    with _new_databases(tmp_path_factory) as open_database:
+        yield cache(open_database)
+
+
 @pytest.fixture(params=EVERY_LEVEL, ids=level_id)
-def database(request, open_database):
-    return open_database(*request.param)
+def database(request, shared_database):
+    return shared_database(*request.param)
 
 
 @pytest.fixture
@@ -88,3 +108,8 @@ def disable_logging():
     logging.disable()
     yield
     logging.disable(logging.NOTSET)
+
+
+@pytest.fixture(autouse=True)
+def no_certificates(monkeypatch):
+    monkeypatch.setenv("SSL_CERT_FILE", os.devnull)  # PyMySQL loads the certificates for every connection

@@ -25,8 +25,8 @@ class _EffectFound(Exception):
 class OperatedShop(Shop):
     """The methods that return the work of an actor are named after that actor."""
 
-    def __init__(self, database, changes=()):
-        super().__init__(database, changes)
+    def __init__(self, database):
+        super().__init__(database)
         self._database = database
         self._dispensable = []  # the messages that need not be applied
 

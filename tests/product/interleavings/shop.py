@@ -37,9 +37,9 @@ PROVIDER_CALL = frozenset({Access(Mode.PUBLISH, "provider")})
 class Shop(Broker):
     """The state of one schedule. Creating it empties the tables."""
 
-    def __init__(self, database, changes=()):
+    def __init__(self, database):
         super().__init__(database)
-        self.package = generated(SPEC, changes=changes)
+        self.package = generated(SPEC)
         self.tables = self.package.models.Base.metadata.tables
         self.calls = []  # each external effect, with its idempotency key
         self.successes = set()  # the consumer, message id and attempt of each external handler that returned
@@ -112,10 +112,10 @@ class Shop(Broker):
 class AsyncShop(Shop):
     """Its actors deliver to the transactional consumers of an async package. Redeliveries use the sync one."""
 
-    def __init__(self, database, changes=()):
+    def __init__(self, database):
         super().__init__(database)
         self._seats = {seat.engine: seat for seat in database.seats}
-        self._async_package = generated(ASYNC_SPEC, changes=changes)
+        self._async_package = generated(ASYNC_SPEC)
         for consumer in TRANSACTIONAL:
             self._async_module(f"handlers.{consumer}").handle = partial(self._write_effect_async, consumer)
 

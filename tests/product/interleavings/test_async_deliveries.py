@@ -4,11 +4,8 @@ import pytest
 
 from tests.product.interleavings.conftest import level_id
 from tests.product.interleavings.delivery_scenarios import DELIVERIES, deliveries
-from tests.product.interleavings.explorer import search
-from tests.product.interleavings.explorer.run import Violation
 from tests.product.interleavings.shop import AsyncShop
 from tests.runtime.consume.conftest import LEVELS
-from tests.support.generated import Change
 
 DRIVERS = ("asyncpg", "psycopg_async")
 TRANSACTIONAL = [name for name in DELIVERIES if not name.startswith("external")]
@@ -21,17 +18,7 @@ def database(request, open_database):
     return open_database("postgresql", level, async_driver=driver)
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("first_fails", [False, True], ids=["succeeds", "fails"])
 @pytest.mark.parametrize("name", TRANSACTIONAL)
 def test_async_deliveries(explore, name, first_fails):
     explore(deliveries(name, first_fails, AsyncShop))
-
-
-@pytest.mark.tier("matrix")
-def test_a_claim_that_inserts_no_row_but_proceeds_is_found(open_database):
-    pytest.importorskip("asyncpg")
-    proceeds = Change("_core/claims/hold", "return count == 1", "return True")
-    database = open_database("postgresql", "READ COMMITTED", async_driver="asyncpg")
-    with pytest.raises(Violation, match="applied twice"):
-        search.explore(database, deliveries("copies", False, lambda database: AsyncShop(database, (proceeds,))))

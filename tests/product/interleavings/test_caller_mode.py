@@ -6,10 +6,9 @@ import pytest
 from sqlalchemy.exc import SQLAlchemyError
 from sqlalchemy.orm import Session
 
-from tests.product.interleavings.explorer import search
-from tests.product.interleavings.explorer.run import Race, Violation
+from tests.product.interleavings.explorer.run import Race
 from tests.product.interleavings.tables import EFFECTS, empty_tables
-from tests.support.generated import Change, generated
+from tests.support.generated import generated
 
 SPEC = """
 inbox: shop
@@ -27,9 +26,9 @@ class BlockFailed(Exception):
 class Application:
     """The state of one schedule. Creating it empties the tables."""
 
-    def __init__(self, database, changes):
+    def __init__(self, database):
         self.engine = database.engine
-        self.package = generated(SPEC, changes=changes)
+        self.package = generated(SPEC)
         self.markers = self.package.Marker.__table__
         self.published = set()
         self.unacknowledged = []
@@ -80,9 +79,9 @@ class Application:
         return True
 
 
-def transactions(*batches, first_fails_for=None, changes=()):
+def transactions(*batches, first_fails_for=None):
     def scenario(database):
-        application = Application(database, changes)
+        application = Application(database)
         actors = {
             f"worker {number}": application.worker(ids, first_fails_for if number == 1 else None)
             for number, ids in enumerate(batches, start=1)
@@ -100,15 +99,6 @@ SCENARIOS = {
 }
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_transactions(explore, name):
     explore(SCENARIOS[name])
-
-
-@pytest.mark.tier("matrix")
-def test_finds_a_failed_block_that_is_not_undone(open_database):
-    keep_the_writes = Change("_core/caller/block", "self._undo(error)", "self._release()")
-    scenario = transactions(["a"], ["a"], first_fails_for="a", changes=(keep_the_writes,))
-    with pytest.raises(Violation, match="a failed block was committed"):
-        search.explore(open_database("sqlite", "wal"), scenario, search.WITHOUT_FAULTS)

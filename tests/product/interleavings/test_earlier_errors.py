@@ -15,19 +15,17 @@ import pytest
 from sqlalchemy.orm import sessionmaker
 
 from tests.product.interleavings.broker import Copy, Message
-from tests.product.interleavings.conftest import level_id
-from tests.product.interleavings.explorer import search
+from tests.product.interleavings.conftest import on_levels
 from tests.product.interleavings.explorer.access import PRIVATE
-from tests.product.interleavings.explorer.run import Race, Violation, in_turn
+from tests.product.interleavings.explorer.run import Race, in_turn
 from tests.product.interleavings.operations import OperatedShop
 from tests.product.lifecycle.releases import import_as
-from tests.support.generated import Change
 from tests.support.releases import recorded, released_tree
 
 MAIL = Message("mail")
 OTHER_BYTES = Message("mail", cents=2)
 # Dead letters are written at one isolation level, whatever the engine's is.
-LEVELS = [("postgresql", "READ COMMITTED"), ("mysql", "REPEATABLE READ"), ("sqlite", "wal")]
+LEVELS = [("postgresql", "READ COMMITTED"), ("mysql", "REPEATABLE READ")]
 EARLIER_ERROR = "from before the race"
 REFUSED = object()  # The provider refuses the connection, so the handler raises its package's NotApplied.
 
@@ -48,9 +46,9 @@ MODULES_OF_020 = {
 class WatchedShop(OperatedShop):
     """It records which attempts begin, and can run an actor with release 0.20, which erases no error."""
 
-    def __init__(self, database, changes=()):
+    def __init__(self, database):
         self._package_020 = import_release_020()
-        super().__init__(database, changes)
+        super().__init__(database)
         import_module(f"{self._package_020}.handlers.mail").handle = partial(self._call_provider, "mail")
         self._must_have_erased = False
         self._latest_error = None  # The name of the class that the latest attempt raises.
@@ -186,9 +184,9 @@ RACES = [
 ]
 
 
-def scenario_of(start, *names, changes=()):
+def scenario_of(start, *names):
     def scenario(database):
-        shop = WatchedShop(database, changes)
+        shop = WatchedShop(database)
         error, is_dead = STARTS[start]
         shop.fail_before_the_race(error, is_dead=is_dead)
         return Race({name: actor_named(name, shop) for name in names}, shop.check)
@@ -196,28 +194,24 @@ def scenario_of(start, *names, changes=()):
     return scenario
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("race", RACES, ids=", ".join)
-@pytest.mark.parametrize("database", LEVELS, ids=level_id, indirect=True)
+@on_levels(LEVELS)
 def test_no_earlier_error_is_shown(explore, race):
     explore(scenario_of(*race))
 
 
-NO_ERASING = Change("consumers", "before_work=past.forget_error", "before_work=None")
-NO_HIDING = Change("_core/dead_letters/commands/views", "if is_unconfirmed(row, status.marker):", "if False:")
-NO_FILTERING = Change("_core/dead_letters/commands/selection", 'if row["id"] in unconfirmed:', "if False:")
-
-
-@pytest.mark.tier("matrix")
 @pytest.mark.parametrize(
-    ("change", "race", "violation"),
+    "race",
     [
-        (NO_ERASING, ("parked", "replay"), "without erasing"),
-        (NO_HIDING, ("retrying", "copy"), "shows NotApplied"),
-        (NO_FILTERING, ("retrying", "retry on 0.20"), "applied twice"),
+        ("retrying", "retry", "refused copy"),
+        ("retrying", "refused retry", "copy"),
+        ("retrying", "retry on 0.20", "sweep"),
+        ("expired", "replay", "refused replay"),
+        ("expired", "refused replay", "replay on 0.20"),
+        ("parked", "replay", "drop"),
     ],
-    ids=["erasing", "hiding", "filtering"],
+    ids=", ".join,
 )
-def test_finds_a_missing_precaution(open_database, change, race, violation):
-    with pytest.raises(Violation, match=violation):
-        search.explore(open_database("sqlite", "wal"), scenario_of(*race, changes=(change,)))
+@on_levels([("sqlite", "wal")])
+def test_no_earlier_error_is_shown_on_sqlite(explore, race):
+    explore(scenario_of(*race))

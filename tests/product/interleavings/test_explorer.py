@@ -17,6 +17,11 @@ on_each_server = pytest.mark.parametrize(
 )
 
 
+@pytest.fixture
+def database(request, open_database):
+    return open_database(*request.param)
+
+
 def empty_tables(database):
     with database.engine.begin() as connection:
         for table in shop.metadata.sorted_tables:

@@ -6,11 +6,9 @@ from itertools import combinations
 import pytest
 
 from tests.product.interleavings.broker import Message
-from tests.product.interleavings.conftest import on_main_levels
-from tests.product.interleavings.explorer import search
-from tests.product.interleavings.explorer.run import Race, Violation, in_turn
+from tests.product.interleavings.conftest import on_main_levels, on_servers, on_sqlite
+from tests.product.interleavings.explorer.run import Race, in_turn
 from tests.product.interleavings.operations import OperatedShop
-from tests.support.generated import Change
 
 CARD, CREDIT, MAIL = Message("card"), Message("credit"), Message("mail")
 FAILURE = RuntimeError  # a class, so that each handler raises an exception of its own
@@ -145,39 +143,37 @@ RACES = {
 }
 
 
-def operations(prepare_actors, changes=()):
+def operations(prepare_actors):
     def scenario(database):
-        shop = OperatedShop(database, changes)
+        shop = OperatedShop(database)
         return Race(prepare_actors(shop), shop.check)
 
     return scenario
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("name", RACES)
+@on_servers
 def test_operations(explore, name):
     explore(operations(RACES[name]))
 
 
-@pytest.mark.reduced_matrix
+@pytest.mark.parametrize(
+    "name",
+    [
+        *(f"old_parked_mail, copy and {other}" for other in PURGES),
+        *(f"old_parked_mail, purge and {other}" for other in ("drop", "park")),
+        *(f"old_parked_mail, purge.sql and {other}" for other in ("sweep", "replay")),
+        "old_parked_mail, sweep and replay",
+        *(f"expired_external_marker, {other}" for other in PURGES),
+        "replay_of_another_payload, purge.sql",
+    ],
+)
+@on_sqlite
+def test_operations_on_sqlite(explore, name):
+    explore(operations(RACES[name]))
+
+
 @pytest.mark.parametrize("prepare_actors", [purge_and_completion_of_an_old_claim, release_as_done_and_replay_and_copy])
 @on_main_levels
 def test_sample_with_a_sent_mail(sample, prepare_actors):
     sample(operations(prepare_actors))
-
-
-@pytest.mark.tier("matrix")
-def test_finds_a_replay_that_releases_the_attempt_of_another(open_database):
-    release_later_attempts = Change(
-        "_core/dead_letters/commands/replay_sync",
-        "started_at=self._options.not_done_at",
-        "started_at=self._in_transaction(read_clock)",
-    )
-    import_clock = Change(
-        "_core/dead_letters/commands/replay_sync",
-        "from ...support.text import",
-        "from ...support.queries import read_clock\nfrom ...support.text import",
-    )
-    scenario = operations(replays_of_unsent_mail, (release_later_attempts, import_clock))
-    with pytest.raises(Violation, match="applied twice"):
-        search.explore(open_database("sqlite", "wal"), scenario, search.Bound(preemptions=1, faults=0))

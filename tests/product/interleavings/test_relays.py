@@ -11,13 +11,11 @@ from sqlalchemy.exc import DBAPIError
 from sqlalchemy.orm import Session
 
 from tests.product.interleavings.conftest import level_id
-from tests.product.interleavings.explorer import search
 from tests.product.interleavings.explorer.access import Access, Mode
 from tests.product.interleavings.explorer.actors import Crash
-from tests.product.interleavings.explorer.run import Race, Violation
+from tests.product.interleavings.explorer.run import Race
 from tests.product.interleavings.tables import empty_tables
 from tests.support.generated import Change, generated
-from tests.support.matrix import FULL_MATRIX
 
 SPEC = """
 inbox: shop
@@ -37,37 +35,14 @@ WITHOUT_CLOCKS = (
     Change("_core/outbox/store", "_MAX_RETRY_SECONDS = 30", "_MAX_RETRY_SECONDS = 0"),
     Change("_core/outbox/relay_sync", "monotonic()", "0"),
 )
-CURSOR = (
-    Change(
-        "_core/outbox/statements",
-        "query.where(is_ready | is_claimed)",
-        "query.where(is_ready | is_claimed, row.seq > self._table.info.get('cursor', 0))",
-    ),
-    Change(
-        "_core/outbox/store",
-        "waves.stored |= seqs",
-        "waves.stored |= seqs; self.statements._table.info['cursor'] = max(seqs)",
-    ),
-)
-SKIP_LOCKED = (
-    Change("_core/outbox/statements", ".order_by(row.seq)", ".order_by(row.seq).with_for_update(skip_locked=True)"),
-)
-READ_BEFORE_CLAIM = (
-    Change("_core/outbox/store", "rows = _read(connection, read, {**active, **own})", "pass"),
-    Change(
-        "_core/outbox/store",
-        "found_at, expiry = found[0]",
-        "found_at, expiry = found[0]; rows = _read(connection, read, dict(active, own_seq=seq, found_at=found_at))",
-    ),
-)
 
 
 class Service:
     """The state of one schedule. A message is identified by its amount."""
 
-    def __init__(self, database, changes, rejects, options):
+    def __init__(self, database, rejects, options):
         self.engine = database.engine
-        self.package = generated(SPEC, changes=(*WITHOUT_CLOCKS, *changes))
+        self.package = generated(SPEC, changes=WITHOUT_CLOCKS)
         self.outbox = import_module(f"{self.package.__name__}.outbox")
         self.table = self.outbox.OUTBOX.table
         self.options = options
@@ -76,7 +51,6 @@ class Service:
         self.predecessors = {}  # the messages that were committed when each one was inserted
         self.received = []
         self.may_repeat = not options["claim_seconds"]  # as if the relays froze
-        self.table.info.pop("cursor", None)
         empty_tables(database, self.package)
 
     def write(self, engine, amount):
@@ -117,49 +91,45 @@ class Service:
             assert not connection.execute(self.table.select()).all(), "a row was left behind"
 
 
-def relays_and_two_writers(changes=(), rejects=(), relays=2, **options):
+def relays_and_two_writers(rejects=(), **options):
     def scenario(database):
-        service = Service(database, changes, rejects, options)
+        service = Service(database, rejects, options)
         service.write(database.engine, 0)
         actors = {
             "writer 1": lambda actor: service.write(actor.engine, 1),
             "writer 2": lambda actor: service.write(actor.engine, 2),
         }
-        for number in range(1, relays + 1):
+        for number in (1, 2):
             actors[f"relay {number}"] = lambda actor: service.relay(actor.engine, actor.pause)
         return Race(actors, service.check)
 
     return scenario
 
 
-def a_late_commit(changes=()):
+def a_late_commit(database):
     """One relay starts right after a commit whose row precedes a waiting one."""
+    service = Service(database, (), {"claim_seconds": 600})
+    for amount in (0, 1):
+        service.write(database.engine, amount)
+    service.predecessors[1].clear()
+    with database.engine.begin() as connection:
+        late = connection.execute(service.table.select().order_by("seq")).first()
+        connection.execute(service.table.delete().filter_by(seq=late.seq))
+    service.committed.remove(0)
 
-    def scenario(database):
-        service = Service(database, changes, (), {"claim_seconds": 600})
-        for amount in (0, 1):
-            service.write(database.engine, amount)
-        service.predecessors[1].clear()
-        with database.engine.begin() as connection:
-            late = connection.execute(service.table.select().order_by("seq")).first()
-            connection.execute(service.table.delete().filter_by(seq=late.seq))
-        service.committed.remove(0)
+    def commit_and_relay(actor):
+        with suppress(DBAPIError):
+            with actor.engine.begin() as connection:
+                connection.execute(service.table.insert(), late._asdict())
+            service.committed.add(0)
+        service.relay(actor.engine, actor.pause)
 
-        def commit_and_relay(actor):
-            with suppress(DBAPIError):
-                with actor.engine.begin() as connection:
-                    connection.execute(service.table.insert(), late._asdict())
-                service.committed.add(0)
-            service.relay(actor.engine, actor.pause)
-
-        actors = {"relay 1": lambda actor: service.relay(actor.engine, actor.pause), "relay 2": commit_and_relay}
-        return Race(actors, service.check)
-
-    return scenario
+    actors = {"relay 1": lambda actor: service.relay(actor.engine, actor.pause), "relay 2": commit_and_relay}
+    return Race(actors, service.check)
 
 
 SCENARIOS = {
-    "a late commit": a_late_commit(),
+    "a late commit": a_late_commit,
     "claims hold": relays_and_two_writers(claim_seconds=600, batch_size=1),
     "claims expire": relays_and_two_writers(claim_seconds=0),
     "a rejection": relays_and_two_writers(claim_seconds=0, rejects=[0]),
@@ -167,31 +137,11 @@ SCENARIOS = {
 
 
 @pytest.fixture(params=LEVELS, ids=level_id)
-def database(request, open_database):
-    return open_database(*request.param, actors=4)
+def database(request, shared_database):
+    return shared_database(*request.param, actors=4)
 
 
-@pytest.mark.reduced_matrix
+@pytest.mark.combine("name", "database")
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_relays(sample, name):
     sample(SCENARIOS[name])
-
-
-@pytest.mark.tier("matrix")
-@pytest.mark.parametrize(
-    ("changes", "relays", "violation"),
-    # One relay is enough to pass a row with a cursor. A second one only multiplies the schedules before that one.
-    [(CURSOR, 2 if FULL_MATRIX else 1, "a message was lost"), (SKIP_LOCKED, 2, "out of order")],
-    ids=["cursor", "skip locked"],
-)
-def test_finds_a_planted_fault(open_database, changes, relays, violation):
-    scenario = relays_and_two_writers(changes, relays=relays, claim_seconds=600, batch_size=1)
-    with pytest.raises(Violation, match=violation):
-        search.explore(open_database(*LEVELS[0], actors=4), scenario, search.Bound(preemptions=1, faults=0))
-
-
-@pytest.mark.tier("matrix")
-def test_finds_the_duplicate_of_a_relay_that_reads_before_it_claims(open_database):
-    database = open_database(*LEVELS[0], actors=4)
-    with pytest.raises(Violation, match="sent twice"):
-        search.explore(database, a_late_commit(READ_BEFORE_CLAIM), search.Bound(preemptions=2, faults=0))

@@ -10,6 +10,12 @@ from tests.product.interleavings.explorer.run import Race, Violation, in_turn
 from tests.product.interleavings.rollout import UNDECODABLE, VALID, Rollout
 
 
+@pytest.fixture
+def database(request, open_database):
+    """Each scenario has another schema, so these tests share no database."""
+    return open_database(*request.param)
+
+
 def drop_dead_letters(database, racing, has_locks=True):
     """An instance of the previous release stores a dead letter, and the revision drops the table."""
     rollout = Rollout(database, "remove_dead_letters", position=1, has_locks=has_locks)
@@ -46,7 +52,6 @@ def test_expand_revision(explore):
     explore(expand_key)
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("release", ["previous", "new"])
 @pytest.mark.parametrize("scenario", [drop_dead_letters, contract_key])
 @on_main_levels
@@ -54,7 +59,6 @@ def test_contract_revision(explore, scenario, release):
     explore(partial(scenario, racing=[release]))
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("scenario", [drop_dead_letters, contract_key])
 @on_main_levels
 def test_sample_with_both_releases(sample, scenario):

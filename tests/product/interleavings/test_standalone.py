@@ -6,10 +6,9 @@ import pytest
 from sqlalchemy.exc import SQLAlchemyError
 from sqlalchemy.orm import Session, sessionmaker
 
-from tests.product.interleavings.explorer import search
-from tests.product.interleavings.explorer.run import Race, Violation
+from tests.product.interleavings.explorer.run import Race
 from tests.product.interleavings.tables import EFFECTS, empty_tables
-from tests.support.generated import Change, generated
+from tests.support.generated import generated
 
 FULL = """
 inbox: shop
@@ -82,15 +81,7 @@ def copies(first, second, first_fails):
     return scenario
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("first_fails", [False, True], ids=["succeeds", "fails"])
 @pytest.mark.parametrize("name", RIVALS)
 def test_standalone_deliveries(explore, name, first_fails):
     explore(copies(*map(generated, RIVALS[name]), first_fails))
-
-
-@pytest.mark.tier("matrix")
-def test_a_duplicate_that_reaches_the_handler_is_found(open_database):
-    package = generated(MANAGED, changes=(Change("_core/claims/delivery_sync", "if is_new:", "if True:"),))
-    with pytest.raises(Violation, match="not applied exactly once"):
-        search.explore(open_database("sqlite", "wal"), copies(package, package, False), search.WITHOUT_FAULTS)

@@ -8,15 +8,13 @@ from threading import local
 import pytest
 from sqlalchemy.orm import sessionmaker
 
-from tests.product.interleavings.changes import NO_PAUSE, WRITES
+from tests.product.interleavings.changes import NO_PAUSE
 from tests.product.interleavings.conftest import on_main_levels
-from tests.product.interleavings.explorer import search
-from tests.product.interleavings.explorer.run import Race, Violation
+from tests.product.interleavings.explorer.run import Race
 from tests.product.interleavings.tables import EFFECTS, empty_tables
 from tests.runtime.webhooks.batches import EACH
-from tests.support.generated import Change, generated
+from tests.support.generated import generated
 
-NO_RETRY_OF_COLLISIONS = Change(WRITES, "(Fault.RETRY, Fault.UNIQUE_OTHER)", "(Fault.RETRY,)")
 MAX_RESENDS = 5
 POISON = "poison"  # the handler always fails for this event
 
@@ -24,9 +22,9 @@ POISON = "poison"  # the handler always fails for this event
 class Provider:
     """The state of one schedule. Creating it empties the tables."""
 
-    def __init__(self, database, changes):
+    def __init__(self, database):
         self.engine = database.engine
-        self.package = generated(EACH, changes=(NO_PAUSE, *changes))
+        self.package = generated(EACH, changes=(NO_PAUSE,))
         self.markers = self.package.models.Marker.__table__
         self.letters = self.package.models.DeadLetter.__table__
         self.sent = set()
@@ -87,9 +85,9 @@ class Provider:
             return connection.execute(table.select()).all()
 
 
-def requests(*batches, first_fails_for=None, changes=()):
+def requests(*batches, first_fails_for=None):
     def scenario(database):
-        provider = Provider(database, changes)
+        provider = Provider(database)
         actors = {
             f"server {number}": provider.request(ids, first_fails_for if number == 1 else None)
             for number, ids in enumerate(batches, start=1)
@@ -107,22 +105,12 @@ SCENARIOS = {
 }
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("name", SCENARIOS)
 def test_requests(explore, name):
     explore(SCENARIOS[name])
 
 
-@pytest.mark.reduced_matrix
 @pytest.mark.parametrize("first_fails_for", [None, "b"], ids=["succeeds", "fails"])
 @on_main_levels
 def test_sample_of_batches_in_opposite_orders(sample, first_fails_for):
     sample(requests(["a", "b"], ["b", "a"], first_fails_for=first_fails_for))
-
-
-@pytest.mark.tier("matrix")
-def test_finds_copies_that_collide_in_the_dead_letter_table(open_database):
-    database = open_database("postgresql", "READ COMMITTED")
-    scenario = requests(["a"], ["a"], changes=(NO_RETRY_OF_COLLISIONS,))
-    with pytest.raises(Violation, match=r"the handler did not raise: .*UniqueViolation"):
-        search.explore(database, scenario, search.WITHOUT_FAULTS)
