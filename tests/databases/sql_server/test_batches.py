@@ -69,3 +69,13 @@ def test_markers_that_a_hidden_commit_stored_are_deleted_if_the_batch_fails(benc
     ends = deliver(bench, bench.sessions(), messages, commit_and_fail)
     assert ends == ["PROCESSED", "PROCESSED", "AtomicityError", "PROCESSED", "PROCESSED"]
     assert [bench.count(message) for message in messages] == [(2, 1), (2, 1), (2, 0), (1, 1), (1, 1)]
+
+
+@pytest.mark.parametrize("faulty", [apply, raw("ROLLBACK")], ids=["sound", "ROLLBACK"])
+def test_batch_whose_last_keys_are_processed_applies_nothing_twice(new_bench, faulty: Handler) -> None:
+    bench = new_bench("pymssql", generated(BATCHES))
+    bench.database.configure(ignore_dup_key=True)
+    sessions, messages = bench.sessions(), sorted(bench.message() for _ in range(8))
+    deliver(bench, sessions, messages[4:])
+    deliver(bench, sessions, messages, faulty)
+    assert max(bench.count(message)[0] for message in messages) == 1
