@@ -1,3 +1,3 @@
 """Generates an idempotent inbox from a YAML spec: SQL, migrations, models, runtime, handlers and a classifier."""
 
-__version__ = "0.25.0"
+__version__ = "0.26.0"

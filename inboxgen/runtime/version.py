@@ -4,7 +4,7 @@ import hashlib
 from functools import cache
 from pathlib import Path
 
-RELEASE = "0.25.0"
+RELEASE = "0.26.0"
 
 
 @cache

@@ -72,13 +72,13 @@ def test_only_the_first_run_warns_of_mysqls_snapshot(tmp_path, version, folder, 
     assert SNAPSHOT not in tree.new(f"{tree.spec}# An edit.\n").output
 
 
-def test_the_warning_of_the_snapshot_has_the_words_of_the_first_upgrade_step(tmp_path):
+def test_the_warning_of_the_snapshot_has_the_words_of_its_upgrade_step(tmp_path):
     def words(text):
         return " ".join(re.findall(r"\w+", text.lower()))
 
     output = Tree.copy_of(recorded("0.24", "standalone_caller"), tmp_path).inboxgen("regenerate").output
     (warning,) = re.findall(r"(?s)warning: (on MySQL and MariaDB.*? 1020\.)", output)
-    assert words(warning) in words(section("upgrading.md", "MySQL and MariaDB keep the request's snapshot"))
+    assert words(warning) in words(section("../CHANGELOG.md", "MySQL and MariaDB keep the request's snapshot"))
 
 
 def test_other_databases_get_no_warning_of_the_snapshot(tmp_path):
