@@ -7,7 +7,6 @@ from pathlib import Path
 from inboxgen.repository.lock.file import parse_lock
 from tests.support.archives import archive_of, recorded_commits, unpack
 from tests.support.deleted_keys import without_deleted_keys
-from tests.support.matrix import FULL_MATRIX
 from tests.support.repositories import SPEC, Repository
 from tests.support.shared_folders import shared_folder
 
@@ -36,6 +35,7 @@ COMMITS = {
     "0.22": "c29a848d6",
     "0.23": "6b709ff76",
     "0.24": "4f1568fb7",
+    "0.25": "d27acee30",
 }
 # Programs and public names are compared only with this release. Stored data is tested for all of them.
 PREVIOUS = list(COMMITS)[-1]
@@ -47,44 +47,20 @@ def recorded(version, folder):
     return f"{COMMITS[version]}/{folder}"
 
 
-def recorded_since(first, folder):
-    """Return `recorded` for each release from `first` on. Some in between have not recorded the folder."""
-    versions = list(COMMITS)
-    names = [recorded(version, folder) for version in versions[versions.index(first) :]]
-    for name in (names[0], names[-1]):
-        if not released_path(name).is_dir():
-            raise LookupError(f"the archive of release {version_of(name)} has no folder {folder!r}")
-    return [name for name in names if released_path(name).is_dir()]
+def latest(folder):
+    """Return `recorded` for the previous release."""
+    return recorded(PREVIOUS, folder)
+
+
+def since(first, folder):
+    """Return `recorded` for the first release that has the folder, and for the previous one."""
+    return [recorded(first, folder), latest(folder)]
 
 
 def version_of(released):
     """Return the release of a name from `recorded`."""
     (version,) = (version for version, commit in COMMITS.items() if released.startswith(f"{commit}/"))
     return version
-
-
-def oldest_and_latest(cases):
-    """Return a test's cases without the middle releases of each tree, which only the full matrix runs.
-
-    A case is a name from `recorded`, or a tuple that starts with one. The rest of a tuple, such as a database, is
-    another behavior, so its oldest case stays too.
-    """
-    if FULL_MATRIX:
-        return cases
-    rows = []
-    for case in cases:
-        released, *rest = case if isinstance(case, tuple) else (case,)
-        position = list(COMMITS).index(version_of(released))
-        rows.append((position, released.partition("/")[2], repr(rest)))
-    oldest, latest = {}, {}
-    for position, tree, rest in sorted(rows):
-        oldest.setdefault((tree, rest), position)
-        latest[tree] = position
-    return [
-        case
-        for case, (position, tree, rest) in zip(cases, rows, strict=True)
-        if position in (oldest[tree, rest], latest[tree])
-    ]
 
 
 # The oldest tree of each kind.

@@ -2,12 +2,13 @@
 
 import importlib
 import inspect
+import io
 import json
 import os
 import runpy
 import sys
 import typing
-from contextlib import suppress
+from contextlib import redirect_stdout, suppress
 from datetime import UTC, datetime
 from decimal import Decimal
 
@@ -18,7 +19,10 @@ from tests.support.forks import call
 
 
 def run(program, folder, url, *arguments):
-    """Run `program` in a new process, on the package in `folder`."""
+    """Run `program` in a new process, on the package in `folder`.
+
+    That process imports the program's module. Do not define one in a test module, whose imports take a second.
+    """
     return call(_run, program, str(folder), url.render_as_string(hide_password=False), arguments)
 
 
@@ -281,6 +285,22 @@ def relay_values_to_webhook(inbox, sessions):
     status, applied = post(inbox, sessions, [json.loads(message.body) for message in sent])
     assert status == 204, status
     return [message.values for message in applied]
+
+
+def store_errors(inbox, sessions, release):
+    """Store a failure for each of several exceptions, and return the summary's count of each error."""
+    errors = [
+        inbox.AtomicityError("the handler committed"),
+        inbox.RefusedWithoutMarker("no marker"),
+        importlib.import_module("orders_inbox.decoding").Undecodable("not JSON"),
+        inbox.external.LeaseLost("the lease has expired"),
+        inbox.PermanentFailure("no such account"),
+    ]
+    for number, error in enumerate(errors):
+        inbox.record_failure(sessions, "credit", inbox.MessageKey(message_id=f"{release} {number}"), b"{}", {}, error)
+    with redirect_stdout(io.StringIO()) as output:
+        assert command(sessions, "dead-letters", "summary", "--json") == 0
+    return {row["error"]: row["dead"] + row["failing"] for row in json.loads(output.getvalue())}
 
 
 def command(sessions, *arguments):

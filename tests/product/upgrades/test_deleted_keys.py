@@ -7,24 +7,31 @@ import pytest
 
 from inboxgen.model.extras import extras_of
 from tests.support.deleted_keys import DELETED_LINE, without_deleted_keys
-from tests.support.releases import COMMITS, Tree, oldest_and_latest, recorded, released_path, released_tree
+from tests.support.releases import Tree, find_released, recorded, released_tree
 
 DELETED_KEY = re.compile("on_lock_timeout|scoped_sessions")
-TREES = [
-    recorded(version, spec.parent.name)
-    for version, commit in COMMITS.items()
-    for spec in sorted(released_path(commit).glob("*/orders.yaml"))
-    if DELETED_KEY.search(spec.read_text(encoding="utf-8"))
-]
 
 
-@pytest.mark.parametrize("released", TREES)
-def test_the_lock_file_opens(released):
-    inbox = Tree(released_path(released)).lock.inbox
-    assert (inbox.name, inbox.standalone, inbox.scoped_sessions) == ("orders", True, False)
+def test_every_such_lock_file_opens():
+    specs = [spec for spec in find_released("*/orders.yaml") if DELETED_KEY.search(spec.read_text(encoding="utf-8"))]
+    assert specs
+    for spec in specs:
+        inbox = Tree(spec.parent).lock.inbox
+        assert (inbox.name, inbox.standalone, inbox.scoped_sessions) == ("orders", True, False), spec
 
 
-@pytest.mark.parametrize("released", oldest_and_latest(TREES))
+# The first and the last release whose spec for each tree has such a key.
+@pytest.mark.parametrize(
+    "released",
+    [
+        recorded("0.8", "standalone_caller_unscoped"),
+        recorded("0.22", "standalone_caller_unscoped"),
+        recorded("0.8", "standalone_managed_unscoped"),
+        recorded("0.22", "standalone_managed_unscoped"),
+        recorded("0.17", "standalone_completed"),
+        recorded("0.22", "standalone_completed"),
+    ],
+)
 def test_deleting_the_reported_line_keeps_the_package_and_the_history(released, tmp_path):
     tree = Tree(shutil.copytree(released_tree(released), tmp_path / "tree"))
     files, lock = tree.files(), tree.lock

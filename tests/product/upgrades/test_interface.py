@@ -10,11 +10,12 @@ from sqlalchemy import make_url
 from tests.product.upgrades.interface import breaks, of_generator, of_package, parameters
 from tests.product.upgrades.programs import run
 from tests.product.upgrades.standalone_programs import public_interface
+from tests.product.upgrades.upgraded_trees import upgraded
 from tests.support.generated import generated
-from tests.support.releases import PREVIOUS, Tree, recorded, released_path, released_tree
+from tests.support.releases import latest, released_path, released_tree
 
 LOADER = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-RELEASED = yaml.load(released_path(recorded(PREVIOUS, "interface.yaml")).read_text(), LOADER)
+RELEASED = yaml.load(released_path(latest("interface.yaml")).read_text(), LOADER)
 
 # The deliberate breaks of this version. Each needs its step in docs/upgrading.md. Empty them after recording a release.
 REMOVED_FROM_GENERATOR = []
@@ -61,13 +62,11 @@ def test_generated_package(example):
 
 
 @pytest.mark.parametrize("name", ["all_tables", "caller", "key_change"])
-def test_a_regenerated_project_keeps_the_names_of_its_runtime(name, tmp_path):
+def test_a_regenerated_project_keeps_the_names_of_its_runtime(name):
     """These have a real lock file. `test_standalone_trees.py` compares the standalone projects."""
-    released, no_database = recorded(PREVIOUS, name), make_url("sqlite://")
-    tree = Tree.copy_of(released, tmp_path)
-    tree.generate()
+    released, no_database = latest(name), make_url("sqlite://")
     names = run(public_interface, released_tree(released), no_database)
-    current = run(public_interface, tree.root, no_database)
+    current = run(public_interface, upgraded(released).root, no_database)
     assert breaks(names, current) == deliberate_breaks(names, REMOVED_FROM_PACKAGES)
 
 

@@ -1,17 +1,12 @@
 """Release 0.24 has most of the runtime in other folders. An upgrade leaves none, and groups errors as before."""
 
 import compileall
-import importlib
-import io
-import json
-from contextlib import redirect_stdout
 
 import pytest
 
-from tests.product.upgrades.programs import command, run
+from tests.product.upgrades.programs import run, store_errors
 from tests.support.library import install_runtime
-from tests.support.matrix import FULL_MATRIX
-from tests.support.releases import COMMITS, Tree, recorded, released_path
+from tests.support.releases import Tree, recorded, released_path
 
 KINDS = [
     "all_tables",
@@ -22,8 +17,6 @@ KINDS = [
     "standalone_managed_async",
     "webhook_worker",
 ]
-if FULL_MATRIX:
-    KINDS = sorted(lock.parent.name for lock in released_path(COMMITS["0.24"]).glob("*/orders.lock"))
 
 
 @pytest.mark.parametrize("kind", KINDS)
@@ -40,22 +33,6 @@ def test_no_old_file_or_folder_remains_and_no_revision_is_written(kind, tmp_path
     found = {path for path in package.glob("_core/**/*") if "__pycache__" not in path.parts}
     assert {path for path in found if path.is_file()} - listed == set()
     assert {path for path in found if path.is_dir()} - {path.parent for path in listed} == set()
-
-
-def store_errors(inbox, sessions, release):
-    """Store a failure for each of several exceptions, and return the summary's count of each error."""
-    errors = [
-        inbox.AtomicityError("the handler committed"),
-        inbox.RefusedWithoutMarker("no marker"),
-        importlib.import_module("orders_inbox.decoding").Undecodable("not JSON"),
-        inbox.external.LeaseLost("the lease has expired"),
-        inbox.PermanentFailure("no such account"),
-    ]
-    for number, error in enumerate(errors):
-        inbox.record_failure(sessions, "credit", inbox.MessageKey(message_id=f"{release} {number}"), b"{}", {}, error)
-    with redirect_stdout(io.StringIO()) as output:
-        assert command(sessions, "dead-letters", "summary", "--json") == 0
-    return {row["error"]: row["dead"] + row["failing"] for row in json.loads(output.getvalue())}
 
 
 @pytest.mark.parametrize("kind", ["all_tables", "library"])

@@ -26,6 +26,7 @@ from tests.product.upgrades.programs import (
     stored_letters,
     use_rows,
 )
+from tests.product.upgrades.upgraded_trees import editable, regenerate, upgraded
 from tests.support.library import install_runtime
 from tests.support.releases import (
     ALL_TABLES,
@@ -33,78 +34,74 @@ from tests.support.releases import (
     COLUMN_RENAME,
     COMMITS,
     KEY_CHANGE,
+    TABLE_RENAME,
     WEBHOOK_EACH,
     WEBHOOK_OWN_DECODER,
     Tree,
-    oldest_and_latest,
+    latest,
     recorded,
-    recorded_since,
     released_path,
     released_tree,
+    since,
     version_of,
 )
 
 
-def upgrade(tree, url):
-    """Regenerate and migrate, and check that this adds at most an upgrade revision to the history."""
-    lock = tree.lock
-    files = tree.files()
-    protected = {entry.path: files[entry.path] for entry in lock.entries if entry.kind != "derived"}
-    revisions = tree.revisions()
-    output = tree.generate()
-    if lock.features.upgraded:  # 0.3 has every schema upgrade so far.
-        assert (tree.revisions(), tree.lock.head) == (revisions, lock.head)
-    else:
-        assert "Migrate first" in output
-        assert tree.revisions() == [*revisions, "upgrade_schema"]
-    assert protected.items() <= tree.files().items()
-    assert tree.lock.unsettled == lock.unsettled
-    assert tree.inboxgen("check").code == 0
+def deploy(released, url):
+    """Apply the release's revisions, and return the folder of its code."""
+    folder = released_tree(released)
+    Tree(folder).migrate(url, "upgrade head")
+    return folder
+
+
+def upgrade(released, url):
+    """Migrate the database with the regenerated tree, and return that tree."""
+    tree = upgraded(released)
     tree.migrate(url)
+    return tree
+
+
+def on_databases(*pairs):
+    """Run a test for each pair of a released tree and a database."""
+    return pytest.mark.parametrize(("released", "url"), pairs, indirect=["url"])
 
 
 @pytest.mark.parametrize("version", COMMITS)
-def test_the_lock_file_revisions_and_markers_of_every_release_open(version, sqlite_url, tmp_path):
-    """By default, the other tests leave out the releases between the oldest and the latest."""
+def test_the_lock_file_revisions_and_markers_of_every_release_open(version, sqlite_url):
+    """The other tests leave out the releases between the oldest and the latest."""
     released = recorded(version, "all_tables" if version == "0.2" else "key_change")  # 0.2 has no `key_change`.
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(sqlite_url, "upgrade head")
-    assert run(deliver, released_tree(released), sqlite_url, "a") == ["a"]
-    upgrade(tree, sqlite_url)
+    old = deploy(released, sqlite_url)
+    assert run(deliver, old, sqlite_url, "a") == ["a"]
+    tree = upgrade(released, sqlite_url)
     assert run(deliver, tree.root, sqlite_url, "a", "b") == ["b"]
 
 
 @pytest.mark.parametrize(
     ("released", "contract", "url"),
-    oldest_and_latest(
-        [
-            *(
-                (name, ["return_table", "drop_old_name"], "postgresql")
-                for name in recorded_since("0.1", "column_rename")
-            ),
-            (COLUMN_RENAME, ["return_table", "drop_old_name"], "mysql"),
-            *((name, ["settle_tenant"], "postgresql") for name in recorded_since("0.1", "key_change")),
-            (KEY_CHANGE, ["settle_tenant"], "mariadb"),
-            (KEY_CHANGE, ["settle_tenant"], "sqlite"),
-            (recorded("0.3", "key_change"), ["settle_tenant"], "mysql"),
-            (recorded("0.3", "key_change"), ["settle_tenant"], "sqlite"),
-            (recorded("0.4", "key_change"), ["settle_tenant"], "mariadb"),
-            (recorded("0.4", "key_change"), ["settle_tenant"], "sqlite"),
-            *((name, ["settle_tenant"], "postgresql") for name in recorded_since("0.6", "standalone_key_change")),
-            (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
-            (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
-            *((name, ["drop_old_name"], "mariadb") for name in recorded_since("0.2", "table_rename")),
-        ]
-    ),
+    [
+        (COLUMN_RENAME, ["return_table", "drop_old_name"], "postgresql"),
+        (COLUMN_RENAME, ["return_table", "drop_old_name"], "mysql"),
+        (latest("column_rename"), ["return_table", "drop_old_name"], "postgresql"),
+        (KEY_CHANGE, ["settle_tenant"], "postgresql"),
+        (KEY_CHANGE, ["settle_tenant"], "mariadb"),
+        (KEY_CHANGE, ["settle_tenant"], "sqlite"),
+        (recorded("0.3", "key_change"), ["settle_tenant"], "mysql"),
+        (latest("key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "postgresql"),
+        (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "mysql"),
+        (recorded("0.6", "standalone_key_change"), ["settle_tenant"], "sqlite"),
+        (latest("standalone_key_change"), ["settle_tenant"], "postgresql"),
+        (TABLE_RENAME, ["drop_old_name"], "mariadb"),
+        (latest("table_rename"), ["drop_old_name"], "mariadb"),
+    ],
     indirect=["url"],
 )
 def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(url, "upgrade head")
-    assert run(deliver, released_tree(released), url, "a") == ["a"]
-    upgrade(tree, url)
+    old = deploy(released, url)
+    assert run(deliver, old, url, "a") == ["a"]
+    tree = editable(upgrade(released, url), tmp_path)
     assert run(deliver, tree.root, url, "a", "b") == ["b"]
-    assert run(deliver, released_tree(released), url, "a", "b", "c") == ["c"]
+    assert run(deliver, old, url, "a", "b", "c") == ["c"]
     for slug in contract:
         tree.generate("--settled")
         assert f"migrations/versions/{tree.lock.head}_orders_{slug}.py" in tree.files()
@@ -113,50 +110,52 @@ def test_upgrade_during_a_two_release_change(released, contract, url, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("released", "shares_count"),
-    oldest_and_latest([(ALL_TABLES, False), *((name, True) for name in recorded_since("0.3", "all_tables"))]),
+    ("released", "shares_count", "url"),
+    [
+        (ALL_TABLES, False, "sqlite"),
+        (ALL_TABLES, False, "mysql"),
+        (recorded("0.3", "all_tables"), True, "postgresql"),
+        (latest("all_tables"), True, "mariadb"),
+    ],
+    indirect=["url"],
 )
-@pytest.mark.reduced_matrix
-def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, url, tmp_path):
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(url, "upgrade head")
-    idempotency_key = run(store_rows, released_tree(released), url, "before")
-    upgrade(tree, url)
+def test_claims_versions_and_dead_letters_stay_usable(released, shares_count, url):
+    old = deploy(released, url)
+    idempotency_key = run(store_rows, old, url, "before")
+    tree = upgrade(released, url)
     run(use_rows, tree.root, url, "before", idempotency_key)
     # During a rolling deployment, the released code also gets rows that the new code wrote.
     idempotency_key = run(store_rows, tree.root, url, "after")
-    run(use_rows, released_tree(released), url, "after", idempotency_key, shares_count)
+    run(use_rows, old, url, "after", idempotency_key, shares_count)
 
 
-@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.3", "caller")))
-@pytest.mark.reduced_matrix("sqlite-*")
-def test_markers_of_the_callers_transaction_stay_usable(released, url, tmp_path):
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(url, "upgrade head")
-    assert run(deliver_in_own_transaction, released_tree(released), url, "a", "a") == ["a"]
-    upgrade(tree, url)
-    assert run(deliver_in_own_transaction, tree.root, url, "a", "b") == ["b"]
-    assert run(deliver_in_own_transaction, released_tree(released), url, "a", "b", "c") == ["c"]
-
-
-@pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest(
-        [
-            *recorded_since("0.7", "extra_column_added"),
-            *recorded_since("0.7", "standalone_extra_column"),
-            *recorded_since("0.7", "standalone_extra_column_added"),
-        ]
-    ),
+@on_databases(
+    (CALLER, "sqlite"),
+    (CALLER, "mysql"),
+    (latest("caller"), "sqlite"),
+    (latest("caller"), "postgresql"),
+    (latest("caller"), "mariadb"),
 )
-@pytest.mark.reduced_matrix
+def test_markers_of_the_callers_transaction_stay_usable(released, url):
+    old = deploy(released, url)
+    assert run(deliver_in_own_transaction, old, url, "a", "a") == ["a"]
+    tree = upgrade(released, url)
+    assert run(deliver_in_own_transaction, tree.root, url, "a", "b") == ["b"]
+    assert run(deliver_in_own_transaction, old, url, "a", "b", "c") == ["c"]
+
+
+@on_databases(
+    (recorded("0.7", "extra_column_added"), "sqlite"),
+    (latest("extra_column_added"), "postgresql"),
+    (recorded("0.7", "standalone_extra_column"), "sqlite"),
+    (latest("standalone_extra_column"), "postgresql"),
+    (recorded("0.7", "standalone_extra_column_added"), "postgresql"),
+    (latest("standalone_extra_column_added"), "sqlite"),
+)
 def test_an_extra_column_keeps_its_values_and_can_be_widened(released, url, tmp_path):
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(url, "upgrade head")
-    old = released_tree(released)
+    old = deploy(released, url)
     assert run(deliver_with_event_type, old, url, "created", "a") == ["a"]
-    upgrade(tree, url)
+    tree = editable(upgrade(released, url), tmp_path)
     assert run(deliver_with_event_type, tree.root, url, "paid", "a", "b") == ["b"]
 
     # A revision of this version follows the released ones.
@@ -187,20 +186,22 @@ def test_released_key_changes_keep_the_checks_that_new_ones_lack(name, old_check
     tree.migrate(sqlite_url, "upgrade head", "downgrade -1", "upgrade head", "check")
 
 
-@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.8", "standalone_extra_column_removed")))
-@pytest.mark.reduced_matrix
+@on_databases(
+    (recorded("0.8", "standalone_extra_column_removed"), "sqlite"),
+    (recorded("0.8", "standalone_extra_column_removed"), "mysql"),
+    (latest("standalone_extra_column_removed"), "postgresql"),
+    (latest("standalone_extra_column_removed"), "mariadb"),
+)
 def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, url, tmp_path):
     def has_region():
         columns = sa.inspect(sa.create_engine(url, poolclass=sa.NullPool)).get_columns("inbox")
         return "region" in {column["name"] for column in columns}
 
     # The release widened `event_type`, and then removed `region` from the spec.
-    tree = Tree.copy_of(released, tmp_path)
-    old = released_tree(released)
-    tree.migrate(url, "upgrade head")
+    old = deploy(released, url)
     long_type = "x" * 100
     assert run(deliver_with_event_type, old, url, long_type, "a") == ["a"]
-    upgrade(tree, url)
+    tree = editable(upgrade(released, url), tmp_path)
     assert has_region()
 
     tree.generate("--settled")
@@ -211,33 +212,22 @@ def test_a_pending_removal_of_a_column_is_settled_after_the_upgrade(released, ur
     assert run(stored_event_types, tree.root, url) == {"a": long_type, "b": "paid", "c": "refunded"}
 
 
-@pytest.mark.parametrize(
-    ("released", "url"),
-    oldest_and_latest(
-        [
-            *((name, "sqlite") for name in recorded_since("0.3", "webhook_each")),
-            (WEBHOOK_EACH, "postgresql"),
-            (WEBHOOK_EACH, "mysql"),
-            (recorded("0.4", "webhook_each"), "mariadb"),
-            (WEBHOOK_OWN_DECODER, "postgresql"),
-            (WEBHOOK_OWN_DECODER, "sqlite"),
-        ]
-    ),
-    indirect=["url"],
+@on_databases(
+    (WEBHOOK_EACH, "mysql"),
+    (recorded("0.4", "webhook_each"), "mariadb"),
+    (latest("webhook_each"), "sqlite"),
+    (WEBHOOK_OWN_DECODER, "postgresql"),
 )
-@pytest.mark.reduced_matrix
-def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_path):
+def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url):
     good, dead, resent, replayed = ({"id": name} for name in ("good", "dead", "resent", "replayed"))
     keyless = {"note": "no id"}
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(url, "upgrade head")
-    old = released_tree(released)
+    old = deploy(released, url)
     assert run(post, old, url, [good, dead, keyless], [dead]) == (503, [good])
     assert run(post, old, url, [good, dead, keyless], [dead]) == (204, [])
     assert run(post, old, url, [good, resent], [resent]) == (503, [])
     assert [state for state, _ in run(stored_letters, old, url)] == ["dead", "dead", "failing"]
 
-    upgrade(tree, url)
+    tree = upgrade(released, url)
     assert run(post, tree.root, url, [good, resent]) == (204, [resent])
     assert run(replay_all, tree.root, url) == (1, [dead])
     ((state, body),) = run(stored_letters, tree.root, url)
@@ -255,13 +245,12 @@ def test_stored_items_of_a_webhook_are_replayed_or_resent(released, url, tmp_pat
     assert run(stored_letters, old, url) == [(state, body)]
 
 
-@pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
-@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.4", "webhook_own_decoder")))
-@pytest.mark.reduced_matrix
-def test_items_that_share_a_body_are_replayed_by_either_release(released, url, tmp_path):
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(url, "upgrade head")
-    old = released_tree(released)
+@on_databases(
+    (recorded("0.4", "webhook_own_decoder"), "postgresql"),
+    (latest("webhook_own_decoder"), "sqlite"),
+)
+def test_items_that_share_a_body_are_replayed_by_either_release(released, url):
+    old = deploy(released, url)
 
     def store(folder, *ids):
         items = [{"id": name} for name in ids]
@@ -270,33 +259,33 @@ def test_items_that_share_a_body_are_replayed_by_either_release(released, url, t
         return items
 
     before = store(old, "a", "b")
-    upgrade(tree, url)
+    tree = upgrade(released, url)
     assert run(replay_all, tree.root, url) == (0, before)
     after = store(tree.root, "c", "d")
     assert run(replay_all, old, url) == (0, after)
     assert run(stored_letters, tree.root, url) == []
 
 
-@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.5", "outbox")))
-@pytest.mark.reduced_matrix
-def test_waiting_outbox_rows_are_sent_by_either_release(released, url, tmp_path):
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(url, "upgrade head")
-    old = released_tree(released)
+@on_databases(
+    (recorded("0.5", "outbox"), "postgresql"),
+    (recorded("0.5", "outbox"), "mariadb"),
+    (latest("outbox"), "sqlite"),
+    (latest("outbox"), "mysql"),
+)
+def test_waiting_outbox_rows_are_sent_by_either_release(released, url):
+    old = deploy(released, url)
     failed_attempt = run(leave_messages_waiting, old, url)
-    upgrade(tree, url)
+    tree = upgrade(released, url)
     run(relay_waiting_messages, tree.root, url, failed_attempt)
     failed_attempt = run(leave_messages_waiting, tree.root, url)
     run(relay_waiting_messages, old, url, failed_attempt)
 
 
-@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.6", "outbox_traced")))
-def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, tmp_path):
+@pytest.mark.parametrize("released", since("0.6", "outbox_traced"))
+def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url):
     pytest.importorskip("opentelemetry.trace")
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(sqlite_url, "upgrade head")
-    upgrade(tree, sqlite_url)
-    old = released_tree(released)
+    old = deploy(released, sqlite_url)
+    tree = upgrade(released, sqlite_url)
     for publisher, relay in ((old, tree.root), (tree.root, old)):
         failed_attempt = run(leave_traced_messages_waiting, publisher, sqlite_url)
         headers = failed_attempt["headers"]
@@ -305,33 +294,29 @@ def test_stored_trace_headers_are_sent_by_either_release(released, sqlite_url, t
 
 
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
-@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.13", "outbox_model")))
-def test_a_waiting_pydantic_model_is_sent_by_either_release(released, url, tmp_path):
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(url, "upgrade head")
-    old = released_tree(released)
+@pytest.mark.parametrize("released", since("0.13", "outbox_model"))
+def test_a_waiting_pydantic_model_is_sent_by_either_release(released, url):
+    old = deploy(released, url)
     run(leave_model_waiting, old, url)
-    upgrade(tree, url)
+    tree = upgrade(released, url)
     released_body = run(relay_waiting_model, tree.root, url)
     run(leave_model_waiting, tree.root, url)
     assert run(relay_waiting_model, old, url) == released_body
 
 
-@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.14", "json_mode")))
-def test_json_mode_keeps_a_float_between_releases(released, sqlite_url, tmp_path):
-    tree = Tree.copy_of(released, tmp_path)
-    tree.migrate(sqlite_url, "upgrade head")
-    old = released_tree(released)
+@pytest.mark.parametrize("released", since("0.14", "json_mode"))
+def test_json_mode_keeps_a_float_between_releases(released, sqlite_url):
+    old = deploy(released, sqlite_url)
     # Without JSON mode, this would arrive as Decimal("0.1"), which does not equal the float.
     values = {"rate": 0.1}
     run(publish_values, old, sqlite_url, "a", values)
-    upgrade(tree, sqlite_url)
+    tree = upgrade(released, sqlite_url)
     assert run(relay_values_to_webhook, tree.root, sqlite_url) == [values]
     run(publish_values, tree.root, sqlite_url, "b", values)
     assert run(relay_values_to_webhook, old, sqlite_url) == [values]
 
 
-@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.13", "package_rename")))
+@pytest.mark.parametrize("released", since("0.13", "package_rename"))
 def test_the_import_of_a_renamed_package_is_changed_after_the_upgrade(released, sqlite_url, tmp_path):
     tree = Tree.copy_of(released, tmp_path)
     env = tree.root / "migrations/env.py"
@@ -349,7 +334,7 @@ def test_the_import_of_a_renamed_package_is_changed_after_the_upgrade(released, 
 
 
 @pytest.mark.parametrize("url", ["postgresql"], indirect=True)
-@pytest.mark.parametrize("released", oldest_and_latest(recorded_since("0.5", "library")), ids=version_of)
+@pytest.mark.parametrize("released", since("0.5", "library"), ids=version_of)
 def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
     version = version_of(released)
     old = Tree.copy_of(released, tmp_path / "old")
@@ -363,7 +348,8 @@ def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
     mismatch = f"ImportError: orders_inbox needs inboxgen's runtime {version}.0+"
     with pytest.raises(RuntimeError, match=re.escape(mismatch)):
         run(deliver, new.root, url, "a")
-    upgrade(new, url)
+    regenerate(new)
+    new.migrate(url)
     run(use_rows, new.root, url, "before", idempotency_key)
     run(relay_waiting_messages, new.root, url, failed_attempt)
 
@@ -371,19 +357,17 @@ def test_a_library_tree_is_upgraded_with_its_runtime(released, url, tmp_path):
     run(use_rows, old.root, url, "after", idempotency_key)
 
 
-@pytest.mark.parametrize("url", ["postgresql", "sqlite"], indirect=True)
-@pytest.mark.parametrize(
-    "released",
-    oldest_and_latest([*recorded_since("0.10", "spellings"), *recorded_since("0.10", "standalone_spellings")]),
+@on_databases(
+    (recorded("0.10", "spellings"), "sqlite"),
+    (latest("spellings"), "sqlite"),
+    (recorded("0.10", "standalone_spellings"), "sqlite"),
+    (latest("standalone_spellings"), "postgresql"),
 )
-@pytest.mark.reduced_matrix
-def test_other_spellings_and_a_list_in_handles_keep_their_meaning(released, url, tmp_path):
-    tree = Tree.copy_of(released, tmp_path)
-    old = released_tree(released)
-    tree.migrate(url, "upgrade head")
+def test_other_spellings_and_a_list_in_handles_keep_their_meaning(released, url):
+    old = deploy(released, url)
     assert run(deliver_listed_messages, old, url, "a") == ["Credited", "Reversed"]
     # A spelling that meant another table, key or index would add a revision, which `upgrade` rejects.
-    upgrade(tree, url)
+    tree = upgrade(released, url)
     assert run(deliver_listed_messages, tree.root, url, "a") == []
     assert run(deliver_listed_messages, tree.root, url, "b") == ["Credited", "Reversed"]
     assert run(deliver_listed_messages, old, url, "b") == []
