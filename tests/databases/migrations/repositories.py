@@ -106,13 +106,18 @@ def _release_folders(case: Case, root: Path) -> list[Path]:
 def _write_releases(case: Case, root: Path) -> None:
     """Generate the releases, checking that earlier revisions do not change."""
     old, new, *settled = folders = _release_folders(case, root)
-    copy_generated(old, (case.before, "--init-alembic"))
+    first = (case.before, "--init-alembic")
+    copy_generated(old, first)
     _fill_in(old)
-    shutil.copytree(old, new)
-    for handler, name in case.moves.items():
-        (new / handler).rename(new / name)
-    (new / SPEC).write_text(case.after, encoding="utf-8")
-    if hook := printed_schema_hook(inboxgen(new, "new", SPEC)):
+    if case.moves:
+        shutil.copytree(old, new)
+        for handler, name in case.moves.items():
+            (new / handler).rename(new / name)
+        (new / SPEC).write_text(case.after, encoding="utf-8")
+        output = inboxgen(new, "new", SPEC)
+    else:
+        output = copy_generated(new, first, (case.after,))  # tests/generator/changes/ needs the same tree
+    if hook := printed_schema_hook(output):
         add_schema_hook(new / ENVIRONMENT, hook)
     _fill_in(new)
     for before, after in pairwise([new, *settled]):

@@ -7,7 +7,8 @@ from inboxgen.dialects.ownership import NAME_IS_TAKEN
 from inboxgen.model import MYSQL_DIALECTS, Dialect
 from tests.generator.changes.adopted_table import INSTANT, SPEC, create, generate
 from tests.generator.changes.databases import url_of
-from tests.generator.changes.upgrading import up
+from tests.support.alembic_projects import ProcessResult
+from tests.support.forks import alembic
 from tests.support.repositories import execute, fill
 
 # With these names, the refusals are longer than MySQL's errors.
@@ -31,6 +32,12 @@ each_driver = pytest.mark.parametrize(
         (Dialect.MARIADB, "pymysql"),
     ],
 )
+
+
+def run(repository, url, command):
+    """Run Alembic. These commands write only to stderr."""
+    status, output = alembic(repository.root, url.render_as_string(hide_password=False), command)
+    return ProcessResult(status, "", output)
 
 
 @pytest.fixture(scope="module")
@@ -59,7 +66,7 @@ def test_adoption_ends_with_the_problem_and_its_fix(adoption, url, driver_url, d
     table = create(dialect).replace("done_at", COLUMN)
     execute(url, table.replace(f"{INSTANT[dialect]} NOT NULL", INSTANT[dialect]))
 
-    reason = adoption.alembic(driver_url, "upgrade head").error
+    reason = run(adoption, driver_url, "upgrade head").error
 
     fix = "not null, or change the spec's `key` or `names`."
     assert "Column created_at is " in reason
@@ -69,10 +76,10 @@ def test_adoption_ends_with_the_problem_and_its_fix(adoption, url, driver_url, d
 
 @each_driver
 def test_downgrade_ends_with_the_whole_refusal(creation, url, driver_url, driver):
-    up(creation, url, "upgrade head")
+    assert run(creation, url, "upgrade head").status == 0
     fill(url, creation.inbox(), rows=1)
 
-    completed = creation.alembic(driver_url, "downgrade base")
+    completed = run(creation, driver_url, "downgrade base")
 
     refusal = (
         f"{TABLE} holds markers. Their messages could be processed twice. "
@@ -88,7 +95,7 @@ def test_long_problem_of_an_adoption_is_not_cut(adoption, url, dialect):
     insert = "INSERT INTO processed_messages (message_id, handler, created_at) VALUES ('m', '100% é`s', NOW())"
     execute(url, create(dialect).replace("done_at", COLUMN), insert)
 
-    completed = adoption.alembic(url, "upgrade head")
+    completed = run(adoption, url, "upgrade head")
 
     assert completed.error.endswith("-x adopt_unprocessed=processed_messages to Alembic. Found 1 for 100% é`s.")
     assert "Found 1" not in completed.database_error
@@ -97,4 +104,4 @@ def test_long_problem_of_an_adoption_is_not_cut(adoption, url, dialect):
 @pytest.mark.parametrize("dialect", MYSQL_DIALECTS)
 def test_check_without_a_lock_timeout_ends_with_its_reason(creation, url):
     execute(url, f"CREATE TABLE {TABLE} (other INT)")
-    assert creation.alembic(url, "upgrade head").error == f"Table {TABLE} {NAME_IS_TAKEN}"
+    assert run(creation, url, "upgrade head").error == f"Table {TABLE} {NAME_IS_TAKEN}"

@@ -17,6 +17,7 @@ from sqlalchemy import URL, exc
 from tests.conftest import missing
 from tests.databases.topology.waiting import wait_until
 from tests.support.servers import DOWNLOADS, autocommit_engine
+from tests.support.shared_folders import shared_folder
 
 # Most servers do not run as root.
 USER = "nobody" if os.name == "posix" and os.geteuid() == 0 else None
@@ -37,8 +38,12 @@ def program(name):
     return shutil.which(name, path=os.pathsep.join(folders)) or missing(f"{name} is not installed")
 
 
+def _copy_with_owner(source, target):
+    subprocess.run(["cp", "-Rp", source, target], check=True)
+
+
 class Server:
-    """A server process with a temporary folder. Subclasses provide `command` and `url`."""
+    """A server process with a temporary folder. Subclasses provide `command`, `url` and perhaps `initialize`."""
 
     stop_signal = "SIGKILL"  # A name, because Windows lacks these signals, and the fast tests import this module.
     user = USER
@@ -56,6 +61,17 @@ class Server:
     def __exit__(self, *_):
         self.crash()
         shutil.rmtree(self.folder, ignore_errors=True)
+
+    def create(self):
+        """Copy a new data folder, which is much faster than `initialize`. That runs once per test run."""
+        template = shared_folder(f"servers/{type(self).__name__}", self._save_new_data)
+        _copy_with_owner(template / "data", self.data)
+
+    @classmethod
+    def _save_new_data(cls, folder):
+        with cls() as server:
+            server.initialize()
+            _copy_with_owner(server.data, folder / "data")
 
     def start(self, *options):
         log = self.folder / "log"
@@ -93,7 +109,7 @@ class PostgreSQL(Server):
 
     stop_signal = "SIGQUIT"  # immediate shutdown, which also ends the backends
 
-    def create(self):
+    def initialize(self):
         self._run("initdb", "-D", self.data, "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync")
 
     def copy_from(self, primary):
@@ -183,7 +199,7 @@ class MariaDB(Server):
         self._options = ["--no-defaults", f"--datadir={self.data}", f"--tmpdir={self.folder}"]
         self._options += ["--innodb-log-file-size=8M", "--innodb-use-native-aio=0"]
 
-    def create(self):
+    def initialize(self):
         self._run("mariadb-install-db", *self._options, "--auth-root-authentication-method=normal", "--force")
 
     def command(self):
