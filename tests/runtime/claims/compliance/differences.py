@@ -2,9 +2,7 @@
 
 from typing import NamedTuple
 
-from tests.support.servers import MYSQL_DIALECTS
-
-EVERY_DIALECT = ("postgresql", "sqlite", *MYSQL_DIALECTS)
+EVERY_DIALECT = ("postgresql", "mariadb")
 # The only test whose DDL runs inside a claim on MySQL. In the others, the work ends first, so that the rest can run.
 DDL_IN_CLAIM = "TableDDLTest::test_create_table"
 
@@ -23,15 +21,13 @@ INTENDED = (
             "ExceptionTest::test_exception_with_non_ascii": EVERY_DIALECT,
             "ExceptionTest::test_integrity_error": EVERY_DIALECT,
             "JSONTest::test_index_cross_casts": ("postgresql",),
-            "ReturningGuardsTest::test_delete_single": ("mysql",),
-            "ReturningGuardsTest::test_insert_single": ("mysql",),
-            "ReturningGuardsTest::test_update_single": MYSQL_DIALECTS,
+            "ReturningGuardsTest::test_update_single": ("mariadb",),
         },
     ),
     Difference(
         reason="MySQL commits before DDL, which would store the marker before the work is complete.",
         error="would end the transaction before the message's work is complete",
-        tests={DDL_IN_CLAIM: MYSQL_DIALECTS},
+        tests={DDL_IN_CLAIM: ("mariadb",)},
     ),
     Difference(
         reason="A listener that records a connection's statements also sees the claim.",

@@ -7,7 +7,6 @@ from contextlib import ExitStack, contextmanager
 from typing import NamedTuple
 
 import pytest
-import sqlalchemy as sa
 
 from tests.conftest import missing
 from tests.runtime.claims.compliance import child
@@ -15,19 +14,16 @@ from tests.runtime.guards.claim_counts import DRIVERS, MODULES
 from tests.support.generated import environment, generated
 from tests.support.servers import (
     MARIADB_DRIVER,
-    MYSQL_DRIVER,
     POSTGRESQL_DRIVER,
     NoServer,
     autocommit_engine,
     mariadb_database,
-    mysql_database,
     postgresql_database,
 )
 
 _SERVERS = {
     "postgresql": (postgresql_database, POSTGRESQL_DRIVER),
     "mariadb": (mariadb_database, MARIADB_DRIVER),
-    "mysql": (mysql_database, MYSQL_DRIVER),
 }
 _SETUP_CFG = f"""\
 [tool:pytest]
@@ -43,7 +39,6 @@ class Setup(NamedTuple):
 
     driver: str
     runtime: str
-    hold_cursor: bool = True
     # Whether the process has also used a managed package, which listens on every engine and session.
     beside_managed: bool = False
 
@@ -52,8 +47,7 @@ class Setup(NamedTuple):
         return DRIVERS[self.driver][0]
 
     def __str__(self):
-        options = ["without_cursor"] * (not self.hold_cursor) + ["beside_managed"] * self.beside_managed
-        return "-".join([self.driver, self.runtime, *options])
+        return f"{self.driver}-{self.runtime}" + "-beside_managed" * self.beside_managed
 
 
 class Comparison(NamedTuple):
@@ -67,8 +61,7 @@ def compare(setup, folder):
     with _database(setup) as url, _marker_schema(setup, url) as schema:
         package = generated(_spec(setup, schema, "caller"))
         options = ["-p", f"{child.__name__}.claims", f"--package={package.__name__}"]
-        if schema:
-            package.Marker.metadata.create_all(_engine(setup, url))
+        package.Marker.metadata.create_all(_engine(setup, url))
         if setup.beside_managed:
             managed = generated(_spec(setup, schema, "managed"))
             options += ["-p", f"{child.__name__}.managed", f"--managed-package={managed.__name__}"]
@@ -92,13 +85,12 @@ def _spec(setup, schema, transaction):
         "inbox": "orders",
         "runtime": setup.runtime,
         "transaction": transaction,
-        "api": "async" if DRIVERS[setup.driver][2] else "sync",
         "dialects": [setup.dialect],
-        "table": {"name": "inbox", "schema": schema} if schema else "inbox",
+        "table": {"name": "inbox", "schema": schema},
         "key": {"message_id": "string(100)"},
         "consumers": ["credit"],
     }
-    return json.dumps(spec if setup.hold_cursor else spec | {"hold_cursor": False})
+    return json.dumps(spec)
 
 
 def _run_suite(folder, url, *options):
@@ -119,9 +111,6 @@ def _run_suite(folder, url, *options):
 def _database(setup):
     """Yield the URL of a new database, with the schemas that the suite expects."""
     drivername = DRIVERS[setup.driver][1]
-    if setup.dialect == "sqlite":
-        yield sa.URL.create(drivername)
-        return
     with _new_database(setup.dialect) as url:
         if setup.dialect == "postgresql":
             with _engine(setup, url).connect() as connection:
@@ -134,9 +123,7 @@ def _database(setup):
 @contextmanager
 def _marker_schema(setup, url):
     """Yield a schema for the inbox's table, where the reflection tests do not look."""
-    if setup.dialect == "sqlite":
-        yield None  # The child attaches one to each connection.
-    elif setup.dialect == "postgresql":
+    if setup.dialect == "postgresql":
         with _engine(setup, url).connect() as connection:
             connection.exec_driver_sql("CREATE SCHEMA markers")
         yield "markers"

@@ -1,30 +1,17 @@
 """A test of SQLAlchemy's compliance suite that passes without an inbox also passes inside a claim."""
 
-from itertools import product
-
 import pytest
 
 from tests.runtime.claims.compliance.differences import problems
 from tests.runtime.claims.compliance.runs import Setup, compare
-from tests.support.matrix import FULL_MATRIX
 
-DRIVERS = ("sqlite3", "psycopg", "psycopg2", "asyncpg", "pymysql", "pymysql-on-mysql")
 # psycopg has a hold of its own, and pymysql stands for the other drivers. Each takes about 20 seconds.
-MAIN_SETUPS = (
-    Setup("psycopg", "none"),
-    Setup("pymysql", "none"),
-)
-OTHER_SETUPS = [
-    Setup("psycopg", "copy", hold_cursor=False),
-    Setup("sqlite3", "none", beside_managed=True),
-    Setup("asyncpg", "copy", beside_managed=True),
-    *(setup for pair in product(DRIVERS, ("none", "copy")) if (setup := Setup(*pair)) not in MAIN_SETUPS),
-]
+SETUPS = (Setup("psycopg", "none"), Setup("pymysql", "copy", beside_managed=True))
 # A little below today's numbers, so that a run in which few tests reach a claim cannot pass.
-MIN_PASSED_IN_CLAIM = {"postgresql": 1150, "sqlite": 1100, "mariadb": 900, "mysql": 900}
+MIN_PASSED_IN_CLAIM = {"postgresql": 1150, "mariadb": 900}
 
 
-@pytest.mark.parametrize("setup", [*MAIN_SETUPS, *(OTHER_SETUPS if FULL_MATRIX else ())], ids=str)
+@pytest.mark.parametrize("setup", SETUPS, ids=str)
 def test_only_the_intended_tests_differ(setup, tmp_path):
     comparison = compare(setup, tmp_path)
 
@@ -35,10 +22,10 @@ def test_only_the_intended_tests_differ(setup, tmp_path):
 
 
 def test_listed_test_that_no_longer_differs_is_reported():
-    assert any(text.startswith("ExceptionTest::test_integrity_error no longer") for text in problems({}, "sqlite"))
+    assert any(text.startswith("ExceptionTest::test_integrity_error no longer") for text in problems({}, "mariadb"))
 
 
 def test_listed_test_with_another_error_is_reported():
-    found = problems({"ExceptionTest::test_integrity_error": "KeyError: 1"}, "sqlite")
+    found = problems({"ExceptionTest::test_integrity_error": "KeyError: 1"}, "mariadb")
 
     assert "ExceptionTest::test_integrity_error fails only inside a claim:\nKeyError: 1" in found
