@@ -4,8 +4,9 @@ A process whose environment comes from `warm` starts as usual, and then hands it
 imported those libraries: see `startup/warm_client.py` and `warm_server.py`. Its streams, exit status and signals work
 as before, also if a shell has started it. SIGSTOP and the process id reach only the idle first process.
 
-A test of imports, forks or start-up must keep a real new process, and so must not use `warm`. Nor must a test that
-kills a program with child processes, which could outlive the first process for a moment.
+A test of start-up, of which libraries a program imports, or of what it frees at its exit must keep a real new process,
+and so must not use `warm`. Nor must a test that kills a program with child processes, which could outlive the first
+process for a moment.
 """
 
 import atexit

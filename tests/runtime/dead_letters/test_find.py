@@ -4,14 +4,14 @@ import os
 import subprocess
 import sys
 from datetime import UTC, datetime
-from pathlib import Path
 
 import pytest
 
 from tests.runtime.dead_letters.harness import SPEC
 from tests.runtime.dead_letters.letter_table import each_database, sqlite_only
-from tests.support.generated import generated
+from tests.support.generated import environment, generated
 from tests.support.printed import printed_command
+from tests.support.warm_start import warm
 
 NOON = datetime(2020, 3, 1, 12, tzinfo=UTC)
 
@@ -86,7 +86,7 @@ def test_a_closed_pipe_changes_neither_stderr_nor_the_exit_code(harness, letter_
     with os.fdopen(writer, "wb") as pipe:
         result = subprocess.run(
             [sys.executable, "-m", harness.package.__name__, *arguments],
-            cwd=Path(harness.package.__file__).parents[1],
+            env=warm(environment()),
             stdout=pipe,
             stderr=subprocess.PIPE,
             check=False,

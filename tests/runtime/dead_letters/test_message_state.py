@@ -7,7 +7,6 @@ from base64 import b64decode
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from importlib import import_module
-from pathlib import Path
 
 import pytest
 from sqlalchemy import delete, update
@@ -16,8 +15,9 @@ from sqlalchemy.exc import TimeoutError as PoolTimeout
 from tests.runtime.dead_letters.harness import SPEC, Harness, fail
 from tests.runtime.dead_letters.letter_states import kill, make_old, store_mismatch
 from tests.support.databases import database
-from tests.support.generated import generated
+from tests.support.generated import environment, generated
 from tests.support.printed import printed_command
+from tests.support.warm_start import warm
 
 BY_HAND = ("--consumer", "mail", "--reason", "checked")
 sqlite_only = pytest.mark.parametrize("harness", ["sqlite sync"], indirect=True)
@@ -246,7 +246,7 @@ def test_raw_output_is_exact_and_other_output_is_escaped(harness, command):
         "--url",
         str(harness.engine.url),
     ]
-    assert subprocess.check_output([sys.executable, *arguments], cwd=Path(harness.package.__file__).parents[1]) == body
+    assert subprocess.check_output([sys.executable, *arguments], env=warm(environment())) == body
     for result in (command("dead-letters", "show", letter, "--body"), command("dead-letters", "list")):
         assert ("\x1b" in result.out, "\\x1b" in result.out) == (False, True)
 

@@ -11,6 +11,7 @@ import pytest
 from tests.runtime.external_effects.crashing_workers import STEPS, STOPPED
 from tests.runtime.external_effects.harness import ExternalInbox
 from tests.support.generated import ROOT, environment
+from tests.support.warm_start import warm
 
 # For a crash at each step: the outcome of the redelivery, and the total number of calls.
 EXPECTED_RESULTS = {
@@ -31,7 +32,7 @@ def test_crash_at_each_step_is_recovered(inbox: ExternalInbox, caplog: pytest.Lo
         url,
         str(inbox.ledger.path),
     ]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=ROOT, env=environment()) as workers:
+    with subprocess.Popen(command, stdout=subprocess.PIPE, text=True, cwd=ROOT, env=warm(environment())) as workers:
         assert workers.stdout
         stopped = int(workers.stdout.readline())
         try:

@@ -11,6 +11,7 @@ import pytest
 from inboxgen.runtime.decoding import Undecodable
 from tests.support.generated import environment, generated
 from tests.support.library import LIBRARY, runtime_module
+from tests.support.warm_start import warm
 
 SPEC = """
 inbox: orders
@@ -53,7 +54,7 @@ def test_errors_survive_a_trip_through_another_process(package):
     ]
     for error in errors:
         error.add_note("while crediting")
-    echoed = subprocess.check_output([sys.executable, "-c", ECHO], input=pickle.dumps(errors), env=environment())
+    echoed = subprocess.check_output([sys.executable, "-c", ECHO], input=pickle.dumps(errors), env=warm(environment()))
     assert list(map(described, pickle.loads(echoed))) == list(map(described, errors))
 
 

@@ -14,6 +14,7 @@ from tests.runtime.claims.hold.drivers import EVERY_DRIVER, is_async, on
 from tests.runtime.claims.hold.packages import package
 from tests.runtime.claims.hold.tables import WORK, Stored, create_tables
 from tests.support.generated import environment
+from tests.support.warm_start import warm
 
 pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="needs POSIX: fork")
 
@@ -23,7 +24,7 @@ def fork(driver, url, tables):
     """Provide a function that runs forking.py, checks the parent's connection, and returns the child's outcomes."""
     tables.clear()
 
-    def fork(*situation, runtime="none"):
+    def fork(*situation, runtime="none", start=warm):
         name = package(runtime, "caller", "async" if is_async(driver) else "sync").__name__
         command = [
             sys.executable,
@@ -33,7 +34,7 @@ def fork(driver, url, tables):
             url.render_as_string(False),
             *situation,
         ]
-        result = subprocess.run(command, env=environment(), capture_output=True, text=True, timeout=120)
+        result = subprocess.run(command, env=start(environment()), capture_output=True, text=True, timeout=120)
         assert (result.returncode, "Traceback" in result.stderr) == (0, False), result.stderr
         child, parent = map(json.loads, result.stdout.splitlines())
         assert parent == {"rows": 1, "outcome": "processed"}
@@ -64,7 +65,8 @@ def test_open_session_keeps_no_place_in_the_childs_pool(fork):
 @on("mysqlclient-on-mysql", "asyncpg")  # These drivers end the server's session when their object is freed.
 @pytest.mark.parametrize("situation", ["dispose", "open", "no hooks"])
 def test_child_that_sends_no_query_closes_nothing(fork, situation):
-    assert fork(situation) == []
+    """What a process frees at its exit matters here, so it does not start warm."""
+    assert fork(situation, start=dict) == []
 
 
 @on("psycopg")
@@ -172,7 +174,7 @@ if not os.fork():
 os.wait()
 print(engine.connect().scalar(sa.select(sa.func.count()).select_from(inbox.Marker)))
 """
-    output = subprocess.check_output([sys.executable, "-c", program], env=environment(), text=True, cwd=tmp_path)
+    output = subprocess.check_output([sys.executable, "-c", program], env=warm(environment()), text=True, cwd=tmp_path)
     *errors, markers = output.splitlines()
     is_refused = journal_mode == "wal" and not follows_advice
     assert (len(errors), int(markers)) == ((1, 0) if is_refused else (0, 1))

@@ -9,6 +9,7 @@ from tests.runtime.claims.hold.drivers import on
 from tests.runtime.claims.hold.packages import package
 from tests.runtime.claims.hold.tables import NOTHING
 from tests.support.generated import environment
+from tests.support.warm_start import warm
 
 late = pytest.mark.parametrize("way", ["in the route", "lazily"])
 
@@ -21,7 +22,7 @@ def run(runtime, url, tables):
     def run(way, route):
         arguments = [package(runtime, "managed").__name__, url.render_as_string(False), way, route]
         command = [sys.executable, "-m", "tests.runtime.claims.hold.late_import", *arguments]
-        result = subprocess.run(command, env=environment(), capture_output=True, text=True, timeout=120)
+        result = subprocess.run(command, env=warm(environment()), capture_output=True, text=True, timeout=120)
         assert result.returncode == 0, result.stderr
         return result.stdout.splitlines()
 
@@ -46,7 +47,6 @@ def test_a_second_event_does_not_run_without_the_tenant(run, tables, way, reason
 
 @on("pymysql")
 @late
-@pytest.mark.reduced_matrix
 def test_a_new_snapshot_does_not_commit_the_routes_write(run, tables, way):
     assert run(way, "failing_handler") == ["division by zero"]
     assert tables.stored() == NOTHING
@@ -54,7 +54,6 @@ def test_a_new_snapshot_does_not_commit_the_routes_write(run, tables, way):
 
 @on("psycopg")
 @late
-@pytest.mark.reduced_matrix
 def test_a_change_in_the_routes_session_is_noticed(run, tables, way):
     (error,) = run(way, "change_in_the_routes_session")
     assert "uncommitted writes in another session" in error

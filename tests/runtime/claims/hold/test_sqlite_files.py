@@ -12,8 +12,7 @@ from tests.runtime.claims.hold.application import BLOCK, GUARDED_FORMS, sql, wri
 from tests.runtime.claims.hold.drivers import SQLITE, on
 from tests.runtime.claims.hold.packages import package
 from tests.support.generated import environment
-
-pytestmark = pytest.mark.reduced_matrix
+from tests.support.warm_start import warm
 
 # Its arguments are the package, and what the parent keeps open.
 FORKING = """
@@ -114,7 +113,7 @@ def test_files_are_attached_between_messages(app, reference):
 
 def is_refused_after_a_fork(folder, *arguments):
     command = [sys.executable, "-c", FORKING, *arguments]
-    *errors, markers = subprocess.check_output(command, env=environment(), text=True, cwd=folder).splitlines()
+    *errors, markers = subprocess.check_output(command, env=warm(environment()), text=True, cwd=folder).splitlines()
     assert all("call engine.dispose()" in error for error in errors)
     assert len(errors) + int(markers) == 1
     return bool(errors)

@@ -159,7 +159,7 @@ def test_unreachable_broker_ends_the_startup(deploy, sqlite_url):
         not_listening.bind(("127.0.0.1", 0))
         broker = f"amqp://me:{SECRET}@127.0.0.1:{not_listening.getsockname()[1]}/"
         command = [sys.executable, "-m", package.__name__, "relay", "--url", str(sqlite_url), "--broker", broker]
-        variables = environment(Path(package.__file__).parents[1])
+        variables = warm(environment(Path(package.__file__).parents[1]))
         result = subprocess.run(command, env=variables, capture_output=True, text=True, timeout=TIMEOUT, check=False)
     assert result.returncode == 3 and "cannot connect" in result.stderr
     assert SECRET not in result.stderr and "Traceback (most" not in result.stderr
