@@ -14,6 +14,7 @@ import sys
 import tempfile
 from dataclasses import replace
 from functools import cache
+from importlib.machinery import ModuleSpec, PathFinder
 from pathlib import Path, PurePosixPath
 from types import ModuleType
 from typing import Any, NamedTuple
@@ -112,7 +113,16 @@ def packages_folder() -> Path:
     folder.mkdir()
     install_runtime(folder)
     sys.path.append(str(folder))
+    sys.meta_path.insert(0, _GeneratedFinder)
     return folder
+
+
+class _GeneratedFinder:
+    """Finds the modules of generated packages before pytest's slow hook considers rewriting each of them."""
+
+    @staticmethod
+    def find_spec(name: str, path: Any = None, _target: object = None) -> ModuleSpec | None:
+        return PathFinder.find_spec(name, path) if path and name.startswith("generated_") else None
 
 
 def environment(*first: Path) -> dict[str, str]:

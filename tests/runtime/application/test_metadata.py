@@ -67,13 +67,17 @@ def connection(sqlite_url):
         yield opened
 
 
+def new_shop(folder, url):
+    write(folder, {"shop_db.py": SHOP})
+    write_stock_environment(folder, "generic", url)
+    env = folder / "migrations/env.py"
+    env.write_text(env.read_text().replace("orders_inbox.models import Base", "shop_db import db as Base"))
+    return Repository(folder)
+
+
 @pytest.fixture
 def shop(tmp_path, sqlite_url):
-    write(tmp_path, {"shop_db.py": SHOP})
-    write_stock_environment(tmp_path, "generic", sqlite_url)
-    env = tmp_path / "migrations/env.py"
-    env.write_text(env.read_text().replace("orders_inbox.models import Base", "shop_db import db as Base"))
-    return Repository(tmp_path)
+    return new_shop(tmp_path, sqlite_url)
 
 
 @pytest.fixture(
@@ -113,16 +117,22 @@ def test_env_py_follows_the_key_without_a_migration(shop, sqlite_url, spec):
     assert len(list(shop.root.glob("migrations/versions/*.py"))) == 1
 
 
-def test_import_suffices_for_standalone_models_with_mixed_dialects(shop, engine_url):
-    env = shop.root / "migrations/env.py"
+@pytest.fixture(scope="module")
+def mixed_shop(tmp_path_factory):
+    shop = new_shop(tmp_path_factory.mktemp("mixed"), sa.URL.create("sqlite"))
     shop.new(STANDALONE.replace("[sqlite]", SERVERS) + KEY, "--configure")
+    assert shop.inboxgen("check").code == 0
+    return shop
+
+
+def test_import_suffices_for_standalone_models_with_mixed_dialects(mixed_shop, engine_url):
+    env = mixed_shop.root / "migrations/env.py"
     assert "import orders_inbox.models" in env.read_text()
     assert "with_inbox" not in env.read_text()
-    assert shop.inboxgen("check").code == 0
-    ini = shop.root / "alembic.ini"
+    ini = mixed_shop.root / "alembic.ini"
     url = engine_url.render_as_string(hide_password=False).replace("%", "%%")
     ini.write_text(re.sub(r"(?m)^sqlalchemy\.url.*", lambda _: f"sqlalchemy.url = {url}", ini.read_text()))
-    assert_no_drift(shop, engine_url)
+    assert_no_drift(mixed_shop, engine_url)
 
 
 def test_renamed_standalone_table_needs_the_wrapper(shop, sqlite_url):
