@@ -5,7 +5,7 @@ from uuid import uuid4
 import pytest
 
 from tests.generator.adoption.inboxes import sessions_for, url_text
-from tests.generator.changes.adopted_table import SPEC, create, insert, rejected
+from tests.generator.changes.adopted_table import create, generate, insert, refusal
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import SILENT, up
 from tests.support.generated import generated
@@ -50,17 +50,10 @@ def test_wide_table_is_adopted_and_autogenerate_leaves_it_alone(url, runtime, in
     assert outcomes == ["DUPLICATE", "PROCESSED", "DUPLICATE"]
 
 
-@pytest.fixture(scope="module")
-def repository(tmp_path_factory):
-    repository = Repository(tmp_path_factory.mktemp("in_place"))
-    assert repository.new(SPEC, "--init-alembic").code == 0
-    return repository
-
-
-def test_migration_reports_all_mismatches(url, repository):
+def test_migration_reports_all_mismatches(url, tmp_path):
     table = create(url.get_backend_name(), more=", tenant INT NOT NULL, UNIQUE (message_id)")
     execute(url, table.replace("(200)", "(199)").replace("done_at", "ended_at"))
-    error = rejected(repository, url)
+    error = refusal(generate(tmp_path), url)
     problems = ["(199)", "Column done_at is missing", "the column tenant", "would reject valid claims"]
     # An error of MySQL has room for only one.
     expected = problems[:1] if url.get_backend_name() in ("mysql", "mariadb") else problems

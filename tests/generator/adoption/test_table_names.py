@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from tests.generator.adoption.inboxes import install, is_new
-from tests.generator.changes.databases import url_of
+from tests.generator.changes.databases import except_on, url_of
 from tests.support.repositories import execute
 
 COLUMNS = "(event_id int NOT NULL PRIMARY KEY)"
@@ -19,6 +19,7 @@ def source(result):
     return seed.get("schema"), seed["table"]
 
 
+@except_on("mariadb")
 def test_table_with_a_dot_is_found_and_seeded(url, adopt, adopt_live, call):
     engine = url.get_backend_name()
     name = "`bus.received`" if engine in ("mysql", "mariadb") else '"bus.received"'

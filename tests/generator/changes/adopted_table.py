@@ -2,11 +2,16 @@
 
 from collections.abc import Iterable
 from pathlib import Path
+from traceback import format_exception_only
 from typing import Any
 
-from sqlalchemy import URL, create_engine, inspect
+import pytest
+from sqlalchemy import URL, NullPool, create_engine, inspect
+from sqlalchemy.exc import DBAPIError
 
+from tests.generator.changes.revision_steps import revision, run
 from tests.support.repositories import Repository, execute
+from tests.support.stop_reason import stop_reason
 from tests.support.tree_copies import copy_generated
 
 SPEC = """\
@@ -76,8 +81,21 @@ def generate(folder: Path, spec: str = SPEC) -> Repository:
     return Repository(folder)
 
 
+def run_adoption(repository: Repository, url: URL) -> None:
+    """Run the only revision in this process, which is much faster than Alembic's command, and records no version."""
+    (path,) = repository.root.glob("migrations/versions/*.py")
+    run(revision(path), "upgrade", create_engine(url, poolclass=NullPool))
+
+
+def refusal(repository: Repository, url: URL) -> str:
+    """Return the reason why `run_adoption` stopped."""
+    with pytest.raises(DBAPIError) as raised:
+        run_adoption(repository, url)
+    return stop_reason("".join(format_exception_only(raised.value)))
+
+
 def rejected(repository: Repository, url: URL, options: str = "") -> str:
-    """Return the reason why the adoption stopped."""
+    """Return the reason why `alembic upgrade` stopped."""
     return repository.alembic(url, f"{options} upgrade head").error
 
 

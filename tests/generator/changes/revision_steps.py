@@ -12,7 +12,7 @@ FAILURE = "SELECT nothing FROM no_such_table"
 
 def revision(path: Path) -> ModuleType:
     module = ModuleType("revision")
-    exec(compile(path.read_text(), str(path), "exec"), module.__dict__)
+    exec(compile(path.read_text(encoding="utf-8"), str(path), "exec"), module.__dict__)
     return module
 
 

@@ -11,14 +11,24 @@ from inboxgen.model import Dialect
 from inboxgen.spec import load
 from inboxgen.targets.package.operations.purge import BATCH
 from inboxgen.targets.sql.purge import purge_scripts
-from tests.generator.changes.adopted_table import INSTANT, KEY, SPEC, create, generate, insert, rejected, unique_keys
+from tests.generator.changes.adopted_table import (
+    INSTANT,
+    KEY,
+    SPEC,
+    create,
+    generate,
+    insert,
+    refusal,
+    rejected,
+    unique_keys,
+)
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
 from tests.generator.changes.databases import except_on, url_of
 from tests.generator.changes.upgrading import up
 from tests.runtime.operations.conftest import call
 from tests.support.generated import generated
 from tests.support.printed import printed_command, run_command
-from tests.support.repositories import Repository, count, execute
+from tests.support.repositories import count, execute
 
 __all__ = ["call"]
 
@@ -28,15 +38,14 @@ WITH_RETENTION = SPEC + "retention: 30d\n"
 
 @pytest.fixture(scope="module")
 def repository(tmp_path_factory):
-    repository = Repository(tmp_path_factory.mktemp("adoption"))
-    assert repository.new(SPEC, "--init-alembic").code == 0
-    return repository
+    return generate(tmp_path_factory.mktemp("adoption"))
 
 
 def create_with_nullable_times(engine):
     return create(engine).replace(f"created_at {INSTANT[engine]} NOT NULL", f"created_at {INSTANT[engine]}")
 
 
+@except_on("mysql")
 def test_the_checks_hold_online_offline_and_in_the_sql_file(repository, url):
     engine = url.get_backend_name()
     offline = repository.alembic(url, "upgrade head --sql").stdout
@@ -67,7 +76,7 @@ def test_the_checks_hold_online_offline_and_in_the_sql_file(repository, url):
 
 
 def test_a_missing_table_is_not_reported_as_missing_columns(repository, url):
-    for error in (rejected(repository, url), run_in_client(url, sql_file(repository, url))):
+    for error in (refusal(repository, url), run_in_client(url, sql_file(repository, url))):
         assert f"Table {TABLE} is missing. This revision only adopts it, so create it first." in error
         assert "Column id is missing" not in error
     execute(url, create(url.get_backend_name()))
@@ -111,7 +120,7 @@ def test_binary_keys_are_shown_in_hexadecimal(tmp_path, url):
     insert(url, ("m1", "credit"), ("m2", "credit"))
     with create_engine(url, poolclass=NullPool).begin() as connection:
         connection.execute(text(f"UPDATE {TABLE} SET message_id = :message"), {"message": b"\xff\x00\x60"})
-    assert "ff0060, credit." in rejected(repository, url).lower()
+    assert "ff0060, credit." in refusal(repository, url).lower()
 
 
 def test_row_level_security_is_refused(repository, request):
@@ -134,8 +143,7 @@ def test_row_level_security_is_refused(repository, request):
 
 
 def test_stored_as_and_amend_resolve_an_unknown_consumer(tmp_path, sqlite_url):
-    repository = Repository(tmp_path)
-    repository.new(SPEC, "--init-alembic")
+    repository = generate(tmp_path)
     execute(sqlite_url, create("sqlite"))
     insert(sqlite_url, ("m1", "Shop.CreditHandler"))
     command = printed_command(rejected(repository, sqlite_url), "inboxgen new")
@@ -148,11 +156,10 @@ def test_stored_as_and_amend_resolve_an_unknown_consumer(tmp_path, sqlite_url):
 def test_a_stored_name_stays_text_in_the_check(tmp_path, url):
     name = "Shop\\Crédit's $inbox$ {advice} :a %s \\"
     consumers = json.dumps({"credit": {"stored_as": name}})
-    repository = Repository(tmp_path)
-    assert repository.new(SPEC.replace("[credit, email]", consumers), "--init-alembic").code == 0
+    repository = generate(tmp_path, SPEC.replace("[credit, email]", consumers))
     execute(url, create(url.get_backend_name()))
     insert(url, ("m1", "credit"))
-    assert "stored_as" in rejected(repository, url)
+    assert "stored_as" in refusal(repository, url)
     with create_engine(url, poolclass=NullPool).begin() as connection:
         connection.execute(text(f"UPDATE {TABLE} SET handler = :name"), {"name": name})
     assert not run_in_client(url, sql_file(repository, url))

@@ -7,9 +7,16 @@ import pytest
 from sqlalchemy import NullPool, create_engine
 from sqlalchemy.orm import sessionmaker
 
-from tests.generator.changes.adopted_table import KEY, SPEC, create, generate, rejected, unique_keys
+from tests.generator.changes.adopted_table import (
+    KEY,
+    SPEC,
+    create,
+    generate,
+    refusal,
+    run_adoption,
+    unique_keys,
+)
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
-from tests.generator.changes.upgrading import up
 from tests.support.generated import consume, generated
 from tests.support.pages import blocks, section
 from tests.support.repositories import execute
@@ -88,7 +95,7 @@ def test_the_adoption_stops_at_numbers(numbers, spec, repository, sqlite_url):
         scripts.append(sql_file(repository, sqlite_url))
     for script in scripts:
         assert expected in run_in_client(sqlite_url, script)
-    assert expected in rejected(repository, sqlite_url)
+    assert expected in refusal(repository, sqlite_url)
     assert KEY not in unique_keys(sqlite_url)
 
 
@@ -96,7 +103,7 @@ def test_the_adoption_stops_at_numbers(numbers, spec, repository, sqlite_url):
 def test_a_table_that_is_purged_correctly_is_adopted(times, spec, repository, sqlite_url):
     execute(sqlite_url, create("sqlite"))
     store(sqlite_url, "new", *CORRECT_TIMES[times])
-    up(repository, sqlite_url, "upgrade head")
+    run_adoption(repository, sqlite_url)
     assert repeated_after_a_purge(spec, sqlite_url, "new") == []
 
 
@@ -106,9 +113,9 @@ def test_the_documented_conversion_changes_only_its_own_format(numbers, spec, re
     (conversion,) = (block.text for block in blocks(section("adoption.md", "Times on SQLite")))
     run(sqlite_url, conversion)
     if numbers.startswith("seconds"):
-        assert "Found 1 for credit." in rejected(repository, sqlite_url)
+        assert "Found 1 for credit." in refusal(repository, sqlite_url)
         run(sqlite_url, conversion.replace("/ 1000", "").replace("1e11", "1e8"))
-    up(repository, sqlite_url, "upgrade head")
+    run_adoption(repository, sqlite_url)
     assert repeated_after_a_purge(spec, sqlite_url, "expired", "text", "number") == ["expired"]
 
 
@@ -116,7 +123,7 @@ def test_the_documented_conversion_changes_only_its_own_format(numbers, spec, re
 def test_the_upgrade_note_protects_a_table_that_is_already_adopted(numbers, spec, repository, sqlite_url):
     column_type, now = NUMBERS[numbers]
     execute(sqlite_url, create("sqlite").replace("DATETIME", column_type))
-    up(repository, sqlite_url, "upgrade head")
+    run_adoption(repository, sqlite_url)
     store(sqlite_url, "lost", now, now)
     assert repeated_after_a_purge(spec, sqlite_url, "lost") == ["lost"]
 

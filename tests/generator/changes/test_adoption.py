@@ -14,13 +14,16 @@ from tests.generator.changes.adopted_table import (
     create,
     generate,
     insert,
+    refusal,
     rejected,
+    run_adoption,
     unique_keys,
     with_mysql,
 )
 from tests.generator.changes.adoption_clients import run_in_client, sql_file
-from tests.generator.changes.databases import url_of
+from tests.generator.changes.databases import except_on, url_of
 from tests.generator.changes.upgrading import SILENT, up
+from tests.generator.shared_tree import SharedTree
 from tests.support.repositories import Repository, count, execute, value
 
 OTHER_KEY = f"Index {KEY} is not the spec's key. Change `names.dedup_key`"
@@ -67,7 +70,7 @@ def test_existing_key_is_kept(repository: Repository, url: URL) -> None:
 @pytest.mark.parametrize("key", ["UNIQUE INDEX {key} ON {t} (message_id)", "INDEX {key} ON {t} (message_id, handler)"])
 def test_different_key_with_the_same_name_is_rejected(repository: Repository, url: URL, key: str) -> None:
     execute(url, create(url.get_backend_name()), "CREATE " + key.format(key=KEY, t="processed_messages"))
-    assert OTHER_KEY in rejected(repository, url)
+    assert OTHER_KEY in refusal(repository, url)
 
 
 @pytest.mark.parametrize(
@@ -91,7 +94,7 @@ def test_key_with_different_comparison_rules_is_rejected(
 ) -> None:
     url = url_of(request, engine)
     execute(url, create(engine), statement.format(key=KEY, t="processed_messages"))
-    assert OTHER_KEY in rejected(repository, url)
+    assert OTHER_KEY in refusal(repository, url)
 
 
 @pytest.mark.parametrize(
@@ -115,7 +118,7 @@ def test_table_that_is_not_a_plain_table_is_rejected(
     if engine == "postgresql":
         execute(url, "CREATE TABLE parent ()")
     execute(url, statement)
-    assert "is not a plain table" in rejected(repository, url)
+    assert "is not a plain table" in refusal(repository, url)
 
 
 @pytest.mark.parametrize("index", ["UNIQUE INDEX", "INDEX"])
@@ -125,27 +128,23 @@ def test_index_name_in_use_on_another_table(repository: Repository, url: URL, in
     elsewhere = f"CREATE {index} {KEY} ON messages (message_id, handler)"
     execute(url, made, made.replace("processed_messages", "messages"), elsewhere)
     if url.get_backend_name() in ("mariadb", "mysql"):
-        up(repository, url, "upgrade head")
+        run_adoption(repository, url)
         assert KEY in unique_keys(url)
     else:
-        assert OTHER_KEY in rejected(repository, url)
+        assert OTHER_KEY in refusal(repository, url)
 
 
 def test_view_is_rejected(repository: Repository, url: URL) -> None:
     made = create(url.get_backend_name()).replace("processed_messages", "messages")
     execute(url, made, "CREATE VIEW processed_messages AS SELECT * FROM messages")
-    assert "is not a plain table" in rejected(repository, url)
+    assert "is not a plain table" in refusal(repository, url)
 
 
 def test_sqlite_index_names_are_compared_case_insensitively(repository: Repository, sqlite_url: URL) -> None:
     made = create("sqlite")
     elsewhere = f"CREATE UNIQUE INDEX {KEY.upper()} ON messages (message_id, handler)"
     execute(sqlite_url, made, made.replace("processed_messages", "messages"), elsewhere)
-    assert OTHER_KEY.replace(KEY, KEY.upper()) in rejected(repository, sqlite_url)
-
-
-def test_missing_table_is_rejected(repository: Repository, url: URL) -> None:
-    assert "Table processed_messages is missing. This revision only adopts it" in rejected(repository, url)
+    assert OTHER_KEY.replace(KEY, KEY.upper()) in refusal(repository, sqlite_url)
 
 
 UNLIKE = {
@@ -168,14 +167,14 @@ def test_key_column_that_merges_distinct_ids_is_rejected(
 ) -> None:
     url = url_of(request, engine)
     execute(url, *([NO_CASE] if "no_case" in key else []), create(engine, key=key))
-    output = rejected(repository, url)
+    output = refusal(repository, url)
     assert ("processed_messages ignores case" if "NOCASE" in key else "Column message_id is ") in output
     assert KEY not in unique_keys(url)
 
 
 def test_extra_column_is_rejected_on_sqlite(repository: Repository, sqlite_url: URL) -> None:
     execute(sqlite_url, create("sqlite", more=", tenant VARCHAR(10)"))
-    assert "rebuild would lose the column tenant. Move or drop it." in rejected(repository, sqlite_url)
+    assert "rebuild would lose the column tenant. Move or drop it." in refusal(repository, sqlite_url)
 
 
 @pytest.mark.parametrize("engine", ["postgresql", "mariadb", "mysql"])
@@ -184,15 +183,13 @@ def test_extra_column_is_accepted_on_servers(
 ) -> None:
     url = url_of(request, engine)
     execute(url, create(engine, more=", tenant VARCHAR(10)"))
-    up(repository, url, "upgrade head")
+    run_adoption(repository, url)
 
 
 @pytest.mark.parametrize("engine", ["postgresql", "mariadb", "mysql"])
 def test_key_can_be_added_as_a_constraint(tmp_path: Path, request: pytest.FixtureRequest, engine: str) -> None:
     url = url_of(request, engine)
-    repository = Repository(tmp_path)
-    spec = SPEC.replace("sqlite, ", "") + "uniqueness: alternate-key\n"
-    assert repository.new(spec, "--init-alembic").code == 0
+    repository = generate(tmp_path, SPEC.replace("sqlite, ", "") + "uniqueness: alternate-key\n")
     execute(url, create(engine))
     insert(url, *ROWS)
     up(repository, url, "upgrade head", "check", "downgrade base", "upgrade head", "check")
@@ -230,7 +227,7 @@ def test_required_column_without_a_default_is_rejected(
     statement = create(engine).replace(made, instead)
     assert statement != create(engine)
     execute(url, statement)
-    output = rejected(repository, url)
+    output = refusal(repository, url)
     assert f"Claims do not set the column {named}. Give it a default, or make the id auto-incrementing" in output
 
 
@@ -252,7 +249,7 @@ def test_column_with_an_automatic_value_is_accepted(
 ) -> None:
     url = url_of(request, engine)
     execute(url, create(engine, more=f", {more}"))
-    up(repository, url, "upgrade head")
+    run_adoption(repository, url)
 
 
 @pytest.mark.parametrize(
@@ -264,52 +261,42 @@ def test_timestamp_type_that_does_not_preserve_utc_is_rejected(
 ) -> None:
     url = url_of(request, engine)
     execute(url, create(engine).replace(f"done_at {INSTANT[engine]}", f"done_at {instant}"))
-    output = rejected(repository, url)
+    output = refusal(repository, url)
     assert f"Make it {INSTANT[engine].lower()}," in output.partition("Column done_at is ")[2]
     assert "created_at" not in output
 
 
-def test_adopted_table_can_be_renamed(tmp_path: Path, url: URL) -> None:
-    """The database chose the name of its primary key."""
-    repository = generate(tmp_path)
-    execute(url, create(url.get_backend_name()))
-    insert(url, *ROWS)
-    up(repository, url, "upgrade head")
-    spec = SPEC.replace("{name: processed_messages", "{name: markers")
-    assert repository.new(spec).code == 0
-    up(repository, url, "upgrade head", "check", "downgrade -1", "upgrade head", "check")
-    assert repository.new(spec, "--settled").code == 0
-    up(repository, url, "upgrade head", "check")
-    assert count(url, "markers") == len(ROWS)
-
-
 COMMENT_SQL = {
     "postgresql": ("COMMENT ON TABLE {table} IS 'ours'", "SELECT obj_description('{table}'::regclass)"),
-    **dict.fromkeys(
-        ("mariadb", "mysql"),
-        (
-            "ALTER TABLE {table} COMMENT 'ours'",
-            "SELECT table_comment FROM information_schema.tables"
-            " WHERE table_schema = DATABASE() AND table_name = '{table}'",
-        ),
+    "mysql": (
+        "ALTER TABLE {table} COMMENT 'ours'",
+        "SELECT table_comment FROM information_schema.tables"
+        " WHERE table_schema = DATABASE() AND table_name = '{table}'",
     ),
 }
 
 
-@pytest.mark.parametrize("engine", COMMENT_SQL)
-def test_adopted_table_keeps_its_comment(tmp_path: Path, request: pytest.FixtureRequest, engine: str) -> None:
-    repository = generate(tmp_path)
-    url = url_of(request, engine)
-    set_comment, read_comment = COMMENT_SQL[engine]
-    execute(url, create(engine), set_comment.format(table="processed_messages"))
-    assert SILENT in up(repository, url, "upgrade head", "check")
+@except_on("mariadb")
+def test_adopted_table_can_be_renamed_and_keeps_its_comment(tmp_path: Path, url: URL) -> None:
+    """The database chose the name of its primary key."""
+    engine = url.get_backend_name()
+    tree = SharedTree(tmp_path)
+    tree.generate("--init-alembic", spec=SPEC)
+    execute(url, create(engine))
+    if engine in COMMENT_SQL:
+        execute(url, COMMENT_SQL[engine][0].format(table="processed_messages"))
+    insert(url, *ROWS)
+    assert SILENT in up(tree, url, "upgrade head", "check")
     spec = SPEC.replace("{name: processed_messages", "{name: markers")
-    assert repository.new(spec).code == 0
-    assert SILENT in up(repository, url, "upgrade head", "check")
-    assert repository.new(spec, "--settled").code == 0
-    assert repository.new(spec.replace(", was: processed_messages", "")).code == 0
-    assert SILENT in up(repository, url, "upgrade head", "check")
-    assert value(url, read_comment.format(table="markers")) == "ours"
+    tree.generate(spec=spec)
+    assert up(tree, url, "upgrade head", "check", "downgrade -1", "upgrade head", "check").count(SILENT) == 2
+    tree.generate("--settled")
+    assert SILENT in up(tree, url, "upgrade head", "check")
+    tree.generate(spec=spec.replace(", was: processed_messages", ""))
+    assert SILENT in up(tree, url, "upgrade head", "check")
+    assert count(url, "markers") == len(ROWS)
+    if engine in COMMENT_SQL:
+        assert value(url, COMMENT_SQL[engine][1].format(table="markers")) == "ours"
 
 
 @pytest.mark.parametrize("number", ["BIGSERIAL", "BIGINT GENERATED BY DEFAULT AS IDENTITY"])

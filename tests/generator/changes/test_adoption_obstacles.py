@@ -18,7 +18,9 @@ from tests.generator.changes.adopted_table import (
     SPEC,
     create,
     generate,
+    refusal,
     rejected,
+    run_adoption,
     unique_keys,
     with_mysql,
 )
@@ -174,7 +176,7 @@ def test_adoption_aborts_on_objects_that_reject_claims(
 ) -> None:
     url = url_of(request, engine)
     execute(url, create(engine), *foreign)
-    assert what.format(named) in rejected(repository, url)
+    assert what.format(named) in refusal(repository, url)
     assert what.format(named) in run_in_client(url, sql_file(repository, url))
     assert KEY not in unique_keys(url)
     execute(url, f"CREATE UNIQUE INDEX {KEY} ON {T} (message_id, handler)")
@@ -187,7 +189,7 @@ def test_adoption_aborts_on_another_unique_key(
 ) -> None:
     url = url_of(request, engine)
     execute(url, create(engine, more=", UNIQUE (message_id)"))
-    assert "would reject valid claims" in rejected(repository, url)
+    assert "would reject valid claims" in refusal(repository, url)
 
 
 @pytest.mark.parametrize(("engine", "foreign"), HARMLESS)
@@ -196,7 +198,7 @@ def test_adoption_accepts_harmless_objects(
 ) -> None:
     url = url_of(request, engine)
     execute(url, create(engine), *foreign)
-    up(repository, url, "upgrade head")
+    run_adoption(repository, url)
     assert claims_succeed(url, repository, engine) == [True] * 3
 
 
@@ -212,13 +214,13 @@ def test_sqlite_id_that_is_not_the_rowid_is_rejected(
     repository: Repository, sqlite_url: URL, identity: str, end: str
 ) -> None:
     execute(sqlite_url, create("sqlite").replace(IDENTITY["sqlite"], identity).removesuffix(")") + end)
-    error = rejected(repository, sqlite_url)
+    error = refusal(repository, sqlite_url)
     assert "the column id. Give it a default, or make the id auto-incrementing (INTEGER PRIMARY KEY, and no" in error
 
 
 def test_sqlite_id_with_a_constant_default_is_rejected(repository: Repository, sqlite_url: URL) -> None:
     execute(sqlite_url, create("sqlite").replace(IDENTITY["sqlite"], "BIGINT PRIMARY KEY DEFAULT 0"))
-    assert UNIQUE.format(f"sqlite_autoindex_{T}_1") in rejected(repository, sqlite_url)
+    assert UNIQUE.format(f"sqlite_autoindex_{T}_1") in refusal(repository, sqlite_url)
     execute(sqlite_url, f"CREATE UNIQUE INDEX {KEY} ON {T} (message_id, handler)")
     assert claims_succeed(sqlite_url, repository, "sqlite") == [True, False, False]
 
