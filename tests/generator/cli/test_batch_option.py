@@ -10,6 +10,7 @@ import yaml
 
 from tests.product.steps.steps import read_steps
 from tests.support.printed import run_printed
+from tests.support.warm_start import warm
 
 SPEC = Path("orders.yaml")
 FIRST = "dialects: [sqlite]\nkey: {message_id: string(40)}\n"
@@ -46,7 +47,9 @@ def new(inboxgen):
 
 
 def assert_claims_batches():
-    done = subprocess.run([sys.executable, "-c", CLAIM_A_BATCH], capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        [sys.executable, "-c", CLAIM_A_BATCH], env=warm(), capture_output=True, text=True, check=False
+    )
     assert done.stdout.splitlines() == ["a b", "c"], done.stderr
 
 

@@ -7,6 +7,7 @@ import pytest
 
 from tests.support.alembic_projects import write
 from tests.support.releases import Tree
+from tests.support.warm_start import warm
 
 SPEC = "dialects: [sqlite]\nconsumers: [credit]\nmigrations: none\nkey: {event_id: string(9)}\n"
 ROUTE = "broker: {kind: webhook, client: fastapi}\nproducer: {key: {event_id: body.id}}\n"
@@ -57,7 +58,7 @@ def test_a_generated_route_is_async_despite_celery(tmp_path):
     assert "\napi: async" in tree.spec
 
     write(tmp_path, {"shop/orders_inbox/handlers/credit.py": HANDLER})
-    done = subprocess.run([sys.executable, "-c", APPLICATION], cwd=tmp_path, capture_output=True, text=True)
+    done = subprocess.run([sys.executable, "-c", APPLICATION], cwd=tmp_path, env=warm(), capture_output=True, text=True)
     assert done.stdout.split() == ["applied", "204", "204"], done.stderr
 
 

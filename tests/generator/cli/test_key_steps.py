@@ -5,8 +5,7 @@ import re
 import pytest
 
 from tests.generator.repository.applications import ENV
-from tests.support.alembic_projects import write
-from tests.support.printed import run_command
+from tests.support.alembic_projects import run_python, write
 from tests.support.repositories import Repository
 
 SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
@@ -49,12 +48,13 @@ def test_the_first_step_repairs_the_call(head, edit, tmp_path):
     edited = {renames.get(field, field) for field in fields} - set(re.findall(r"remove `(\w+)=`", step))
     edited |= set(re.findall(r"pass `(\w+)=`", step))
     assert len(edited) == len(fields) + {"added": 1, "removed": -1, "removed extra": -1}.get(edit, 0)
-    (tmp_path / "route.py").write_text(
+    route = (
         "import pytest\nfrom orders_inbox import MessageKey\n"
         f"MessageKey(**dict.fromkeys({edited}, 'a'))\n"
         f"pytest.raises(TypeError, MessageKey, **dict.fromkeys({fields}, 'a'))\n"
     )
-    run_command("python route.py", cwd=tmp_path)
+    done = run_python(tmp_path, route)
+    assert done.status == 0, done.stderr
 
 
 @pytest.mark.parametrize(

@@ -10,6 +10,7 @@ from contextlib import closing
 import pytest
 
 from tests.generator.repository.histories import revisions
+from tests.support.alembic_projects import run_python
 from tests.support.printed import commit_all, printed_command, run_command, run_printed
 from tests.support.releases import Tree
 from tests.support.repositories import count, drop_checksum
@@ -97,6 +98,10 @@ class Team(Tree):
         self.generate("--squashed")
         commit_all(self.root)
 
+    def assert_exports(self, names):
+        done = run_python(self.root, f"from orders_inbox import {names}")
+        assert done.status == 0, done.stderr
+
     def assert_migrates(self, url, *columns):
         assert self.inboxgen("check").output == "orders.yaml: up to date\n"
         assert "\nchecksum " in (self.root / "orders.lock").read_text()
@@ -130,7 +135,7 @@ def test_two_new_consumers(team, operation, is_staged, sqlite_url):
 
     team.assert_migrates(sqlite_url)
     assert set(revisions(team)) == {first}
-    team.run("python -c 'from orders_inbox import consume_audit, consume_credit, consume_email'")
+    team.assert_exports("consume_audit, consume_credit, consume_email")
 
 
 @pytest.mark.parametrize("operation", OPERATIONS)
@@ -245,7 +250,7 @@ def test_a_strategy_option_is_rejected_even_without_a_revision(team, sqlite_url)
     team.run(f"git tag before && {GIT} merge -X ours feature")
     team.follow_commands(team.error(), "before")
     team.assert_migrates(sqlite_url)
-    team.run("python -c 'from orders_inbox import consume_audit'")
+    team.assert_exports("consume_audit")
 
 
 # After a deployment
@@ -418,7 +423,7 @@ def test_a_squash_against_a_new_consumer(team, operation, squashed, sqlite_url):
 
     assert set(revisions(team)) == {team.lock.head} == {"squashed"}
     team.assert_migrates(sqlite_url)
-    team.run("python -c 'from orders_inbox import consume_audit'")
+    team.assert_exports("consume_audit")
 
 
 # Search and replace

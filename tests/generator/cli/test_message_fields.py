@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from tests.support.printed import run_command
+from tests.support.alembic_projects import run_python
 from tests.support.repositories import Repository
 
 FIRST = "dialects: [sqlite]\nmigrations: none\nconsumers: {credit: {handles: Paid}}\n"
@@ -23,11 +23,13 @@ def with_fields(spec, fields):
 
 def parsed(repository, field, body):
     """Return what Pydantic gives for a field of the generated class."""
-    (repository.root / "parse.py").write_text(
+    script = (
         "from pydantic import TypeAdapter\nfrom orders_inbox import Paid\n"
         f"print(TypeAdapter(Paid).validate_python({body!r}).{field})\n"
     )
-    return run_command("python parse.py", cwd=repository.root).strip()
+    done = run_python(repository.root, script)
+    assert (done.status, done.stderr) == (0, "")
+    return done.stdout.strip()
 
 
 @pytest.mark.parametrize(

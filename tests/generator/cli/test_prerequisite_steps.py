@@ -7,6 +7,7 @@ import sys
 import pytest
 
 from tests.support.releases import Tree
+from tests.support.warm_start import warm
 
 HEAD = "inbox: orders\nmigrations: none\n"
 WORKER = "broker: {kind: rabbitmq, client: pika}\n"
@@ -30,7 +31,7 @@ def requested_fields(output):
 def decodes(tree, body):
     (tree.root / "body.json").write_text(body)
     command = [sys.executable, "-m", "orders_inbox", "decode", "body.json", "--property", MESSAGE_ID]
-    return subprocess.run(command, cwd=tree.root, capture_output=True, check=False).returncode == 0
+    return subprocess.run(command, cwd=tree.root, env=warm(), capture_output=True, check=False).returncode == 0
 
 
 def test_both_printed_ways_to_add_a_message_field_work(tree):

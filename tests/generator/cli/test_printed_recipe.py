@@ -9,6 +9,7 @@ from textwrap import dedent, indent
 import pytest
 
 from tests.support.releases import Tree
+from tests.support.warm_start import warm
 
 SPEC = """\
 inbox: orders
@@ -79,7 +80,7 @@ def stored_entries(tree, api, recipe):
     if api == "sync":
         program = re.sub(r"async |await |asyncio\.run|.*\.dispose\(\)", "", program)
     program = program.replace("RECIPE", indent(recipe, " " * 8))
-    done = subprocess.run([sys.executable, "-c", program], cwd=tree.root, capture_output=True, text=True)
+    done = subprocess.run([sys.executable, "-c", program], cwd=tree.root, env=warm(), capture_output=True, text=True)
     assert (done.returncode, done.stderr) == (0, "")
     return done.stdout.split()
 

@@ -13,6 +13,7 @@ from inboxgen.spec import load
 from tests.generator.repository.applications import REVISION, SPEC, repository
 from tests.support.alembic_projects import write
 from tests.support.printed import run_command, run_printed
+from tests.support.warm_start import warm
 
 MODELS = """\
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column
@@ -83,7 +84,7 @@ def tables(database):
 def assert_both_databases_work(root, addition_to_build):
     run_command("alembic upgrade head", cwd=root)
     run_command("alembic check", cwd=root)
-    subprocess.run([sys.executable, "-c", addition_to_build + BUILD], cwd=root, check=True)
+    subprocess.run([sys.executable, "-c", addition_to_build + BUILD], cwd=root, env=warm(), check=True)
     assert {"account", "inbox"} <= tables(root / "built.db") == tables(root / "migrated.db") - {"alembic_version"}
 
 
@@ -171,5 +172,7 @@ def test_the_printed_call_suits_the_engine(tmp_path, api, build):
     output = tree.generate(spec=f"{SPEC}runtime: none\napi: {api}\n")
     ((call, module),) = re.findall(r"without the migrations: call `(.*?)`.* \(from (\S+)\)", output)
     edited = re.sub(r"(?m)^( *).*create_all", rf"\1{call}\n\g<0>", build)
-    subprocess.run([sys.executable, "-c", f"from {module} import Marker\n{edited}"], cwd=tmp_path, check=True)
+    subprocess.run(
+        [sys.executable, "-c", f"from {module} import Marker\n{edited}"], cwd=tmp_path, env=warm(), check=True
+    )
     assert tables(tmp_path / "built.db") == {"account", "inbox", "sqlite_sequence"}

@@ -20,6 +20,7 @@ from tests.support.alembic_projects import write
 from tests.support.pages import read_page, snippets
 from tests.support.printed import printed_command, run_command, run_printed
 from tests.support.repositories import Repository, count, execute
+from tests.support.warm_start import warm
 
 FOUR_SETTINGS = """\
 consumers: [billing, shipping]
@@ -77,7 +78,9 @@ Marker.metadata.create_all(engine)
 for copy in range(2):
     consume_billing(orm.sessionmaker(engine), MessageKey(event_id="a"), "applied")
 """
-    done = subprocess.run([sys.executable, "-c", task], cwd=tree.root / "src", capture_output=True, text=True)
+    done = subprocess.run(
+        [sys.executable, "-c", task], cwd=tree.root / "src", env=warm(), capture_output=True, text=True
+    )
     assert (done.stdout, done.stderr) == ("applied\n", "")
 
 

@@ -10,6 +10,7 @@ from tests.generator.repository.conditions import follow
 from tests.generator.repository.sections import application, section
 from tests.support.alembic_projects import alembic, write
 from tests.support.printed import step_before
+from tests.support.warm_start import warm
 
 
 @pytest.mark.parametrize(
@@ -49,7 +50,9 @@ def test_configure_leaves_other_histories_alone(tmp_path):
         "    main(['-n', name, 'upgrade', 'head'])\n"
         "    main(['-n', name, 'check'])\n"
     )
-    result = subprocess.run([sys.executable, "-c", script], cwd=tmp_path, capture_output=True, text=True, check=False)
+    result = subprocess.run(
+        [sys.executable, "-c", script], cwd=tmp_path, env=warm(), capture_output=True, text=True, check=False
+    )
     assert result.stdout.count("No new upgrade operations") == 3, result.stdout + result.stderr
 
 
