@@ -24,3 +24,9 @@ def copy_applied_case(repository: Repository, case: Case) -> Answer:
     if case.moves:
         return apply_case(repository, case)
     return Answer(0, copy_generated(repository.root, (case.specs[0], "--init-alembic"), (case.specs[1],)))
+
+
+def copy_settled_case(repository: Repository, case: Case, times: int = 1) -> Answer:
+    """Copy the result of running `new --settled` that many times, over the unedited tree of the step before."""
+    settled = [(case.specs[1], "--settled")] * times
+    return Answer(0, copy_generated(repository.root, (case.specs[0], "--init-alembic"), (case.specs[1],), *settled))

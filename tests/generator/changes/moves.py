@@ -2,7 +2,7 @@
 
 from sqlalchemy import create_engine, inspect
 
-SPEC = "inbox: orders\nruntime: copy\ndialects: [{}]\nconsumers: [credit]\nkey: {{message_id: ascii(40)}}\n"
+SPEC = "inbox: orders\ndialects: [{}]\nconsumers: [credit]\nkey: {{message_id: ascii(40)}}\n"
 
 
 def in_schema(schema):

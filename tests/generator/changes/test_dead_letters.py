@@ -4,10 +4,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.generator.changes.case_steps import begin_case, copy_applied_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case, copy_settled_case
 from tests.generator.changes.cases import CASES
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import up
+from tests.generator.shared_tree import SharedTree
 from tests.support.repositories import Repository, count, execute
 
 CASE = CASES["remove_options"]
@@ -27,7 +28,7 @@ def test_table_is_kept_while_it_holds_a_dead_letter(
     up(repository, url, "upgrade head")
     execute(url, *(LETTER.format(state=state) for state in ("failing", "dead")))
     copy_applied_case(repository, CASE)
-    assert repository.new(CASE.specs[1], "--settled").code == 0
+    copy_settled_case(repository, CASE)
     rejected = repository.alembic(url, "upgrade head")
     assert "Replay or drop them first" in rejected.error
     assert count(url, "orders_dead_letters") == 2
@@ -40,12 +41,12 @@ def test_table_is_kept_while_it_holds_a_dead_letter(
 def test_a_webhook_s_table_is_kept_while_it_holds_any_stored_request(tmp_path: Path, sqlite_url, command: str) -> None:
     spec = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nbroker: {kind: webhook, client: fastapi}\n"
     spec += "retention: 30d\n"
-    repository = Repository(tmp_path)
-    assert repository.new(spec + "dead_letters: {}\n", "--init-alembic").code == 0
+    repository = SharedTree(tmp_path)
+    repository.generate("--init-alembic", spec=spec + "dead_letters: {}\n")
     up(repository, sqlite_url, "upgrade head")
     execute(sqlite_url, *(LETTER.format(state=state) for state in ("failing", "shared")))
-    repository.new(spec)
-    assert repository.new(spec, "--settled").code == 0
+    repository.generate(spec=spec)
+    repository.generate("--settled")
 
     assert "Replay or drop them first" in repository.alembic(sqlite_url, command).error
 
@@ -57,11 +58,11 @@ def test_a_webhook_s_table_is_kept_while_it_holds_any_stored_request(tmp_path: P
 def test_a_waiting_request_also_keeps_the_table_if_the_webhook_is_removed(tmp_path: Path, sqlite_url, command) -> None:
     spec = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\nretention: 30d\n"
     webhook = "broker: {kind: webhook, client: fastapi, worker: true}\ndead_letters: true\n"
-    repository = Repository(tmp_path)
-    assert repository.new(spec + webhook, "--init-alembic").code == 0
+    repository = SharedTree(tmp_path)
+    repository.generate("--init-alembic", spec=spec + webhook)
     up(repository, sqlite_url, "upgrade head")
     execute(sqlite_url, LETTER.format(state="failing"))
-    repository.new(spec)
-    assert repository.new(spec, "--settled").code == 0
+    repository.generate(spec=spec)
+    repository.generate("--settled")
 
     assert "holds unprocessed messages" in repository.alembic(sqlite_url, command).error

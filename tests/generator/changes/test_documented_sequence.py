@@ -2,9 +2,8 @@
 
 from pathlib import Path
 
-import pytest
+from sqlalchemy import URL
 
-from tests.generator.changes.databases import DRIVERS, url_of
 from tests.generator.changes.trees import WALKTHROUGH_SPECS
 from tests.generator.changes.upgrading import SILENT, assert_fresh, up
 from tests.support.repositories import Repository, count, fill
@@ -38,11 +37,9 @@ def test_removing_a_consumer_reports_what_remains(tmp_path: Path) -> None:
     assert "erp_sync.py is no longer called; you can delete it" in output
 
 
-@pytest.mark.parametrize("engine", DRIVERS)
-def test_database_migrates_through_the_whole_sequence(
-    engine: str, tmp_path: Path, request: pytest.FixtureRequest
-) -> None:
-    url = url_of(request, engine)
+def test_database_migrates_through_the_whole_sequence(tmp_path: Path, sqlite_url: URL) -> None:
+    """test_upgrade.py makes each kind of edit on the other databases."""
+    url = sqlite_url
     (tmp_path / "repository").mkdir()
     repository = begin(tmp_path / "repository")
     up(repository, url, "upgrade head")

@@ -19,7 +19,7 @@ def snippets(code):
 
 
 RENAMED, IN_PYTHON, BOTH_KEYS, DELETED, KAFKA = snippets("R610")
-SPEC = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit, email]\n"
+SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit, email]\n"
 
 
 @pytest.fixture

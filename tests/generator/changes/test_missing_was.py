@@ -11,6 +11,7 @@ SPEC = {"inbox": "orders", "dialects": ["postgresql"], "migrations": "none", "co
 PARTITION = {"partition": {"by": "message_id", "count": 4}}
 
 
+@pytest.mark.usefixtures("without_package")
 @pytest.mark.parametrize(
     ("before", "after", "change"),
     [

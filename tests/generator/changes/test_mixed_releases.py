@@ -5,7 +5,7 @@ from pathlib import Path
 
 from sqlalchemy import URL
 
-from tests.generator.changes.case_steps import begin_case, copy_applied_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case, copy_settled_case
 from tests.generator.changes.cases import CASES, Case
 from tests.generator.changes.replicas import Replicas, on_both_runtimes
 from tests.generator.changes.upgrading import up
@@ -49,7 +49,7 @@ def test_add_key_column(tmp_path: Path, url: URL, runtime: str) -> None:
     deliveries = ("message_id=a,tenant=main", "message_id=b,tenant=x", "message_id=c,tenant=x", "message_id=c,tenant=y")
     assert new.deliver(*deliveries) == ["DUPLICATE", error, "PROCESSED", error]
     assert old.deliver("message_id=c") == ["DUPLICATE"]
-    assert repository.new(case.specs[1], "--settled").code == 0
+    copy_settled_case(repository, case)
     up(repository, url, "-x settle_inbox=inbox upgrade head", "check")
     assert new.deliver("message_id=c,tenant=x", "message_id=c,tenant=y") == ["DUPLICATE", "PROCESSED"]
     assert old.deliver("message_id=d")[0].endswith("Error")
@@ -64,7 +64,7 @@ def test_remove_key_column(tmp_path: Path, url: URL, runtime: str) -> None:
     assert old.deliver("message_id=a,tenant=#1", "message_id=a,tenant=#2") == ["PROCESSED", error]
     assert new.deliver("message_id=a", "message_id=b", "message_id=b") == ["DUPLICATE", "PROCESSED", "DUPLICATE"]
     assert old.deliver("message_id=b,tenant=#1") == [error]
-    assert repository.new(case.specs[1], "--settled").code == 0
+    copy_settled_case(repository, case)
     up(repository, url, "upgrade head", "check")
     assert new.deliver("message_id=b", "message_id=c") == ["DUPLICATE", "PROCESSED"]
     assert count(url, "inbox") == 3
@@ -78,7 +78,7 @@ def test_rename_table(tmp_path: Path, url: URL, runtime: str) -> None:
     # SQLite has no insertable views.
     seen = ["OperationalError"] * 2 if url.get_backend_name() == "sqlite" else ["DUPLICATE", "PROCESSED"]
     assert old.deliver("message_id=a", "message_id=b") == seen
-    assert repository.new(case.specs[1], "--settled").code == 0
+    copy_settled_case(repository, case)
     up(repository, url, "upgrade head", "check")
     assert old.deliver("message_id=c")[0].endswith("Error")
     assert new.deliver("message_id=a") == ["DUPLICATE"]

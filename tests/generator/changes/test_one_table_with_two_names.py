@@ -121,6 +121,7 @@ def test_changing_the_case_where_the_server_ignores_it(edit, views, server_that_
     assert list(states[-1][1]) == ["inbox"]
 
 
+@pytest.mark.usefixtures("without_package")
 def test_a_table_that_was_renamed_earlier_can_name_its_schema(tmp_path):
     tree = Tree(tmp_path)
     spec = SPEC.format("postgresql")
@@ -131,6 +132,7 @@ def test_a_table_that_was_renamed_earlier_can_name_its_schema(tmp_path):
     assert tree.revisions() == ["create_inbox", "rename_table", "drop_old_name", "rename_table"]
 
 
+@pytest.mark.usefixtures("without_package")
 def test_a_missing_was_is_reported_with_the_names_of_the_spec(tmp_path):
     tree = Tree(tmp_path)
     spec = SPEC.format("mysql")
@@ -138,6 +140,7 @@ def test_a_missing_was_is_reported_with_the_names_of_the_spec(tmp_path):
     assert "table: {name: Inbox, was: inbox}" in tree.new(spec + "table: Inbox\n" + RENAMED_COLUMNS).output
 
 
+@pytest.mark.usefixtures("without_package")
 @pytest.mark.parametrize(
     ("dialect", "condition", "needed_for_case"),
     [("postgresql", "current_schema() <>", False), ("mysql", "lower_case_table", True), ("mssql", "ISNULL(", True)],
@@ -153,6 +156,7 @@ def test_only_a_revision_that_can_need_it_compares_the_names(dialect, condition,
         assert (condition in revision.read_text()) == is_needed, edit
 
 
+@pytest.mark.usefixtures("without_package")
 def test_each_new_name_of_a_moved_table_asks_for_a_grant_on_mysql(tmp_path):
     tree = Tree(tmp_path)
     tree.generate("--init-alembic", spec=SPEC.format("mysql"))

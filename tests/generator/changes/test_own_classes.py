@@ -4,6 +4,8 @@ import pytest
 
 from tests.support.releases import Tree
 
+pytestmark = pytest.mark.usefixtures("without_package")
+
 BASE = "inbox: orders\nruntime: library\ndialects: [sqlite]\nmigrations: none\n"
 CONSUMES = "consumers: {credit: {handles: Credited}}\n"
 PUBLISHES = "consumers: [credit]\noutbox: {broker: own, publishes: {Credited: {to: credits}}}\n"
@@ -19,6 +21,7 @@ def notes(tmp_path, before, after):
     return [line for line in output.splitlines() if "switches between" in line]
 
 
+@pytest.mark.combine("use", "before")
 @pytest.mark.parametrize(
     "use",
     [CONSUMES, PUBLISHES, PUBLISHES.replace("consumers: [credit]\n", CONSUMES)],

@@ -140,7 +140,8 @@ def test_narrowing_a_key_column(narrowing, url, command):
     tree.migrate(url)
 
 
-@except_on("mysql")
+# The commands read the letter as in the tests above. Only its decoding and its consumer are different.
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 def test_changes_without_a_revision(removal, url, command):
     tree, (created, *_) = removal
     tree.migrate(url, f"upgrade {created}")

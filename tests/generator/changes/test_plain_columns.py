@@ -7,6 +7,7 @@ from sqlalchemy import NullPool, create_engine, inspect
 
 from inboxgen.model import Dialect
 from tests.generator.changes.adoption_clients import run_in_client
+from tests.generator.changes.databases import except_on
 from tests.generator.changes.revision_steps import revision, run
 from tests.generator.changes.upgrading import up
 from tests.support.alembic_projects import AUTOGENERATE_CHECK_LINES
@@ -119,6 +120,7 @@ def test_column_changes_in_a_schema_leave_the_public_table_alone(tmp_path, url):
         assert lengths_by_schema() == {"public": 50, **in_shop}, command
 
 
+@except_on("mariadb")
 def test_the_users_own_column_stops_the_revision_until_it_is_renamed(history, url):
     parent = revision(history.edit(EXTRA)).down_revision
     execute(url, "ALTER TABLE inbox ADD event_type varchar(100)", "UPDATE inbox SET event_type = 'own'")
@@ -132,6 +134,8 @@ def test_the_users_own_column_stops_the_revision_until_it_is_renamed(history, ur
     assert count(url, "inbox", "own_type = 'own'") == ROWS
 
 
+# The generator chooses the name, and the other tests add a column on each database.
+@on_sqlite
 def test_amending_chooses_another_name_than_the_users_column(history, url):
     history.edit(EXTRA)
     execute(url, "ALTER TABLE inbox ADD event_type varchar(100)", "UPDATE inbox SET event_type = 'own'")

@@ -3,9 +3,9 @@
 import pytest
 
 from tests.generator.changes.databases import except_on
+from tests.generator.shared_tree import SharedTree
 from tests.support.command_line import caller
 from tests.support.generated import generated
-from tests.support.repositories import Repository
 
 WIDE = """\
 inbox: orders
@@ -31,20 +31,20 @@ def fix_of(url, monkeypatch, capsys):
 
 @except_on("mariadb")
 def test_a_narrower_key_stays_for_its_contract_migration(tmp_path, url, fix_of):
-    repository = Repository(tmp_path)
-    repository.new(WIDE, "--init-alembic")
-    repository.new(NARROW)
+    repository = SharedTree(tmp_path)
+    repository.generate("--init-alembic", spec=WIDE)
+    repository.generate(spec=NARROW)
     assert repository.alembic(url, "upgrade head").status == 0
     assert fix_of(WIDE, "other-key").startswith(KEEP)
-    repository.new(NARROW, "--settled")
+    repository.generate("--settled")
     assert repository.alembic(url, "upgrade head").status == 0
 
 
 @except_on("mariadb")
 def test_a_key_that_a_wider_one_has_replaced_is_not_restored(tmp_path, url, fix_of):
-    repository = Repository(tmp_path)
-    repository.new(NARROW, "--init-alembic")
-    repository.new(WIDE)
-    repository.new(WIDE, "--settled")
+    repository = SharedTree(tmp_path)
+    repository.generate("--init-alembic", spec=NARROW)
+    repository.generate(spec=WIDE)
+    repository.generate("--settled")
     assert repository.alembic(url, "upgrade head").status == 0
     assert fix_of(NARROW, "key").startswith(KEEP)

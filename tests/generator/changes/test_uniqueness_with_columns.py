@@ -3,9 +3,10 @@
 import pytest
 
 from tests.generator.changes.databases import except_on
+from tests.generator.shared_tree import SharedTree
 from tests.support.releases import Tree
 
-SPEC = "inbox: orders\nruntime: copy\ndialects: [postgresql, sqlite, mysql, mariadb]\nconsumers: [credit]\n"
+SPEC = "inbox: orders\ndialects: [postgresql, sqlite, mysql, mariadb]\nconsumers: [credit]\n"
 ONE_COLUMN = "key: {message_id: uuid}\n"
 TWO_COLUMNS = "key: {message_id: uuid, source: {type: ascii(40), backfill: shop}}\n"
 CONSTRAINT = "uniqueness: alternate-key\n"
@@ -15,7 +16,7 @@ RENAME = "table: {name: markers, was: inbox}\n"
 
 @except_on("mariadb")
 def test_the_new_key_is_built_with_the_new_uniqueness(url, tmp_path):
-    tree = Tree(tmp_path)
+    tree = SharedTree(tmp_path)
     tree.generate("--init-alembic", spec=SPEC + ONE_COLUMN)
     first = tree.lock.head
     for edit in (TWO_COLUMNS + CONSTRAINT, ONE_COLUMN):
@@ -26,6 +27,7 @@ def test_the_new_key_is_built_with_the_new_uniqueness(url, tmp_path):
     assert tree.revisions() == ["create_inbox", "add_source", "settle_source", "leave_out_source", "drop_source"]
 
 
+@pytest.mark.usefixtures("without_package")
 @pytest.mark.parametrize(
     ("other", "listed", "edits"),
     [

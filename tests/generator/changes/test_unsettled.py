@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.generator.changes.case_steps import apply_case, begin_case, copy_applied_case
+from tests.generator.changes.case_steps import apply_case, begin_case, copy_applied_case, copy_settled_case
 from tests.generator.changes.cases import CASES, Case
 from tests.support.printed import run_printed
 from tests.support.repositories import Repository
@@ -40,8 +40,8 @@ def test_transition_keys_can_be_removed_before_settling(name: str, told: bool, t
         altered = {path for path, text in forgotten.files().items() if before.get(path) != text}
         assert altered == {"orders.yaml", "orders.lock"}
         assert forgotten.new(without).output == "orders.yaml: up to date\n"
-    for _ in range(case.settled):
-        assert kept.new(spec, "--settled").code == 0
+    for times in range(1, case.settled + 1):
+        copy_settled_case(kept, case, times)
         assert forgotten.new(without, "--settled").code == 0
         assert _scripts(kept) == _scripts(forgotten)
         assert forgotten.inboxgen("check").code == 0

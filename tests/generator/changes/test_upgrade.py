@@ -8,7 +8,7 @@ import pytest
 from inboxgen.model import Dialect
 from inboxgen.repository.lock.file import Lock, parse_lock
 from inboxgen.spec import from_normal_form
-from tests.generator.changes.case_steps import begin_case, copy_applied_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case, copy_settled_case
 from tests.generator.changes.cases import CASES, Case
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import ROUND, SILENT, assert_fresh, prepare, up
@@ -61,16 +61,18 @@ def test_upgrade_downgrade_and_upgrade_again(
     if Dialect(engine) in old.dialects:
         assert count(url, f"{table.schema}.{table.name}" if table.schema else table.name) == ROWS
     before = old
-    for _ in range(case.settled):
+    for times in range(1, case.settled + 1):
         lock = record(repository)
         assert from_normal_form(lock.unsettled) == replace(before, consumers=(), messages=())
         before = from_normal_form(lock.spec_lines)
-        settled = repository.new(case.specs[1], "--settled")
-        assert settled.code == 0, settled.output
+        copy_settled_case(repository, case, times)
+        if hook:
+            add_schema_hook(root / "migrations/env.py", hook)
         assert up(repository, url, *ROUND).count(SILENT) == 2
-    assert repository.new(case.specs[1], "--settled").code == 0
-    assert not record(repository).unsettled
-    assert repository.new(case.specs[1]).output == "orders.yaml: up to date\n"
+    if engine == case.engines[0]:  # These runs are the same for every database.
+        assert repository.new(case.specs[1], "--settled").code == 0
+        assert not record(repository).unsettled
+        assert repository.new(case.specs[1]).output == "orders.yaml: up to date\n"
     assert_fresh(repository, url, tmp_path / "fresh.sqlite")
 
 

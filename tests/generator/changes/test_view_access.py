@@ -17,11 +17,11 @@ from sqlalchemy.exc import ProgrammingError
 
 from tests.generator.changes.databases import url_of
 from tests.generator.changes.instance import deliver
+from tests.generator.shared_tree import SharedTree
 from tests.support.forks import call
 from tests.support.pages import section
 from tests.support.releases import TABLE_RENAME, Tree
 from tests.support.repositories import count, execute, value
-from tests.support.tree_copies import copy_generated
 
 SPEC = "inbox: orders\nruntime: copy\ndialects: [postgresql]\nconsumers: [credit]\nkey: {message_id: ascii(40)}\n"
 STANDALONE = SPEC.replace("runtime: copy", "runtime: none")
@@ -63,8 +63,8 @@ def roles(request: pytest.FixtureRequest) -> Iterator[Roles]:
 
 def deployed(roles: Roles, folder: Path, spec: str) -> Tree:
     """Return an inbox with one marker. A copy of its first release is in `folder / "previous"`."""
-    tree = Tree(folder / "tree")
-    copy_generated(tree.root, (spec, "--init-alembic"))
+    tree = SharedTree(folder / "tree")
+    tree.generate("--init-alembic", spec=spec)
     tree.migrate(roles.owner, "upgrade head")
     execute(roles.owner, f"GRANT SELECT, INSERT ON inbox TO {roles.consumer.username}")
     previous = shutil.copytree(tree.root, folder / "previous")

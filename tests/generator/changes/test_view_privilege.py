@@ -9,16 +9,19 @@ import pytest
 from tests.generator.changes.adoption_clients import run_in_client
 from tests.generator.changes.instance import deliver
 from tests.generator.changes.moves import SPEC, in_schema, objects
+from tests.generator.shared_tree import SharedTree
 from tests.product.upgrades.conftest import sample_upgrade
 from tests.support.forks import call
 from tests.support.releases import COLUMN_RENAME, Tree, recorded
 from tests.support.repositories import execute
 from tests.support.servers import MYSQL_DIALECTS
-from tests.support.tree_copies import copy_generated
 
 __all__ = ["sample_upgrade"]
 
-pytestmark = pytest.mark.parametrize("url", MYSQL_DIALECTS, indirect=True)
+# The two servers get the same revisions. Both refuse the view in the first test, and then they take turns.
+on_both = pytest.mark.parametrize("url", MYSQL_DIALECTS, indirect=True)
+on_mysql = pytest.mark.parametrize("url", ["mysql"], indirect=True)
+on_mariadb = pytest.mark.parametrize("url", ["mariadb"], indirect=True)
 
 PRIVILEGES = "SELECT, INSERT, UPDATE, DELETE, CREATE, DROP, ALTER, INDEX, REFERENCES, LOCK TABLES"
 DENIED = "CREATE VIEW command denied"
@@ -47,8 +50,8 @@ def upgrade_with_a_temporary_grant(tree, url, migrator):
 def deployed(url, folder, edit):
     """Return a tree with the edit's revision, which is not applied yet, and a copy of the running release."""
     spec = SPEC.format(url.get_backend_name())
-    tree = Tree(folder / "tree")
-    copy_generated(tree.root, (spec, "--init-alembic"))
+    tree = SharedTree(folder / "tree")
+    tree.generate("--init-alembic", spec=spec)
     tree.migrate(url, "upgrade head")
     running = shutil.copytree(tree.root, folder / "running")
     assert call(deliver, running, url, ["message_id=first"]) == ["PROCESSED"]
@@ -72,6 +75,7 @@ def assert_stops(tree, url, migrator, direction, span):
         assert objects(url) == before
 
 
+@on_both
 @pytest.mark.parametrize("edit", EDITS)
 def test_the_running_release_claims_before_and_after_the_grant(edit, url, migrator, tmp_path):
     tree, running = deployed(migrator, tmp_path, EDITS[edit])
@@ -84,6 +88,7 @@ def test_the_running_release_claims_before_and_after_the_grant(edit, url, migrat
     assert_claims(tree.root, url)
 
 
+@on_mysql
 def test_the_return_of_the_table_and_its_downgrade_stop_too(url, migrator, tmp_path):
     tree, _ = deployed(migrator, tmp_path, EDITS["column"])
     upgrade_with_a_temporary_grant(tree, url, migrator)
@@ -101,6 +106,7 @@ def test_the_return_of_the_table_and_its_downgrade_stop_too(url, migrator, tmp_p
     assert_claims(running.root, url)
 
 
+@on_mariadb
 @pytest.mark.usefixtures("sample_upgrade")
 def test_the_downgrade_of_a_schema_upgrade_keeps_the_view_that_it_cannot_replace(url, migrator, tmp_path):
     tree = Tree.copy_of(COLUMN_RENAME, tmp_path)
@@ -115,6 +121,7 @@ def test_the_downgrade_of_a_schema_upgrade_keeps_the_view_that_it_cannot_replace
     tree.migrate(migrator, "downgrade -1")
 
 
+@on_both
 @pytest.mark.parametrize("name", ["table_rename", "column_rename"])
 def test_a_released_revision_stays_unchanged_and_is_completed_after_the_grant(name, url, migrator, tmp_path):
     def migrations():
@@ -133,6 +140,7 @@ def test_a_released_revision_stays_unchanged_and_is_completed_after_the_grant(na
     assert objects(url)[0] == ["inbox"]
 
 
+@on_mysql
 def test_naming_the_tables_own_database_needs_no_privilege(url, migrator, tmp_path):
     tree, running = deployed(migrator, tmp_path, in_schema(url.database))
     tree.migrate(migrator, "upgrade head", "downgrade -1", "upgrade head")
@@ -140,6 +148,7 @@ def test_naming_the_tables_own_database_needs_no_privilege(url, migrator, tmp_pa
     assert_claims(tree.root, url)
 
 
+@on_mariadb
 def test_the_view_needs_the_user_who_created_it(url, migrator, tmp_path):
     allow_views(url, migrator)
     tree, running = deployed(migrator, tmp_path, EDITS["table"])

@@ -5,7 +5,7 @@ from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from tests.generator.changes.case_steps import apply_case, begin_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case, copy_settled_case
 from tests.generator.changes.cases import CASES, Case
 from tests.support.repositories import Repository
 from tests.support.shared_folders import shared_folder
@@ -53,10 +53,10 @@ def _write_steps(name: str, folder: Path) -> None:
 def _run_case(repository: Repository, case: Case) -> Iterator[str]:
     begin_case(repository, case)
     yield "1"
-    apply_case(repository, case)
+    copy_applied_case(repository, case)
     yield "2"
-    for step in ("settled", "settled_again")[: case.settled]:
-        _generate(repository, case.specs[1], "--settled")
+    for times, step in enumerate(("settled", "settled_again")[: case.settled], 1):
+        copy_settled_case(repository, case, times)
         yield step
 
 

@@ -12,7 +12,7 @@ from tests.product.docs.terminal import Terminal
 from tests.support.pages import blocks
 from tests.support.releases import Tree
 
-SPEC = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit]\n"
+SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit]\n"
 SNIPPETS = [
     pytest.param(code, block, id=f"{code}-{number}")
     for code in codes()

@@ -15,7 +15,7 @@ OUTBOX = "messages: {Paid: {amount: int}}\noutbox: {broker: own, publishes: {Pai
 
 
 @pytest.fixture
-def repository(tmp_path):
+def repository(tmp_path, without_package):
     return Repository(tmp_path)
 
 

@@ -7,7 +7,7 @@ import pytest
 from tests.support.printed import by_system, run_printed
 from tests.support.repositories import Repository
 
-SPEC = "inbox: orders\nruntime: copy\ndialects: [sqlite]\nconsumers: [credit, email]\n"
+SPEC = "inbox: orders\ndialects: [sqlite]\nconsumers: [credit, email]\n"
 HANDLERS = "orders_inbox/handlers"
 
 

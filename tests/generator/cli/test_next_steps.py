@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.generator.changes.case_steps import apply_case, begin_case
+from tests.generator.changes.case_steps import begin_case, copy_applied_case, copy_settled_case
 from tests.generator.changes.cases import CASES, Case
 from tests.support.printed import QUOTE, run_printed
 from tests.support.repositories import Answer, Repository
@@ -28,8 +28,8 @@ def header(repository: Repository, answer: Answer) -> str:
 def test_deployment_order_matches_the_revision_header(case: Case, tmp_path: Path) -> None:
     repository = Repository(tmp_path)
     begin_case(repository, case)
-    answers = [apply_case(repository, case)]
-    answers += [repository.inboxgen("new", "orders.yaml", "--settled") for _ in range(case.settled)]
+    answers = [copy_applied_case(repository, case)]
+    answers += [copy_settled_case(repository, case, times) for times in range(1, case.settled + 1)]
     for answer in answers:
         if "migrations/versions" not in answer.output:  # SQLite has no old name to drop
             continue
@@ -43,7 +43,7 @@ def test_deployment_order_matches_the_revision_header(case: Case, tmp_path: Path
 def test_narrower_key_is_deployed_code_first(tmp_path: Path) -> None:
     repository, case = Repository(tmp_path), CASES["narrow_key"]
     begin_case(repository, case)
-    assert next_steps(apply_case(repository, case)).startswith("1. Code first: ")
+    assert next_steps(copy_applied_case(repository, case)).startswith("1. Code first: ")
 
 
 @pytest.mark.parametrize(("count", "named"), [(5, True), (6, False)])

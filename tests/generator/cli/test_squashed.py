@@ -13,7 +13,7 @@ from tests.support.tree_copies import copy_generated
 
 # With only SQLite, a widening writes no revision.
 DIALECTS = "sqlite, postgresql"
-SPEC = f"inbox: orders\nruntime: copy\ndialects: [{DIALECTS}]\nconsumers: [credit]\nkey: {{message_id: string(100)}}\n"
+SPEC = f"inbox: orders\ndialects: [{DIALECTS}]\nconsumers: [credit]\nkey: {{message_id: string(100)}}\n"
 WIDER = SPEC.replace("100", "200")
 WIDEST = SPEC.replace("100", "300")
 OTHER = "uniqueness: alternate-key\n"

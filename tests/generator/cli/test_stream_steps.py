@@ -2,11 +2,9 @@
 
 import json
 from dataclasses import replace
-from unittest import mock
 
 import pytest
 
-from inboxgen import targets
 from inboxgen.repository.lock.file import format_lock
 from tests.support.releases import Tree
 
@@ -18,9 +16,8 @@ SHORTENED = "rename each shortened marker"
 
 
 @pytest.fixture
-def tree(tmp_path):
-    with mock.patch.object(targets, "package_files", return_value=()):  # saves the time of rendering
-        yield Tree(tmp_path)
+def tree(tmp_path, without_package):
+    return Tree(tmp_path)
 
 
 def spec(broker, consumers=("credit",), **settings):

@@ -286,6 +286,7 @@ def test_a_correct_history_stays_silent_after_a_rename(tree, name):
     assert warned(tree) == []
 
 
+@pytest.mark.usefixtures("without_package")
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql", "mariadb", "mssql", "sqlite"])
 @pytest.mark.parametrize(("uniqueness", "prefix"), [("unique-index", "ix"), ("alternate-key", "uq")])
 def test_each_drop_is_judged_by_the_names_of_its_time(tmp_path, sqlite_url, dialect, uniqueness, prefix):
@@ -306,6 +307,7 @@ def test_each_drop_is_judged_by_the_names_of_its_time(tmp_path, sqlite_url, dial
     assert sorted(warned(tree)) == sorted(expected)
 
 
+@pytest.mark.usefixtures("without_package")
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql", "mssql"])
 def test_a_drop_before_a_move_to_another_schema_warns(tmp_path, sqlite_url, dialect):
     tree = application(tmp_path, sqlite_url)
@@ -317,6 +319,7 @@ def test_a_drop_before_a_move_to_another_schema_warns(tmp_path, sqlite_url, dial
     assert warned(tree) == [DROPS_KEY]
 
 
+@pytest.mark.usefixtures("without_package")
 @pytest.mark.parametrize("dialect", ["postgresql", "mysql", "mssql", "sqlite"])
 def test_a_drop_before_a_column_rename_warns(tmp_path, sqlite_url, dialect):
     tree = application(tmp_path, sqlite_url)
@@ -329,6 +332,7 @@ def test_a_drop_before_a_column_rename_warns(tmp_path, sqlite_url, dialect):
     assert warned(tree) == [DROPS_KEY]
 
 
+@pytest.mark.usefixtures("without_package")
 @pytest.mark.parametrize(("uniqueness", "prefix"), [("unique-index", "ix"), ("alternate-key", "uq")])
 def test_a_former_name_is_found_in_wrapped_sql(tmp_path, sqlite_url, uniqueness, prefix):
     tree = application(tmp_path, sqlite_url)

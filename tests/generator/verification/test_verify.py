@@ -16,6 +16,7 @@ from tests.support.generated import generated
 from tests.support.printed import run_printed
 from tests.support.repositories import Repository
 from tests.support.servers import autocommit_engine
+from tests.support.tree_copies import copy_generated
 from tests.support.trees import SPEC_PATHS
 
 SMALLEST = "inbox: orders\nruntime: copy\ndialects: [postgresql, sqlite, mysql, mariadb]\nconsumers: [credit]\n"
@@ -304,13 +305,14 @@ def test_somebody_elses_column_and_index(deployment, on):
 
 @pytest.mark.parametrize("on", ["postgresql", "mariadb", "mysql"])
 def test_somebody_elses_key_column(deployment, on):
-    deployment.repository.new(SMALLEST, "--init-alembic")
-    deployment.repository.new(SMALLEST + "key: {message_id: uuid, source: {type: ascii(40), backfill: shop}}\n")
+    wider = SMALLEST + "key: {message_id: uuid, source: {type: ascii(40), backfill: shop}}\n"
+    runs = [(SMALLEST, "--init-alembic"), (wider,)]
+    copy_generated(deployment.repository.root, *runs)
     deployment.repository.alembic(deployment.url, "upgrade head")
     assert deployment.diagnostics() == []
     deployment.sql("ALTER TABLE inbox ALTER source SET DEFAULT 'web'")
     assert list(other_objects(deployment)) == ["column inbox.source does not default to 'shop'"]
-    deployment.repository.inboxgen("new", "orders.yaml", "--settled")
+    copy_generated(deployment.repository.root, *runs, (wider, "--settled"))
     change = "ALTER source DROP NOT NULL" if on == "postgresql" else "MODIFY source varchar(40)"
     deployment.sql(f"ALTER TABLE inbox {change}")
     assert "set it to the `backfill` value" in other_objects(deployment)["column inbox.source allows NULL"]
