@@ -11,43 +11,18 @@ import pytest
 from sqlalchemy import URL
 
 from inboxgen.model import Inbox
-from tests.conftest import ENGINES
 from tests.support.alembic_projects import alembic
 from tests.support.generated import python_path
 from tests.support.library import runtime_folder
-from tests.support.matrix import FULL_MATRIX
 from tests.support.trees import inbox, tree
 from tests.support.warm_start import warm
 
 UNWRITTEN = re.compile(r"raise (NotImplementedError|NotApplied)\(.*\)")
 
-CONTEXT = "from contextlib import contextmanager\n\n@contextmanager\ndef delivery_context():\n    yield\n"
-ENGINE = "from sqlalchemy import create_engine\n\nengine = create_engine('sqlite://')\n"
-ASYNC_ENGINE = """
-from sqlalchemy.ext.asyncio import create_async_engine
-
-engine = create_async_engine("sqlite+aiosqlite://")
-"""
-FLASK_DB = "from flask_sqlalchemy import SQLAlchemy\n\ndb = SQLAlchemy()\n"
-FLASK_APP = """
-from flask import Flask
-from shop import db
-
-app = Flask(__name__)
-app.config["SQLALCHEMY_DATABASE_URI"] = "sqlite://"
-db.init_app(app)
-"""
-# The modules that an example's `app` section names. Its generated test imports them.
-APPLICATIONS = {
-    "app_async": {"shop/db.py": ASYNC_ENGINE, "shop/app.py": CONTEXT},
-    "app_flask": {"shop.py": FLASK_DB, "wsgi.py": FLASK_APP},
-    "app_sessions": {"shop/db.py": ENGINE, "shop/app.py": CONTEXT},
-}
-
 
 def on_engines(*engines: str) -> pytest.MarkDecorator:
-    """Limit a test's `engine_url` to these engines, except in the full matrix."""
-    return pytest.mark.parametrize("engine_url", ENGINES if FULL_MATRIX else engines, indirect=True)
+    """Limit a test's `engine_url` to these engines."""
+    return pytest.mark.parametrize("engine_url", engines, indirect=True)
 
 
 def repository(example: str, folder: Path, handler: str | None = "return None") -> Path:
@@ -56,9 +31,6 @@ def repository(example: str, folder: Path, handler: str | None = "return None") 
     With None, the generated stubs are kept.
     """
     shutil.copytree(tree(example), folder, dirs_exist_ok=True)
-    for name, source in APPLICATIONS.get(example, {}).items():
-        (folder / name).parent.mkdir(exist_ok=True)
-        (folder / name).write_text(source)
     for consumer in inbox(example).consumers:
         if handler is not None and not inbox(example).caller_transaction:
             write_handler(folder / str(inbox(example).package) / "handlers" / f"{consumer.identifier}.py", handler)

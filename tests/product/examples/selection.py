@@ -5,8 +5,6 @@ from collections import defaultdict
 from collections.abc import Iterable
 from pathlib import Path
 
-from tests.support.matrix import FULL_MATRIX
-
 PACKAGE_NAME = re.compile(r"\b\w+_inbox\b")
 COMMENT_OR_STRING = re.compile(r'#.*|"""[\s\S]*?"""|"(?:\\.|[^"\\\n])*"' + r"|'(?:\\.|[^'\\\n])*'")
 
@@ -17,9 +15,7 @@ def distinct_modules(folders: Iterable[Path]) -> list[Path]:
 
 
 def covering_modules(folders: Iterable[Path]) -> list[Path]:
-    """Return enough variants of each module to include all its lines of code, or every file in the full matrix."""
-    if FULL_MATRIX:
-        return _modules(folders)
+    """Return enough variants of each module to include all its lines of code."""
     variants = defaultdict(dict)
     seen = set()
     for file in _modules(folders):

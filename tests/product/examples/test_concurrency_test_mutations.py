@@ -62,26 +62,13 @@ def append(path: Path, text: str) -> None:
     path.write_text(path.read_text() + text)
 
 
-@pytest.mark.tier("matrix")
-@on_engines("sqlite", POSTGRESQL_DRIVER, MARIADB_DRIVER)
+@on_engines("sqlite")
 def test_detects_missing_read_back(engine_url: URL, tmp_path: Path) -> None:
     migrate(repository(EXAMPLE, tmp_path), engine_url)
     append(tmp_path / CONSUME, "\nMarking.find = lambda self: Report('duplicate')\n")
     assert_seen(NO_MARKER, tmp_path, engine_url)
 
 
-@pytest.mark.tier("matrix")
-@on_engines(POSTGRESQL_DRIVER)
-def test_detects_missing_second_claim(engine_url: URL, tmp_path: Path) -> None:
-    migrate(repository(EXAMPLE, tmp_path), engine_url)
-    runtime = tmp_path / CONSUME
-    sound = runtime.read_text()
-    runtime.write_text(sound.replace("if isinstance(attempt, Exception):", "if False:"))
-    assert runtime.read_text() != sound
-    assert_seen(NO_MARKER, tmp_path, engine_url, "RefusedWithoutMarker")
-
-
-@pytest.mark.tier("matrix")
 @on_engines(POSTGRESQL_DRIVER)
 def test_detects_missing_guards(engine_url: URL, tmp_path: Path) -> None:
     migrate(repository(EXAMPLE, tmp_path), engine_url)

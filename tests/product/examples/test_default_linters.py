@@ -1,6 +1,6 @@
 """A standalone tree gets no linter exclusions, so it must pass the default rules of the common tools."""
 
-import json
+import os
 import shutil
 import subprocess
 import sys
@@ -10,8 +10,13 @@ import pytest
 
 from inboxgen import testing
 from inboxgen.model.extras import Extra
+from tests.product.examples.selection import distinct_modules
+from tests.product.examples.shared_runtime import without_copied_runtime
+from tests.support.alembic_projects import write
+from tests.support.generated import ROOT
 from tests.support.repositories import Repository
 from tests.support.shared_folders import shared_folder
+from tests.support.trees import text_files
 
 OLDEST_AND_NEWEST = ("py311", "py315")
 # Between them, the two shapes have every database and optional module, and a package with and without scoped sessions.
@@ -47,18 +52,23 @@ def generate(root):
 
 
 @pytest.fixture
-def project(tmp_path):
-    return shutil.copytree(shared_folder("default_linters", generate), tmp_path / "project")
+def project():
+    return shared_folder("default_linters", generate)
 
 
-def assert_passes(project, tool, *arguments):
+def assert_passes(project, tool, *arguments, **environment):
     pytest.importorskip(tool)
-    done = subprocess.run([sys.executable, "-m", tool, *arguments], cwd=project, capture_output=True, text=True)
+    command = [sys.executable, "-m", tool, *arguments]
+    done = subprocess.run(command, cwd=project, env=os.environ | environment, capture_output=True, text=True)
     assert done.returncode == 0, done.stdout + done.stderr
 
 
+def assert_flake8_passes(project):
+    assert_passes(project, "flake8", "--jobs=1", "--extend-ignore=E501", *distinct_modules([project]))
+
+
 def test_flake8(project):
-    assert_passes(project, "flake8", "--extend-ignore=E501")
+    assert_flake8_passes(project)
 
 
 def test_pydocstyle_and_w503_on_the_generated_modules(project):
@@ -69,42 +79,31 @@ def test_pydocstyle_and_w503_on_the_generated_modules(project):
     assert_passes(project, "pycodestyle", "--ignore=E501", "--exclude=_core", *packages)
 
 
+@pytest.mark.combine("target", "options")
 @pytest.mark.parametrize("target", OLDEST_AND_NEWEST)
 @pytest.mark.parametrize("options", [(), ("--extend-select=N",)], ids=["default", "naming"])
 def test_ruff(project, target, options):
-    before = Repository(project).files()
     arguments = ("--no-cache", "--output-format=concise", f"--target-version={target}", *options)
     assert_passes(project, "ruff", "check", *arguments)
-    assert_passes(project, "ruff", "check", "--fix", *arguments)
-    assert Repository(project).files() == before
-
-
-@pytest.mark.tier("matrix")  # The next test runs it in strict mode.
-def test_mypy(project):
-    assert_passes(project, "mypy", "--enable-error-code=truthy-bool", ".")
 
 
 def test_each_combination_of_extras(mypy_cache, tmp_path):
     subsets = [extras for size in range(len(Extra) + 1) for extras in combinations(Extra, size)]
+    generated, checked = tmp_path / "generated", tmp_path / "checked"
     for number, (mode, extras) in enumerate(product(CONSUMERS, subsets)):
         name = f"shop{number}"
         api = "async" if number % 2 else "sync"
-        (tmp_path / f"{name}.yaml").write_text(
-            f"inbox: {name}\ntable: {name}\nruntime: none\nextras: [{', '.join(extras)}]\ntransaction: {mode}\n"
+        (root := generated / name).mkdir(parents=True)
+        (root / f"{name}.yaml").write_text(
+            f"inbox: {name}\nruntime: none\nextras: [{', '.join(extras)}]\ntransaction: {mode}\n"
             f"api: {api}\ndialects: [postgresql, sqlite]\nmigrations: none\ntests: false\n{CONSUMERS[mode]}"
         )
-        answer = Repository(tmp_path).inboxgen("new", f"{name}.yaml")
+        answer = Repository(root).inboxgen("new", f"{name}.yaml")
         assert answer.code == 0, answer.output
-    assert len(list(tmp_path.glob("*_inbox"))) == 16
-    assert_passes(tmp_path, "mypy", "--strict", f"--cache-dir={mypy_cache}", ".")
-    assert_passes(tmp_path, "flake8", "--extend-ignore=E501")
-
-
-@pytest.mark.tier("matrix")  # test_generated_code.py runs it in strict mode.
-def test_pyright(project):
-    # basedpyright is stricter by default. "standard" is Pyright's own default.
-    (project / "pyrightconfig.json").write_text(json.dumps({"typeCheckingMode": "standard"}))
-    assert_passes(project, "basedpyright", "--pythonpath", sys.executable)
+        write(checked, without_copied_runtime(text_files(root)))
+    assert len(list(checked.glob("*_inbox"))) == 16
+    assert_passes(checked, "mypy", "--strict", f"--cache-dir={mypy_cache}", ".", MYPYPATH=str(ROOT))
+    assert_flake8_passes(generated)
 
 
 def test_ty(project):

@@ -3,8 +3,7 @@
 from tests.product.examples import selection
 
 
-def test_only_variants_with_new_code_are_selected(tmp_path, monkeypatch):
-    monkeypatch.setattr(selection, "FULL_MATRIX", False)
+def test_only_variants_with_new_code_are_selected(tmp_path):
     sources = {
         "a/runtime.py": 'import a_inbox\nname = "a"\nclaim()\n',
         "b/runtime.py": 'import b_inbox\nname = "b"\n',
