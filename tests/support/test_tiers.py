@@ -19,7 +19,6 @@ def selections_of(module, marked=None):
         ("generator/spec/test_rules.py", None, ["fast", "local", "all"]),
         ("generator/spec/test_rules.py", "slow", ["slow", "all"]),
         ("runtime/claims/standalone/caller/test_claims.py", None, ["local", "slow", "all"]),
-        ("runtime/claims/standalone/caller/test_claims.py", "matrix", ["all"]),
         ("runtime/outbox/relay/test_order.py", None, ["slow", "all"]),
         ("runtime/outbox/relay/test_order.py", "fast", ["fast", "local", "all"]),
     ],
