@@ -1,4 +1,4 @@
-"""Run pytest on packages that another process renders, with a reduced matrix of each test.
+"""Run pytest on packages that another process renders.
 
 The arguments are the file descriptor of a connection to that process, a pattern for the names of the cases to leave
 out, and then pytest's own.
@@ -11,11 +11,11 @@ from multiprocessing.connection import Connection
 
 import pytest
 
-from tests.support import generated
+from tests.support import generated, matrix
 
 
 class Selection:
-    """A plugin that leaves cases out before the matrices are reduced, which `-k` would do afterwards."""
+    """A plugin that leaves cases out before the combinations are chosen, which `-k` would do afterwards."""
 
     def __init__(self, left_out):
         self.left_out = re.compile(left_out)
@@ -23,8 +23,6 @@ class Selection:
     @pytest.hookimpl(tryfirst=True)
     def pytest_collection_modifyitems(self, items):
         items[:] = [item for item in items if not self.left_out.search(item.name)]
-        for item in items:
-            item.add_marker(pytest.mark.reduced_matrix)
 
 
 def main(descriptor, left_out, *arguments):
@@ -35,6 +33,8 @@ def main(descriptor, left_out, *arguments):
         return generator.recv()
 
     generated.package_sources = request_sources
+    # The ordinary run has each scenario on each database. Here, each value of a parameter is enough.
+    matrix.ON_EACH_DATABASE = ()
     # Other plugins are slow to load, and may need a library that this environment lacks.
     os.environ["PYTEST_DISABLE_PLUGIN_AUTOLOAD"] = "1"
     return pytest.main(["-p", "xdist", *arguments], plugins=[Selection(left_out)])

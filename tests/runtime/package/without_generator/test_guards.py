@@ -16,7 +16,9 @@ IGNORED_MODULES = (
     "test_binary_text_lists.py",  # MySQL only
     "test_character_sets.py",  # MySQL only
     "test_claim_count.py",  # installs other versions of SQLAlchemy
+    "test_interrupted.py",  # a slow search, whose result does not depend on where the modules are
     "test_long_statements.py",  # imports the generator's own runtime
+    "test_psycopg_pipeline.py",  # the driver's edge cases; every other test on psycopg uses its pipeline too
     "test_read_back_waits.py",  # MySQL only
     "test_scanner_answers.py",  # imports the generator's own runtime
     "test_scanning_cost.py",  # imports the generator's own runtime
@@ -44,5 +46,7 @@ def test_the_guard_tests_pass(deployment, tmp_path):
 
 def test_the_tests_of_commits_and_rollbacks_pass(deployment, tmp_path):
     arguments = [*(f"tests/runtime/claims/hold/{module}" for module in ENDINGS), "-p", only_library.__name__]
-    specs = deployment.run_tests(*arguments, left_out=(*OTHER_DRIVERS, "none"), scratch=tmp_path, settings=LIBRARY)
+    # This leaves psycopg and aiosqlite: both holds, both databases and both APIs.
+    left_out = (*OTHER_DRIVERS, "asyncpg", "psycopg-async", "sqlite3", "none")
+    specs = deployment.run_tests(*arguments, left_out=left_out, scratch=tmp_path, settings=LIBRARY)
     assert {"api: async" in spec for spec in specs if "runtime: copy" in spec} == {False, True}

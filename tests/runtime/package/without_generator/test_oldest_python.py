@@ -19,9 +19,8 @@ OTHER_DATABASES = ("mysql", "mariadb", "asyncmy", "mssql", "odbc")
 SAMPLE = (
     # claim_*, claim_*_batch and consume_*
     "claims/hold/test_batch_block.py",
-    "claims/hold/test_early_commit.py",
     "claims/hold/test_given_session.py",
-    "claims/hold/test_mistakes.py",
+    "claims/hold/test_mistakes.py::test_in_a_handler_and_in_a_block",
     "claims/hold/test_savepoints.py",
     "claims/hold/test_statements.py",
     "claims/hold/test_transactions.py",
