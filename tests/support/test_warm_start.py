@@ -19,6 +19,12 @@ print(__name__, sys.argv[1:], sys.path, os.getcwd(), os.environ["GREETING"], inp
 print("to stderr", file=sys.stderr)
 sys.exit(3)
 """
+ENDS_LATE = """
+import atexit, sys, threading
+atexit.register(sys.stderr.write, "handler")
+threading.Thread(target=lambda: (threading.main_thread().join(), sys.stderr.write("thread\\n"))).start()
+print("unflushed", end="")
+"""
 
 
 def run(*arguments, env, **options):
@@ -32,6 +38,14 @@ def test_the_arguments_streams_and_exit_code_are_the_same(program, tmp_path):
     environment = os.environ | {"GREETING": "héllo"}
     new, forked = (run(*program, "-x", env=env, cwd=tmp_path, input="line") for env in (environment, warm(environment)))
     assert new[0] == 3
+    assert forked == new
+
+
+@pytest.mark.parametrize("end", ["", "sys.exit()", "sys.exit(3)", "sys.exit('reason')", "sys.stdout.close()"])
+def test_threads_and_exit_handlers_finish_as_in_a_new_process(end):
+    program = f"{ENDS_LATE}{end}"
+    new, forked = (run("-c", program, env=env) for env in (os.environ, warm()))
+    assert new[2].endswith("thread\nhandler")
     assert forked == new
 
 

@@ -3,6 +3,7 @@
 The invariant: a fork runs only while its client lives, and the client ends with the fork's exit status.
 """
 
+import atexit
 import fcntl
 import gc
 import marshal
@@ -12,6 +13,7 @@ import select
 import signal
 import socket
 import sys
+import threading
 from contextlib import suppress
 from importlib import import_module, invalidate_caches
 from importlib.machinery import PathFinder
@@ -126,7 +128,7 @@ def _replaces_a_library(folder):
 
 
 def run(request):
-    """Run the program as the interpreter would. The fork then ends through the interpreter's own shutdown."""
+    """Run the program as the interpreter would."""
     os.chdir(request["cwd"])
     os.environ.clear()
     os.environ.update(request["environment"])
@@ -145,6 +147,21 @@ def run(request):
             runpy.run_path(str(Path(program).absolute()), run_name="__main__")
 
 
+def exit_without_unloading(exit_code):
+    """Shut down as the interpreter does, except for the unloading of modules, which takes a tenth of a second.
+
+    Return if the exit is left to the interpreter: a test wants all of it, or there is a message or an error to print.
+    """
+    if os.environ.get("INBOXGEN_TEST_FULL_SHUTDOWN") or not isinstance(exit_code, int | None):
+        return
+    threading._shutdown()
+    atexit._run_exitfuncs()
+    with suppress(AttributeError, OSError, ValueError):  # A stream is missing, broken or closed.
+        for stream in (sys.stdout, sys.stderr, sys.__stdout__, sys.__stderr__):
+            stream.flush()
+        os._exit(exit_code or 0)
+
+
 if __name__ == "__main__":
     die_when_closed(sys.stdin.fileno())
     del sys.path[0]  # This folder's modules would hide others.
@@ -153,4 +170,9 @@ if __name__ == "__main__":
     gc.freeze()  # Otherwise a fork's first collection copies every page.
     with socket.socket(fileno=int(sys.argv[1])) as requests:
         request = serve(requests)
-    run(request)
+    try:
+        run(request)
+    except SystemExit as end:
+        exit_without_unloading(end.code)
+        raise
+    exit_without_unloading(0)
