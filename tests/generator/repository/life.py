@@ -64,7 +64,10 @@ class Application:
 
     def generate(self, key, *arguments):
         dialect = self.url.get_backend_name()
-        spec = f"inbox: orders\ndialects: [{dialect}]\n" f"transaction: caller\nconsumers: [credit]\nkey: {key}\n"
+        spec = (
+            f"inbox: orders\nruntime: copy\ndialects: [{dialect}]\n"
+            f"transaction: caller\nconsumers: [credit]\nkey: {key}\n"
+        )
         return self.tree.generate(*arguments, spec=spec + self.settings)
 
     def edit(self, path, *replacements):

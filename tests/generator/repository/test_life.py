@@ -289,9 +289,7 @@ def own_revision(name, parent, statement="SELECT 1"):
 )
 def test_later_revisions_see_the_applications_settings(tmp_path, kind, url, setting, reading, expected):
     record = f"INSERT INTO seen SELECT {reading}"
-    files = {**FILES, "db/versions/first.py": own_revision("first", None, record)}
-    # Only with the runtime does the first revision print its check for markers, instead of refusing `--sql`.
-    application = kind.of(tmp_path, files, url, settings="runtime: copy\n")
+    application = kind.of(tmp_path, {**FILES, "db/versions/first.py": own_revision("first", None, record)}, url)
     application.sql("CREATE TABLE seen (value VARCHAR(200))")
     run = "        context.run_migrations()\n"
     seen = 'sa.Table("seen", target_metadata, sa.Column("value", sa.String(200)))\n'
