@@ -11,7 +11,6 @@ from tests.runtime.dead_letters.harness import SPEC
 from tests.runtime.dead_letters.letter_table import each_database, sqlite_only
 from tests.support.generated import environment, generated
 from tests.support.printed import printed_command
-from tests.support.warm_start import warm
 
 NOON = datetime(2020, 3, 1, 12, tzinfo=UTC)
 
@@ -86,7 +85,7 @@ def test_a_closed_pipe_changes_neither_stderr_nor_the_exit_code(harness, letter_
     with os.fdopen(writer, "wb") as pipe:
         result = subprocess.run(
             [sys.executable, "-m", harness.package.__name__, *arguments],
-            env=warm(environment()),
+            env=environment() | {"PYTHONUNBUFFERED": ""},  # or the flush at exit would have nothing to write
             stdout=pipe,
             stderr=subprocess.PIPE,
             check=False,
