@@ -11,6 +11,7 @@ from inboxgen import targets
 from inboxgen.diagnostics import RepositoryError
 from inboxgen.model.upgrades import BEHAVIOR_CHANGES
 from inboxgen.repository.lock.file import parse_lock
+from tests.product.upgrades.upgraded_trees import upgraded
 from tests.support.releases import COMMITS, Tree, recorded, released_broker_tree, released_path
 from tests.support.warm_start import warm
 
@@ -151,7 +152,16 @@ def test_the_checksum_of_such_a_lock_file_is_still_verified():
 
 
 @pytest.mark.parametrize("release", COMMITS)
-def test_a_released_tree_keeps_only_what_its_stored_data_needs(release, render, tmp_path):
+def test_a_released_tree_keeps_only_what_its_stored_data_needs(release):
+    tree = upgraded(recorded(release, "table_rename" if release == "0.2" else "key_change"))
+    assert set(tree.lock.features.legacy) == KEPT.get(release, set())
+    lock_file = (tree.root / "orders.lock").read_text(encoding="utf-8")
+    assert [name for name in DELETED if f" {name}\n" in lock_file] == []
+
+
+# The releases whose trees keep a behavior, and the last one that lists the deleted behaviors.
+@pytest.mark.parametrize("release", [*KEPT, "0.22"])
+def test_the_templates_get_only_the_kept_behaviors(release, render, tmp_path):
     released = recorded(release, "table_rename" if release == "0.2" else "key_change")
     tree = list_deleted_behaviors(Tree.copy_of(released, tmp_path))
     immutable = {entry for entry in tree.lock.entries if entry.kind == "frozen"}
