@@ -4,7 +4,8 @@ A run that is right with the previous release must be right with the checkout, a
 `verdicts.py` defines those outcomes, and `exceptions.py` lists the deliberate changes.
 
 By default, that release repeats only the runs that are not right with the checkout, because no other run can have
-become worse.
+become worse. INBOXGEN_TEST_PROGRAMS is a pattern for names, such as `.` for all. It runs those programs in every
+variant with both releases, and prints a table of the outcomes.
 """
 
 import os
@@ -14,32 +15,51 @@ from contextlib import nullcontext
 import pytest
 
 from tests.product.comparison.exceptions import BREAKS, LIMITS
-from tests.product.comparison.packages import CHECKOUT, DIALECTS
+from tests.product.comparison.packages import APIS, CHECKOUT, DIALECTS, MODES
 from tests.product.comparison.processes import results_of
 from tests.product.comparison.verdicts import regressions, table
 from tests.support.generated import ROOT
-from tests.support.matrix import FULL_MATRIX
 from tests.support.releases import PREVIOUS
 from tests.support.servers import mysql_database, postgresql_database
 
 NAME_PATTERN = os.environ.get("INBOXGEN_TEST_PROGRAMS", "")
-PRINTS_TABLE = bool(NAME_PATTERN) or FULL_MATRIX
+
+EVERY_VARIANT = [f"{mode}.{api}" for mode in MODES for api in APIS]
+# On MySQL and SQLite, a program runs in each mode once. Each API has `claim`, `consume` and both packages.
+VARIANTS = {
+    "postgresql": EVERY_VARIANT,
+    "mysql": [
+        "standalone.consume.sync",
+        "runtime.claim.sync",
+        "standalone.claim.async",
+        "runtime.consume.async",
+        "runtime.block.async",
+    ],
+    "sqlite": [
+        "standalone.claim.sync",
+        "runtime.consume.sync",
+        "runtime.block.sync",
+        "standalone.consume.async",
+        "runtime.claim.async",
+    ],
+}
 
 
 @pytest.mark.parametrize("dialect", DIALECTS)
 def test_no_program_does_worse_than_with_the_previous_release(dialect, request, tmp_path):
     url = request.getfixturevalue(f"{dialect}_url")  # This skips the test if the server is missing.
+    variants = EVERY_VARIANT if NAME_PATTERN else VARIANTS[dialect]
 
     def run_with(release, skipped=()):
         with empty_database(url, tmp_path / f"{release}.sqlite") as database:
-            return results_of(release, database, NAME_PATTERN, skipped, tmp_path)
+            return results_of(release, database, NAME_PATTERN, variants, skipped, tmp_path)
 
     current = run_with(CHECKOUT)
     assert current or NAME_PATTERN
     # Nothing is better than a right run, so only the table needs the release's results for those.
     right = [run for run, result in current.items() if result.outcome == "right"]
-    released = run_with(PREVIOUS, skipped=() if PRINTS_TABLE else right)
-    if PRINTS_TABLE:
+    released = run_with(PREVIOUS, skipped=() if NAME_PATTERN else right)
+    if NAME_PATTERN:
         print(f"\n{dialect}\n{table({PREVIOUS: released, CHECKOUT: current})}")
 
     raising = [run for run, result in current.items() if result.outcome == "raises"]
@@ -47,9 +67,9 @@ def test_no_program_does_worse_than_with_the_previous_release(dialect, request, 
     broken = {run for run in newly_raising if any(re.match(entry.runs, " ".join(run)) for entry in BREAKS)}
     compared = {run: result for run, result in current.items() if run not in broken}
     problems = [
-        f"{change.program}: {change.old} with {PREVIOUS}, but now {change.new} ({', '.join(variants)})\n"
-        f"    {current[change.program, variants[0]].explanation}"
-        for change, variants in regressions(released, compared).items()
+        f"{change.program}: {change.old} with {PREVIOUS}, but now {change.new} ({', '.join(worse)})\n"
+        f"    {current[change.program, worse[0]].explanation}"
+        for change, worse in regressions(released, compared).items()
     ]
     # Without this, a fault that the checkout has fixed could return unnoticed until the next release.
     losses = {" ".join(run): result.explanation for run, result in current.items() if result.outcome == "loses"}

@@ -99,5 +99,6 @@ def run(user_test, release, folder):
         finds_a_credit_for_each_receipt,
     ],
 )
+@pytest.mark.combine("user_test", "release")
 def test_a_test_that_has_passed_still_passes(user_test, release, tmp_path):
     run(user_test, release, tmp_path)

@@ -22,7 +22,7 @@ DRIVERS = {
 }
 
 
-def main(url, name_pattern, skipped, output):
+def main(url, name_pattern, variants, skipped, output):
     # Many programs fail on purpose.
     warnings.simplefilter("ignore")
     logging.disable()
@@ -35,11 +35,12 @@ def main(url, name_pattern, skipped, output):
         create_tables(observer, import_packages("sync")["standalone.claim.sync"].Marker)
         for api in APIS:
             running = importlib.import_module(f"{PROGRAMS[api]}.running")
-            results += running.run_programs(urls[api], import_packages(api), observer, name_pattern, skipped)
+            results += running.run_programs(urls[api], import_packages(api), observer, name_pattern, variants, skipped)
     output.write_text(json.dumps(results))
 
 
 if __name__ == "__main__":
     request = json.load(sys.stdin)
-    main(sa.make_url(request["url"]), sys.argv[1], set(map(tuple, request["skipped"])), Path(sys.argv[2]))
+    skipped_runs = set(map(tuple, request["skipped"]))
+    main(sa.make_url(request["url"]), sys.argv[1], request["variants"], skipped_runs, Path(sys.argv[2]))
     os._exit(0)  # A failed program can leave a driver's thread behind.

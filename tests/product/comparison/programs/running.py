@@ -18,21 +18,23 @@ ONLY_ASYNC = ("concurrent_services", "late_tasks")
 ONLY_SYNC = ("listeners", "threads")
 
 
-def run_programs(url, packages, observer, name_pattern, skipped):
+def run_programs(url, packages, observer, name_pattern, variants, skipped):
     """Return the program, the variant, the outcome and an explanation for each run."""
     for module in pkgutil.iter_modules([str(Path(__file__).parent)]):
         if module.name not in (ONLY_SYNC if IS_ASYNC else ONLY_ASYNC):
             importlib.import_module(f".{module.name}", __package__)
-    return asyncio.run(_run_all(url, packages, observer, name_pattern, skipped))
+    return asyncio.run(_run_all(url, packages, observer, name_pattern, variants, skipped))
 
 
-async def _run_all(url, packages, observer, name_pattern, skipped):
+async def _run_all(url, packages, observer, name_pattern, variants, skipped):
     engine = create_async_engine(url)
     results = []
     for name, program in PROGRAMS.items():
         if engine.dialect.name not in program.dialects or not re.search(name_pattern, name):
             continue
-        for variant in filter(re.compile(program.variants).search, packages):
+        possible = [variant for variant in packages if re.search(program.variants, variant)]
+        # A program that needs a certain variant runs even if that one is not listed.
+        for variant in [variant for variant in possible if variant in variants] or possible:
             if (name, variant) in skipped:
                 continue
             app = App(packages, variant, engine, program.scope)
