@@ -7,7 +7,7 @@ from sqlalchemy import make_url
 from tests.support.releases import ALL_TABLES, Tree, released_broker_tree
 from tests.support.repositories import count
 
-SPEC = "inbox: orders\nmigrations: none\n" "dialects: [sqlite]\nconsumers: [credit]\nkey: {{message_id: string({})}}\n"
+SPEC = "inbox: orders\nmigrations: none\ndialects: [sqlite]\nconsumers: [credit]\nkey: {{message_id: string({})}}\n"
 
 
 def names(folder, pattern):

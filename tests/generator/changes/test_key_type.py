@@ -8,7 +8,7 @@ from tests.generator.changes.databases import url_of
 from tests.generator.changes.upgrading import ROUND, SILENT, up
 from tests.support.repositories import ROWS, Repository, count, execute, fill
 
-SPEC = "inbox: orders\ndialects: [postgresql, sqlite, mysql, mariadb]\n" "key: {key}\nconsumers: [credit, email]\n"
+SPEC = "inbox: orders\ndialects: [postgresql, sqlite, mysql, mariadb]\nkey: {key}\nconsumers: [credit, email]\n"
 TYPES = {"bigint": "string(40)", "string(40)": "uuid", "uuid": "bigint"}
 BACKFILL = {"string(40)": "none", "uuid": "00000000-0000-0000-0000-000000000000", "bigint": "-1"}
 

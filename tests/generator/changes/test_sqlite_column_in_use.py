@@ -13,7 +13,7 @@ from tests.generator.changes.cases import CASES
 from tests.generator.changes.upgrading import up
 from tests.support.repositories import Repository, count, execute, value
 
-SPEC = "inbox: orders\ndialects: [sqlite]\n" "key: {message_id: string(100)}\nconsumers: [credit]\ntests: false\n"
+SPEC = "inbox: orders\ndialects: [sqlite]\nkey: {message_id: string(100)}\nconsumers: [credit]\ntests: false\n"
 TOPIC = "extra_columns: {topic: string(50)}\n"
 CLAIM = "INSERT INTO inbox (message_id, consumer, received_at) VALUES ('m', 'credit', '2026-01-01')"
 VIEW = 'CREATE VIEW topics AS SELECT "topic" FROM inbox'

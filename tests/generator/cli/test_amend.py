@@ -14,7 +14,7 @@ from tests.support.printed import run_printed, step_before
 from tests.support.repositories import Repository
 from tests.support.tree_copies import copy_generated
 
-FIRST = "inbox: orders\ndialects: [postgresql, sqlite]\n" "consumers: [credit, email]\nkey: {message_id: string(100)}\n"
+FIRST = "inbox: orders\ndialects: [postgresql, sqlite]\nconsumers: [credit, email]\nkey: {message_id: string(100)}\n"
 WIDER = FIRST.replace("100", "200")
 WIDEST = FIRST.replace("100", "300")
 LONGER = FIRST.replace("}", ", tenant: {type: bigint, backfill: '0'}}")
