@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-EVERY_DIALECT = ("postgresql", "mariadb")
+EVERY_DIALECT = ("postgresql", "sqlite", "mariadb")
 # The only test whose DDL runs inside a claim on MySQL. In the others, the work ends first, so that the rest can run.
 DDL_IN_CLAIM = "TableDDLTest::test_create_table"
 

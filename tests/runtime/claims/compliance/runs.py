@@ -7,6 +7,7 @@ from contextlib import ExitStack, contextmanager
 from typing import NamedTuple
 
 import pytest
+import sqlalchemy as sa
 
 from tests.conftest import missing
 from tests.runtime.claims.compliance import child
@@ -61,7 +62,8 @@ def compare(setup, folder):
     with _database(setup) as url, _marker_schema(setup, url) as schema:
         package = generated(_spec(setup, schema, "caller"))
         options = ["-p", f"{child.__name__}.claims", f"--package={package.__name__}"]
-        package.Marker.metadata.create_all(_engine(setup, url))
+        if schema:
+            package.Marker.metadata.create_all(_engine(setup, url))
         if setup.beside_managed:
             managed = generated(_spec(setup, schema, "managed"))
             options += ["-p", f"{child.__name__}.managed", f"--managed-package={managed.__name__}"]
@@ -85,8 +87,9 @@ def _spec(setup, schema, transaction):
         "inbox": "orders",
         "runtime": setup.runtime,
         "transaction": transaction,
+        "api": "async" if DRIVERS[setup.driver][2] else "sync",
         "dialects": [setup.dialect],
-        "table": {"name": "inbox", "schema": schema},
+        "table": {"name": "inbox", "schema": schema} if schema else "inbox",
         "key": {"message_id": "string(100)"},
         "consumers": ["credit"],
     }
@@ -111,6 +114,9 @@ def _run_suite(folder, url, *options):
 def _database(setup):
     """Yield the URL of a new database, with the schemas that the suite expects."""
     drivername = DRIVERS[setup.driver][1]
+    if setup.dialect == "sqlite":
+        yield sa.URL.create(drivername)
+        return
     with _new_database(setup.dialect) as url:
         if setup.dialect == "postgresql":
             with _engine(setup, url).connect() as connection:
@@ -123,7 +129,9 @@ def _database(setup):
 @contextmanager
 def _marker_schema(setup, url):
     """Yield a schema for the inbox's table, where the reflection tests do not look."""
-    if setup.dialect == "postgresql":
+    if setup.dialect == "sqlite":
+        yield None  # The child attaches one to each connection.
+    elif setup.dialect == "postgresql":
         with _engine(setup, url).connect() as connection:
             connection.exec_driver_sql("CREATE SCHEMA markers")
         yield "markers"

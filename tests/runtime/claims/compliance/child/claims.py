@@ -6,14 +6,18 @@ tests roll back instead. The hold must then have been willing to commit, or a re
 Connection's methods are wrapped, because with a listener, SQLAlchemy would take other paths than in most applications.
 """
 
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from importlib import import_module
 from uuid import uuid4
 
 import pytest
 import sqlalchemy as sa
 from sqlalchemy import testing
+from sqlalchemy.dialects import sqlite
+from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
+from sqlalchemy.testing.asyncio import _maybe_async as run_with_driver
+from sqlalchemy.util import await_only
 
 from tests.runtime.claims.compliance.child.results import name_of
 from tests.runtime.claims.compliance.differences import DDL_IN_CLAIM
@@ -22,6 +26,23 @@ from tests.support.servers import MYSQL_DIALECTS
 
 def pytest_addoption(parser):
     parser.addoption("--package", help="the generated package that claims")
+
+
+def pytest_configure(config):
+    if config.option.dburi[0].startswith("sqlite"):
+        attach_markers(import_module(config.option.package))
+
+
+def attach_markers(package):
+    """Give each SQLite connection the inbox's table, in a schema where the reflection tests do not look."""
+    table = package.Marker.__table__.to_metadata(sa.MetaData(), schema="markers")
+
+    @sa.event.listens_for(sa.Pool, "connect")
+    def attach(driver, _record):
+        with closing(driver.cursor()) as cursor:
+            cursor.execute("ATTACH ':memory:' AS markers")
+            for statement in (sa.schema.CreateTable(table), *map(sa.schema.CreateIndex, table.indexes)):
+                cursor.execute(str(statement.compile(dialect=sqlite.dialect())))
 
 
 @pytest.hookimpl(wrapper=True)
@@ -38,7 +59,7 @@ def pytest_pyfunc_call(pyfuncitem):
         finally:
             pyfuncitem.user_properties.append(("claims", work.claims))
             for connection in list(work.blocks):
-                work.end_without_commit(connection)
+                run_with_driver(work.end_without_commit, connection)
     if work.refusals:
         raise work.refusals[0]
     return result
@@ -85,7 +106,11 @@ class Work:
         self.blocks[connection] = session.begin().__enter__()
         key = self.package.MessageKey(message_id=uuid4().hex)
         with self.in_inbox():
-            is_new = self.package.claim_credit(session, key)
+            if connection.dialect.is_async:
+                async_session = AsyncSession(sync_session_class=lambda **_: session)
+                is_new = await_only(self.package.claim_credit(async_session, key))
+            else:
+                is_new = self.package.claim_credit(session, key)
         assert is_new
         self.claims += 1
 

@@ -20,6 +20,10 @@ class Requirements(SuiteRequirements):
         # There a schema is a database, whose fixed name all runs on the server would share.
         return exclusions.skip_if(["mysql", "mariadb"])
 
+    @property
+    def independent_connections(self):
+        return exclusions.skip_if("sqlite")
+
 
 for name in EVERYWHERE.split():
     setattr(Requirements, name, property(lambda _: exclusions.open()))
