@@ -145,9 +145,12 @@ class RabbitMQ(Client):
 
     def retried(self, message_id, headers):
         """Return the delivery of the copy that the worker publishes for a retry."""
-        content = self.content(b"{}", headers=headers, message_id=message_id)
-        copy = self._converter().copy_of(content, {"x-inbox-reason": "failed"})
+        copy = self.copy_of(self.content(b"{}", headers=headers, message_id=message_id))
         return self.read(self.content(copy.body, headers=copy.headers, **copy.properties))
+
+    def copy_of(self, content):
+        """Return what the worker publishes for a retry or a dead letter."""
+        return self._converter().copy_of(content, {"x-inbox-reason": "failed"})
 
     def _converter(self):
         return self.module(f"rabbitmq.flavor_{self.api}").Converter(SOURCE, self.settings)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.brokers.conversions.clients import SOURCE, AioPika, Kafka, Nats, Redis, RedisJson, ServiceBus
+from tests.brokers.conversions.clients import SOURCE, AioPika, Kafka, Nats, Pika, Redis, RedisJson, ServiceBus
 
 STRUCTURED = "application/cloudevents+json"
 EVENT = json.dumps({"specversion": "1.0", "source": "/shop", "id": "7", "type": "paid", "data": {}}).encode()
@@ -43,3 +43,12 @@ def test_decoder_can_distinguish_tombstones():
     deliveries = [client.receive("empty", {}, b"", key=b"a"), client.receive("null", {}, None)]
     seen = [(body, headers["x-inbox-record-key"], headers["x-inbox-tombstone"]) for body, headers, _ in deliveries]
     assert seen == [(b"", "a", False), (b"", None, True)]
+
+
+@pytest.mark.parametrize("client_class", [Pika, AioPika])
+def test_copy_of_an_expiring_message_does_not_expire(client_class):
+    """RabbitMQ would delete a dead letter with this property, and end a retry's delay early."""
+    client = client_class()
+    content = client.content(b"{}", message_id="m", expiration="600000")
+    assert content.properties["expiration"] == "600000"
+    assert "expiration" not in client.copy_of(content).properties
