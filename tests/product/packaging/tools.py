@@ -5,13 +5,17 @@ import subprocess
 import zipfile
 from pathlib import Path
 
+from tests.support.warm_start import STARTUP
+
 PYPROJECT = '[project]\nname = "shop"\nversion = "1"\nrequires-python = ">=3.11"\n'
 COMMIT = "git add . && git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qm Test"
 
 
 def run(command: list[str | Path], cwd: Path, **variables: str) -> str:
-    unset = ("PYTHONPATH", "PYTHONHOME", "PYTHONDONTWRITEBYTECODE")
+    unset = ("PYTHONHOME", "PYTHONDONTWRITEBYTECODE")
     environment = {key: value for key, value in os.environ.items() if key not in unset}
+    # This folder has no package. It shares compiled modules, or each new environment would compile its libraries.
+    environment["PYTHONPATH"] = str(STARTUP)
     done = subprocess.run(
         list(map(str, command)), cwd=cwd, env=environment | variables, capture_output=True, text=True, check=False
     )
